@@ -1,3 +1,4 @@
+import { HEIGHTS_AHEAD } from '../../protocols/shared/heights-ahead.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { EngineSource } from './engine-host.ts'
@@ -19,12 +20,6 @@ export interface BftStatus {
   /** greatest height that more than a third of the power was heard of at; 0 when none is beyond this one */
   readonly behind: number
 }
-
-/**
- * A validator that the others did not need for a moment finds what they said meanwhile: with the next height alone it would
- * stand still until it asks, and so would they when it is to propose.
- */
-const HEIGHTS_AHEAD = 4
 
 interface Decided {
   readonly block: ProposedBlock

@@ -1,4 +1,5 @@
 import { concat } from 'uint8arrays/concat'
+import { HEIGHTS_AHEAD } from '../shared/heights-ahead.ts'
 import { ignore, reject, type Verdict } from '../shared/verdict.ts'
 import type { BftPart } from './codec.ts'
 import { MAX_ASSEMBLIES, MAX_COMPLETED } from './constants.ts'
@@ -18,11 +19,11 @@ export class Assembly {
   readonly #completed = new Map<string, number>()
 
   /**
-   * @param height - that runs here: parts of it and of the next are taken
+   * @param height - that runs here: parts of it and of the next few are taken
    * @returns the block's bytes, not checked yet, with its last part; a verdict where a part is not taken
    */
   add(peer: string, part: BftPart, height: number): Uint8Array | Verdict | undefined {
-    if (part.height < height || part.height > height + 1) return ignore('E_BFT_FAR')
+    if (part.height < height || part.height > height + HEIGHTS_AHEAD) return ignore('E_BFT_FAR')
     const key = keyOf(part.value)
     if (this.#completed.has(key)) return ignore('E_BFT_DUPLICATE')
     const block = this.#blockOf(peer, key, part)

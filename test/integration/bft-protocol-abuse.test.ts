@@ -87,7 +87,7 @@ describe('/kairos/bft/1.0.0: validators that do not keep to it', () => {
     const before = heldBytes()
     const far = Array.from({ length: 256 }, (_, i): BftFrame => {
       const value = new Uint8Array(36).fill(i)
-      return { type: 'part', height: 7 + i, round: 0, value, index: 0, total: 16, bytes: new Uint8Array(PART_BYTES) }
+      return { type: 'part', height: 10 + i, round: 0, value, index: 0, total: 16, bytes: new Uint8Array(PART_BYTES) }
     })
     await sendRaw(at(0).libp2p, at(1), far)
     await hearsTheHonest(7)

@@ -70,7 +70,7 @@ describe('/kairos/bft/1.0.0: limits', () => {
     await sendRaw(at(2).libp2p, at(1), partsOf(blockOf(3)))
     const stream = await sendRaw(at(0).libp2p, at(1), [
       ...partsOf(blockOf(4), 4),
-      ...partsOf(blockOf(4), 7),
+      ...partsOf(blockOf(4), 10),
       ...partsOf(wrong),
       ...partsOf(blockOf(5), 6),
       ...partsOf(blockOf(5), 6),

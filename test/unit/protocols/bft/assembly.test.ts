@@ -31,12 +31,12 @@ describe('parts of blocks', () => {
     expect(() => partsOf(0)).to.throw('a block of 0 bytes')
   })
 
-  it('of another height than the running one and the next are not kept', () => {
+  it('of another height than the running one and the next four are not kept', () => {
     for (const [height, isTaken] of [
       [4, false],
       [5, true],
-      [6, true],
-      [7, false],
+      [9, true],
+      [10, false],
     ] as const) {
       const [part] = partsOf(PART_BYTES + 1, height, height)
       expect(add(part!)).to.deep.equal(isTaken ? undefined : { kind: 'ignore', code: 'E_BFT_FAR' })
