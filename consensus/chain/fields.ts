@@ -1,8 +1,8 @@
 import { CID } from 'multiformats/cid'
 import { decodeBounded, type Codec } from '../../protocols/shared/codec.ts'
-import { encode } from '../../protocols/shared/dag-cbor.ts'
+import { encode, encodesTo } from '../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { compareBytes, equalBytes } from '../light/bytes.ts'
+import { compareBytes } from '../light/bytes.ts'
 import { CID_BYTES } from './cid.ts'
 
 /** Takes a decoded value for what it must be. @throws {CodedError} E_FRAME_SCHEMA */
@@ -28,7 +28,7 @@ export function defineCanonical<T>(
     encode: (value) => bounded(encode(write(value))),
     decode(bytes) {
       const value = within(name, read, decodeBounded(name, bounded(bytes)))
-      if (equalBytes(encode(write(value)), bytes)) return value
+      if (encodesTo(write(value), bytes)) return value
       throw new CodedError('E_FRAME_MALFORMED', `${name}: not canonical dag-cbor`)
     },
   }
@@ -99,13 +99,15 @@ export const ascending =
   }
 
 /** Exactly these fields. */
-export const record =
-  <T extends object>(fields: { readonly [K in keyof T]-?: Read<T[K]> }): Read<T> =>
-  (value) => {
-    const names = Object.keys(fields) as (keyof T & string)[]
+export function record<T extends object>(fields: { readonly [K in keyof T]-?: Read<T[K]> }): Read<T> {
+  const names = Object.keys(fields) as (keyof T & string)[]
+  return (value) => {
     const from = isMap(value) && Object.keys(value).length === names.length ? value : refuse('not the fields it has')
-    return Object.fromEntries(names.map((name) => [name, fields[name](from[name])])) as T
+    const read = {} as T
+    for (const name of names) read[name] = fields[name](from[name])
+    return read
   }
+}
 
 export const tuple =
   <T extends readonly unknown[]>(...reads: { readonly [K in keyof T]: Read<T[K]> }): Read<T> =>

@@ -34,8 +34,20 @@ const phase = z.strictObject({
   reporting: z.int().min(0),
 })
 
+/** As `z.json()`, which refers to itself: zod could then compile no entry. */
+const json = z.custom<z.core.util.JSONType>(isJson, 'is not JSON')
+
+function isJson(value: unknown): boolean {
+  if (typeof value !== 'object')
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
+  if (value === null) return true
+  return (
+    (Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype) && Object.values(value).every(isJson)
+  )
+}
+
 /** What `/api/v1/events` tells, but for what comes every second. */
-const event = z.strictObject({ ...common, kind: z.literal('event'), type: z.string().max(64), data: z.json() })
+const event = z.strictObject({ ...common, kind: z.literal('event'), type: z.string().max(64), data: json })
 
 /** A call of the API that was to change something. */
 const call = z.strictObject({

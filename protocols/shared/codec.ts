@@ -1,7 +1,9 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import type { z } from 'zod'
 import { encode } from './dag-cbor.ts'
+import { decodeUsual } from './dag-cbor-decode.ts'
 import { CodedError } from './errors.ts'
+import { parserOf } from './schema-parser.ts'
 
 /**
  * The one encoding of everything of ours, on the wire, in logs and in blocks: dag-cbor, decoded under a
@@ -19,6 +21,7 @@ export interface Codec<T> {
 export const MAX_DEPTH = 16
 
 export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType<T>): Codec<T> {
+  const parse = parserOf(schema)
   return {
     name,
     maxBytes,
@@ -29,7 +32,7 @@ export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType
     },
     decode(bytes) {
       if (bytes.byteLength > maxBytes) throw tooLarge(name, bytes.byteLength, maxBytes)
-      const parsed = schema.safeParse(decodeBounded(name, bytes))
+      const parsed = parse(decodeBounded(name, bytes))
       if (parsed.success) return parsed.data
       const issue = parsed.error.issues[0]
       throw new CodedError(
@@ -42,6 +45,8 @@ export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType
 
 /** Decodes what is short enough. @throws {CodedError} E_FRAME_MALFORMED */
 export function decodeBounded(name: string, bytes: Uint8Array): unknown {
+  const usual = decodeUsual(bytes, MAX_DEPTH)
+  if (usual !== undefined) return usual
   try {
     checkDepth(bytes)
     return dagCbor.decode(bytes)

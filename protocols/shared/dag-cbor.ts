@@ -1,4 +1,5 @@
 import * as dagCbor from '@ipld/dag-cbor'
+import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 
 /**
@@ -10,9 +11,16 @@ export function encode(value: unknown): Uint8Array {
   return write(value, 0) ? buffer.slice(0, at) : dagCbor.encode(value)
 }
 
+/** Whether `encode` gives these bytes; none are allocated to find out. */
+export function encodesTo(value: unknown, bytes: Uint8Array): boolean {
+  at = 0
+  return equals(write(value, 0) ? buffer.subarray(0, at) : dagCbor.encode(value), bytes)
+}
+
 const MAX_DEPTH = 64
 /** A longer text is quicker encoded by the library of the platform. */
-const LONGEST_BY_HAND = 64
+const LONGEST_BY_HAND = 512
+const FEW_KEYS = 16
 const [UINT, NEGATIVE, BYTES, TEXT, LIST, MAP] = [0x00, 0x20, 0x40, 0x60, 0x80, 0xa0]
 const [FALSE, TRUE, NULL, FLOAT] = [0xf4, 0xf5, 0xf6, 0xfb]
 const encoder = new TextEncoder()
@@ -54,7 +62,7 @@ function writeList(values: readonly unknown[], depth: number): boolean {
 }
 
 function writeMap(value: Record<string, unknown>, depth: number): boolean {
-  const keys = Object.keys(value).sort(inOrder)
+  const keys = sorted(Object.keys(value))
   writeHead(MAP, keys.length)
   for (const key of keys) {
     // An object that looks like a CID may be one.
@@ -62,6 +70,18 @@ function writeMap(value: Record<string, unknown>, depth: number): boolean {
     if (!writeAscii(key) || !write(value[key], depth + 1)) return false
   }
   return true
+}
+
+/** Sorts in place. The few keys of a message are sorted by insertion: `sort` takes longer to set itself up. */
+function sorted(keys: string[]): string[] {
+  if (keys.length > FEW_KEYS) return keys.sort(inOrder)
+  for (let next = 1; next < keys.length; next++) {
+    const key = keys[next]!
+    let to = next
+    for (; to > 0 && inOrder(key, keys[to - 1]!) < 0; to--) keys[to] = keys[to - 1]!
+    keys[to] = key
+  }
+  return keys
 }
 
 /** Shorter keys first (RFC 7049 §3.9): right for those that are ASCII, and no others are written here. */
@@ -152,7 +172,8 @@ function writeHead(kind: number, value: number): void {
     at += 4
   } else {
     buffer[at++] = kind + 27
-    view.setBigUint64(at, BigInt(value))
+    view.setUint32(at, Math.floor(value / 2 ** 32))
+    view.setUint32(at + 4, value % 2 ** 32)
     at += 8
   }
 }

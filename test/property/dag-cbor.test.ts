@@ -1,8 +1,10 @@
+import { deepStrictEqual } from 'node:assert'
 import * as dagCbor from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { CID } from 'multiformats/cid'
-import { encode } from '../../protocols/shared/dag-cbor.ts'
+import { decodeUsual } from '../../protocols/shared/dag-cbor-decode.ts'
+import { encode, encodesTo } from '../../protocols/shared/dag-cbor.ts'
 import { SEED } from '../helpers/seeds.ts'
 
 const CID_TEXT = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
@@ -51,4 +53,64 @@ describe('dag-cbor', () => {
     ).to.equal('792710')
     expect([...first]).to.deep.equal([0xa1, 0x61, 0x61, 1])
   })
+
+  it('tells its own bytes from any others', () => {
+    for (const one of [{ a: [1, 'b'] }, { é: 2n ** 60n }]) {
+      const bytes = encode(one)
+      const others = [bytes, bytes.subarray(0, -1), bytes.with(1, 7), Uint8Array.of(...bytes, 0)]
+      expect(others.map((other) => encodesTo(one, other))).to.deep.equal([true, false, false, false])
+    }
+  })
+})
+
+describe('dag-cbor, decoded without the library', () => {
+  const encoded = value.map((one) => outcome(encode, one)).filter((hex) => /^[0-9a-f]+$/.test(hex))
+  const edits = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 })
+
+  it('is what the library makes of it, also where bytes were changed', () => {
+    let decoded = 0
+    const isSame = (hex: string, changes: [number, number][]): void => {
+      const bytes = Buffer.from(hex, 'hex')
+      for (const [at, byte] of changes) bytes[at % bytes.length] = byte
+      const ours = decodeUsual(bytes, 16)
+      if (ours === undefined) return
+      decoded += 1
+      deepStrictEqual(ours, dagCbor.decode(bytes))
+    }
+    fc.assert(fc.property(encoded, edits, isSame), { seed: SEED, numRuns: 4_000 })
+    expect(decoded).to.be.above(1_000)
+  })
+
+  it('takes a usual message, and keeps none of its bytes', () => {
+    const message = {
+      v: 1,
+      t: 2 ** 41,
+      x: -0.5,
+      to: [null, true, -9],
+      link: CID.parse(CID_TEXT),
+      key: new Uint8Array(99),
+    }
+    const bytes = Buffer.from(encode(message))
+    const ours = decodeUsual(bytes, 2)
+    bytes.fill(1)
+    deepStrictEqual(ours, message)
+  })
+
+  for (const [what, hex] of Object.entries({
+    'a key twice': 'a2616101616102',
+    'a key that is no text': 'a10101',
+    'the key __proto__': 'a1695f5f70726f746f5f5fa0',
+    'a number that could be shorter': '1817',
+    'a big integer': '1b0020000000000000',
+    'a list without a length': '9f01ff',
+    'a list longer than its bytes': '9affffffff01',
+    NaN: 'fb7ff8000000000000',
+    'another tag': 'c101',
+    'a link that is no CID': 'd82a420001',
+    'a byte after the end': '0101',
+    'what is nested too deep': '81818101',
+  }))
+    it(`leaves to the library ${what}`, () => {
+      expect(decodeUsual(Buffer.from(hex, 'hex'), 2)).to.equal(undefined)
+    })
 })
