@@ -12,7 +12,7 @@ export function seal(key: Uint8Array, value: Uint8Array): Uint8Array {
   // From Node's pool: an own ArrayBuffer for each small record costs more than the record.
   const sealed = Buffer.allocUnsafe(value.byteLength + CHECKSUM_BYTES)
   sealed.set(value)
-  viewOf(sealed).setUint32(value.byteLength, crc32(value, crc32(key)))
+  sealed.writeUInt32BE(crc32(value, crc32(key)), value.byteLength)
   return sealed
 }
 

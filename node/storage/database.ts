@@ -2,6 +2,8 @@ import { ClassicLevel, type OpenOptions } from 'classic-level'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
+import { GroupRead } from './group-read.ts'
+import { InlineReads } from './inline-reads.ts'
 import { checkFiles } from './log-check.ts'
 import { RESTORE_HINT, storageError } from './storage-error.ts'
 import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
@@ -74,12 +76,15 @@ class LevelDatabase implements Database {
   readonly #level: Level
   readonly #failures: Failures
   readonly #group: GroupCommit<LevelOperation>
+  readonly #pooled: GroupRead
+  readonly #inline = new InlineReads()
   readonly #sublevels = new Map<string, LevelBackedSublevel>()
   #failed = false
 
   constructor(level: Level, failures: Failures) {
     this.#level = level
     this.#failures = failures
+    this.#pooled = new GroupRead({ one: (key) => level.get(key), many: (keys) => level.getMany(keys) })
     this.#group = new GroupCommit(
       (operations, sync) => this.#write(operations, sync),
       (error) => this.#fail(failures.explain(error)),
@@ -109,6 +114,11 @@ class LevelDatabase implements Database {
     if (known !== undefined) return known
     const host = {
       commit: (commit: Commit<LevelOperation>) => this.#group.commit(commit),
+      read: (key: Uint8Array) =>
+        this.#inline.run(
+          () => this.#level.getSync(key),
+          () => this.#pooled.get(key),
+        ),
       readFailed: (error: unknown) => this.#readFailed(error),
       explain: this.#failures.explain,
     }

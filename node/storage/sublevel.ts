@@ -1,7 +1,6 @@
 import type { ClassicLevel } from 'classic-level'
 import { seal, unseal } from './checksum.ts'
 import type { Commit } from './group-commit.ts'
-import { GroupRead } from './group-read.ts'
 
 /** Text keys are UTF-8; keys sort by their bytes. */
 export type Key = string | Uint8Array
@@ -49,6 +48,8 @@ export interface Sublevel {
 /** What the database does for its sublevels. */
 export interface SublevelHost {
   commit(commit: Commit<LevelOperation>): Promise<void>
+  /** @param key - with the prefix of its sublevel */
+  read(key: Uint8Array): Stored | Promise<Stored>
   /** Turns a failed read into an error of ours, and stops the node where the store is broken. */
   readFailed(error: unknown): unknown
   /** Turns a failed read into an error of ours. */
@@ -57,9 +58,9 @@ export interface SublevelHost {
 
 export type Level = ClassicLevel<Key, Uint8Array>
 export type LevelSublevel = ReturnType<typeof openLevelSublevel>
-export type LevelOperation =
-  | { type: 'put'; sublevel: LevelSublevel; key: Uint8Array; value: Uint8Array }
-  | { type: 'del'; sublevel: LevelSublevel; key: Uint8Array }
+/** Its key has the prefix of its sublevel. */
+export type LevelOperation = { type: 'put'; key: Uint8Array; value: Uint8Array } | { type: 'del'; key: Uint8Array }
+type Stored = Uint8Array | undefined
 
 export function openLevelSublevel(level: Level, name: string) {
   return level.sublevel<Key, Uint8Array>(name, { keyEncoding: 'view', valueEncoding: 'view' })
@@ -70,20 +71,20 @@ export class LevelBackedSublevel implements Sublevel {
   readonly #level: LevelSublevel
   readonly #host: SublevelHost
   readonly #selfChecked: boolean
-  readonly #reads: GroupRead
+  readonly #prefix: Uint8Array
 
   constructor(name: string, level: LevelSublevel, host: SublevelHost, options: SublevelOptions = {}) {
     this.name = name
     this.#level = level
     this.#host = host
     this.#selfChecked = options.selfChecked ?? false
-    this.#reads = new GroupRead({ one: (key) => level.get(key), many: (keys) => level.getMany(keys) })
+    this.#prefix = Buffer.from(level.prefix)
   }
 
   async get(key: Key): Promise<Uint8Array | undefined> {
     try {
       const bytes = toBytes(key)
-      const sealed = await this.#reads.get(bytes)
+      const sealed = await this.#host.read(this.#prefixed(bytes))
       return sealed === undefined ? undefined : this.#unseal(bytes, sealed)
     } catch (error) {
       throw this.#readFailed(error)
@@ -92,7 +93,7 @@ export class LevelBackedSublevel implements Sublevel {
 
   async has(key: Key): Promise<boolean> {
     try {
-      return await this.#level.has(toBytes(key))
+      return (await this.#host.read(this.#prefixed(toBytes(key)))) !== undefined
     } catch (error) {
       throw this.#readFailed(error)
     }
@@ -140,10 +141,18 @@ export class LevelBackedSublevel implements Sublevel {
   }
 
   #operation(write: Write): LevelOperation {
-    const key = typeof write.key === 'string' ? toBytes(write.key) : write.key.slice()
-    if (write.type === 'del') return { type: 'del', sublevel: this.#level, key }
-    const value = this.#selfChecked ? write.value.slice() : seal(key, write.value)
-    return { type: 'put', sublevel: this.#level, key, value }
+    const key = toBytes(write.key)
+    if (write.type === 'del') return { type: 'del', key: this.#prefixed(key) }
+    const value = this.#selfChecked ? Buffer.from(write.value) : seal(key, write.value)
+    return { type: 'put', key: this.#prefixed(key), value }
+  }
+
+  /** From Node's pool. The library's sublevel would allocate an ArrayBuffer for each key, which costs more than to read it. */
+  #prefixed(key: Uint8Array): Uint8Array {
+    const prefixed = Buffer.allocUnsafe(this.#prefix.byteLength + key.byteLength)
+    prefixed.set(this.#prefix)
+    prefixed.set(key, this.#prefix.byteLength)
+    return prefixed
   }
 
   #unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array {

@@ -32,6 +32,17 @@ describe('database', () => {
   })
   afterEach(() => rm(join(directory, '..'), { recursive: true }))
 
+  it('lets a caller use its buffers again while a write waits', async () => {
+    await using(async (database) => {
+      const store = database.sublevel('a', { selfChecked: true })
+      const [key, value] = [bytes('key'), bytes('value')]
+      const written = store.put(key, value)
+      for (const buffer of [key, value]) buffer.fill(0)
+      await written
+      expect(await store.get('key')).to.deep.equal(bytes('value'))
+    })
+  })
+
   it('keeps what was written, in sublevels apart', async () => {
     await using(async (database) => {
       await database.sublevel('a').put('k', bytes('1'))
