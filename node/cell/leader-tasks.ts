@@ -23,6 +23,7 @@ export class LeaderTasks {
   readonly #init: LeaderTasksInit
   readonly #promoting = new Set<number>()
   #isFounding = false
+  #haveMembersChanged = false
   #checkpointed = 0
   #timer: NodeJS.Timeout | undefined
 
@@ -45,6 +46,17 @@ export class LeaderTasks {
     this.#found()
     this.#promote(configuration.voters)
     this.#checkpoint()
+  }
+
+  /** After each turn of the state machine. Only `run` reads all members: that is needed when they have changed. */
+  applied(cell: Leading): void {
+    if (this.#haveMembersChanged) this.run(cell)
+    else if (cell.status.role === 'leader') this.#checkpoint()
+    this.#haveMembersChanged = false
+  }
+
+  membersChanged(): void {
+    this.#haveMembersChanged = true
   }
 
   /** A cell begins without a member; its founder votes already, under the id that the first to join gets. */

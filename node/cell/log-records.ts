@@ -83,7 +83,7 @@ export const entryFormat = markedFormat(defineCodec('cell log entry', MAX_ENTRY_
 
 /** Big-endian, so that entries lie in the order of their indexes. */
 export function entryKey(index: number): Uint8Array {
-  const key = Buffer.alloc(8)
+  const key = Buffer.allocUnsafe(8)
   key.writeBigUInt64BE(BigInt(index))
   return key
 }

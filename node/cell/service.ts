@@ -225,7 +225,7 @@ export class NodeCell implements CellService {
       desired: () => desiredMembers(this.#machine.tree, this.#cell?.configuration),
       events: {
         onStatus: (status) => this.#noteStatus(status),
-        onApplied: () => this.#cell && this.#duties?.run(this.#cell),
+        onApplied: () => this.#cell && this.#duties?.applied(this.#cell),
         onTrap: (cause) => {
           this.#counters.traps += 1
           this.#log.error('the Raft engine trapped; it is made anew from the log', { reason: messageOf(cause) })
@@ -323,6 +323,7 @@ export class NodeCell implements CellService {
 
   #membersChanged(): void {
     this.#peers.changed()
+    this.#duties?.membersChanged()
     this.#transport.members(this.#peers.byId())
     this.observe.onChange?.()
   }

@@ -2,7 +2,7 @@ import { Pause } from '../../protocols/shared/pause.ts'
 import type { StateStore } from './state-store.ts'
 
 /** What is applied within this goes to the disk together: a write of each turn was a tenth of a member's work. */
-const PACE_MS = 50
+const PACE_MS = 250
 /** Keys that may wait; then the state machine does. */
 const MAX_WAITING = 16_384
 

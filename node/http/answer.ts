@@ -15,8 +15,8 @@ let alreadySent: Promise<Response> | undefined
 
 /** Written at once: the way over a `Response` takes a millisecond, most of it waiting. */
 export function document({ outgoing }: Pick<Call, 'outgoing'>, value: unknown): Promise<Response> {
-  const body = Buffer.from(`${JSON.stringify(value)}\n`)
-  outgoing.writeHead(200, { ...headers(JSON_TYPE), 'content-length': body.byteLength })
+  const body = `${JSON.stringify(value)}\n`
+  outgoing.writeHead(200, { ...headers(JSON_TYPE), 'content-length': Buffer.byteLength(body) })
   outgoing.end(body)
   alreadySent ??= import('@hono/node-server/utils/response').then(({ RESPONSE_ALREADY_SENT: sent }) => sent)
   return alreadySent

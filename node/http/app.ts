@@ -1,5 +1,5 @@
 import type { HttpBindings } from '@hono/node-server'
-import { Hono, type Context, type MiddlewareHandler } from 'hono'
+import { Hono, type Context } from 'hono'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { failure } from './answer.ts'
 import { kindOf } from '../host/errors.ts'
@@ -46,22 +46,13 @@ export interface AppInit {
  */
 export function createApp(init: AppInit): Hono<Env> {
   const app = new Hono<Env>()
-  app.use(measured(init))
-  app.use(async (c, next) => {
-    const { api } = init.config
-    const { host, origin } = c.env.incoming.headers
-    const allowed = [api.host, ...api.allow_hosts]
-    checkNames(host, origin, { allowed, localAddress: c.env.incoming.socket.localAddress })
-    await next()
-  })
+  const guarded = guard(init)
   const handlers = new Map(init.handlers.map((handler) => [handler.route, handler]))
   for (const route of init.routes)
-    app.on(route.method, route.path, (c) => answer(handlers.get(route) ?? notHere(route), c, init))
-  app.notFound((c) => refuseUnknown(c, init.routes))
-  app.onError((error, c) => {
-    if (kindOf(error).status === 500) init.log.error('request failed', { path: pathOf(c, init.routes), error })
-    return failure(error)
-  })
+    app.on(route.method, route.path, (c) =>
+      guarded(c, route.path, () => answer(handlers.get(route) ?? notHere(route), c, init)),
+    )
+  app.notFound((c) => guarded(c, pathOf(c, init.routes), () => refuseUnknown(c, init.routes)))
   return app
 }
 
@@ -77,7 +68,7 @@ async function answer(handler: Handler, c: Context<Env>, init: AppInit): Promise
   }
   let signal: AbortSignal | undefined
   const call: Call = {
-    params: await readParams(route, queryOf(route, new URL(c.req.url)), incoming),
+    params: await readParams(route, queryOf(route, c.req.url), incoming),
     right,
     header: (name) => c.req.header(name),
     upload: () => readUpload(incoming, proceed),
@@ -124,8 +115,11 @@ function subjectOf(params: Record<string, unknown>): string | null {
   return subject === undefined ? null : String(subject).slice(0, MAX_SUBJECT_CHARS)
 }
 
-function queryOf(route: Route, { pathname, searchParams }: URL): URLSearchParams {
-  if (route.path.endsWith('/*')) searchParams.append('rest', decoded(pathname.slice(route.path.length - 1)))
+function queryOf(route: Route, url: string): URLSearchParams {
+  const hasRest = route.path.endsWith('/*')
+  if (!hasRest && !url.includes('?')) return new URLSearchParams()
+  const { pathname, searchParams } = new URL(url)
+  if (hasRest) searchParams.append('rest', decoded(pathname.slice(route.path.length - 1)))
   return searchParams
 }
 
@@ -164,14 +158,25 @@ function pathOf(c: Context<Env>, routes: readonly Route[]): string {
   return routes.find((route) => isAt(route, c.req.path))?.path ?? 'other'
 }
 
-function measured({ metrics: { counter, histogram }, routes }: AppInit): MiddlewareHandler<Env> {
+/** What surrounds every answer: the check of names, errors as documents, metrics. */
+function guard({ config: { api }, metrics: { counter, histogram }, log }: AppInit) {
   const requests = counter('kairos_api_requests_total', 'Answered HTTP requests', ['path', 'status'])
   const buckets = [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10]
   const duration = histogram({ name: 'kairos_api_request_seconds', help: 'Time to the first byte', buckets })
-  return async (c, next) => {
-    const end = duration.startTimer()
-    await next()
-    end()
-    requests.inc({ path: pathOf(c, routes), status: String(c.res.status) })
+  const allowed = [api.host, ...api.allow_hosts]
+  return async (c: Context<Env>, path: string, respond: () => Response | Promise<Response>): Promise<Response> => {
+    const began = performance.now()
+    const { headers, socket } = c.env.incoming
+    let response: Response
+    try {
+      checkNames(headers.host, headers.origin, { allowed, localAddress: socket.localAddress })
+      response = await respond()
+    } catch (error) {
+      if (kindOf(error).status === 500) log.error('request failed', { path, error })
+      response = failure(error)
+    }
+    duration.observe((performance.now() - began) / 1000)
+    requests.inc({ path, status: String(response.status) })
+    return response
   }
 }

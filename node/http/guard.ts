@@ -19,8 +19,7 @@ export interface Names {
  */
 export function checkNames(host: string | undefined, origin: string | undefined, names: Names): void {
   const name = hostName(host)
-  const known = [...LOOPBACK_NAMES, ...names.allowed, names.localAddress ?? '']
-  if (name === undefined || !known.some((allowed) => bare(allowed) === bare(name)))
+  if (name === undefined || !isOurs(name, names))
     throw new CodedError('E_HOST_REFUSED', `the Host ${show(host)} is no name of this API`, {
       hint: 'add the name to api.allow_hosts',
     })
@@ -30,6 +29,11 @@ export function checkNames(host: string | undefined, origin: string | undefined,
     throw new CodedError('E_ORIGIN_REFUSED', `a page of ${show(origin)} may not call this API`, {
       hint: 'add its host to api.allow_hosts',
     })
+}
+
+function isOurs(name: string, { allowed, localAddress = '' }: Names): boolean {
+  const known = [...LOOPBACK_NAMES, ...allowed, localAddress]
+  return known.includes(name) || known.map(bare).includes(bare(name))
 }
 
 /** What a caller may do: look, or also change things. */

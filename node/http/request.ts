@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { z } from 'zod'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { parserOf } from '../../protocols/shared/schema-parser.ts'
 import { readQuery } from './query-text.ts'
 import { API_DOCUMENT, JSON_TYPE, type Route } from './route.ts'
 
@@ -67,11 +68,15 @@ async function readBody(incoming: IncomingMessage): Promise<string> {
   if (Number(incoming.headers['content-length'] ?? 0) > MAX_BODY_BYTES) throw tooLarge()
   const chunks: Buffer[] = []
   let length = 0
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    length += chunk.length
-    if (length > MAX_BODY_BYTES) throw tooLarge()
-    chunks.push(chunk)
-  }
+  // By events: an iterator of the stream takes longer to set up than a small request takes to read.
+  await new Promise<void>((resolve, reject) => {
+    incoming.on('data', (chunk: Buffer) => {
+      length += chunk.length
+      if (length <= MAX_BODY_BYTES) chunks.push(chunk)
+      else reject(tooLarge())
+    })
+    incoming.on('end', resolve).on('error', reject)
+  })
   return Buffer.concat(chunks).toString('utf8')
 }
 
@@ -83,8 +88,11 @@ function parseJson(text: string): unknown {
   }
 }
 
+const parsers = new WeakMap<z.ZodObject, ReturnType<typeof parserOf<Record<string, unknown>>>>()
+
 function check(schema: z.ZodObject, input: unknown): Record<string, unknown> {
-  const parsed = schema.safeParse(input)
+  if (!parsers.has(schema)) parsers.set(schema, parserOf(schema))
+  const parsed = parsers.get(schema)!(input)
   if (parsed.success) return parsed.data
   const [issue] = parsed.error.issues
   const where = issue?.path.join('.')
