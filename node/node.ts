@@ -33,6 +33,7 @@ import type { Membership } from './membership/membership.ts'
 import { isOfCell } from './membership/of-cell.ts'
 import { createAuthorLookup, type AuthorLookup } from './network/author-lookup.ts'
 import { ipnsRecords } from './names/ipns/record.ts'
+import { cacheKeys } from './network/key-cache.ts'
 import { createNetwork } from './network/network.ts'
 import { Refusals } from './network/refusals.ts'
 import { networkConfig } from './network/settings.ts'
@@ -185,6 +186,7 @@ class Core {
       () => openIdentity({ paths, config, store, cell: this.#cellRecord.promise, fatal: this.#fatal }),
       async () => undefined,
     )
+    cacheKeys(privateKey)
     this.#privateKey = privateKey
     this.membership = membership
   }

@@ -1,8 +1,7 @@
 import { flushCompileCache } from 'node:module'
-import v8 from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import type { RunningNode } from '../node.ts'
 import { EXIT } from '../host/error-kinds.ts'
+import { collectGarbage, fixHeapGrowth } from '../host/heap.ts'
 import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 
@@ -49,10 +48,9 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
  */
 function endLoading(): void {
   flushCompileCache()
-  v8.setFlagsFromString('--expose-gc')
-  const collectGarbage = runInNewContext('gc') as () => void
-  v8.setFlagsFromString('--no-expose-gc')
-  collectGarbage()
+  // Not sooner: under other flags V8 takes nothing from the compile cache.
+  fixHeapGrowth()
+  collectGarbage('major')
 }
 
 async function announce(io: Io, { operations, api }: RunningNode): Promise<void> {

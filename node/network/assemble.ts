@@ -1,8 +1,9 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { KadDHT } from '@libp2p/kad-dht'
-import type { ConnectionGater, Libp2p } from '@libp2p/interface'
+import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { ROLES } from '../host/roles.ts'
+import { mergeAddressesOnce } from './address-merges.ts'
 import type { AddressRanges } from './address-range.ts'
 import { DhtDatastore } from './dht-datastore.ts'
 import { dhtService } from './dht.ts'
@@ -56,7 +57,14 @@ export async function assembleLibp2p(
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
   noteProtocolsOnce(libp2p)
+  mergeAddressesOnce(libp2p)
+  libp2p.getPeers = () => connectedPeers(libp2p)
   return { libp2p, datastore }
+}
+
+/** libp2p's own `getPeers` parses each id anew from its text, and timers ask for them ten times a second. */
+function connectedPeers(libp2p: Libp2p): PeerId[] {
+  return [...new Map(libp2p.getConnections().map(({ remotePeer }) => [remotePeer.toString(), remotePeer])).values()]
 }
 
 /** Under the mesh's own name: nodes of other meshes on the same network do not even dial. */

@@ -1,6 +1,7 @@
 import { createSecretKey } from 'node:crypto'
 import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
 import { asCrypto, defaultCrypto, nodeCrypto } from '@chainsafe/libp2p-noise/crypto'
+import { countBuffers } from '../host/heap.ts'
 
 /** Of shorter messages the cipher in wasm is faster than a call of OpenSSL. */
 const NATIVE_FROM_BYTES = 800
@@ -18,12 +19,15 @@ function keyOf(bytes: Uint8Array): Uint8Array {
 /** The cryptography of @chainsafe/libp2p-noise, with its keys kept for as long as their connection. */
 export const noiseCrypto: ICryptoInterface = {
   ...defaultCrypto,
-  chaCha20Poly1305Encrypt: (plaintext, nonce, ad, key) =>
-    plaintext.byteLength < NATIVE_FROM_BYTES
-      ? asCrypto.chaCha20Poly1305Encrypt(plaintext, nonce, ad, key)
-      : nodeCrypto.chaCha20Poly1305Encrypt(plaintext, nonce, ad, keyOf(key)),
-  chaCha20Poly1305Decrypt: (ciphertext, nonce, ad, key, target) =>
-    ciphertext.byteLength < NATIVE_FROM_BYTES
-      ? asCrypto.chaCha20Poly1305Decrypt(ciphertext, nonce, ad, key, target)
-      : nodeCrypto.chaCha20Poly1305Decrypt(ciphertext, nonce, ad, keyOf(key)),
+  chaCha20Poly1305Encrypt(plaintext, nonce, ad, key) {
+    if (plaintext.byteLength < NATIVE_FROM_BYTES) return asCrypto.chaCha20Poly1305Encrypt(plaintext, nonce, ad, key)
+    countBuffers(plaintext.byteLength)
+    return nodeCrypto.chaCha20Poly1305Encrypt(plaintext, nonce, ad, keyOf(key))
+  },
+  chaCha20Poly1305Decrypt(ciphertext, nonce, ad, key, target) {
+    if (ciphertext.byteLength < NATIVE_FROM_BYTES)
+      return asCrypto.chaCha20Poly1305Decrypt(ciphertext, nonce, ad, key, target)
+    countBuffers(ciphertext.byteLength)
+    return nodeCrypto.chaCha20Poly1305Decrypt(ciphertext, nonce, ad, keyOf(key))
+  },
 }

@@ -3,11 +3,14 @@ import type { Uint8ArrayList } from 'uint8arraylist'
 import { noiseCrypto } from './noise-crypto.ts'
 
 const LENGTH_BYTES = 2
+const LONG_BYTES = 4096
 const MAX_LENGTH = 0xffff
 
 /** What a connection of @chainsafe/libp2p-noise has, though its types do not say so. */
 interface NoiseConnection {
   decoder?: { lengthDecoder?: (bytes: Uint8ArrayList) => number }
+  decrypt?: (message: Uint8ArrayList) => Uint8Array | Uint8ArrayList
+  handshake?: { decrypt(message: Uint8ArrayList): Uint8Array | Uint8ArrayList }
 }
 
 /**
@@ -24,13 +27,21 @@ export function sparingNoise(init: NoiseInit = {}): ReturnType<typeof noise> {
       const secure = encrypter[way].bind(encrypter)
       encrypter[way] = async (connection, options) => {
         const secured = await secure(connection, options)
-        const { decoder } = secured.connection as NoiseConnection
-        if (decoder?.lengthDecoder !== undefined) decoder.lengthDecoder = lengthOf
+        spare(secured.connection as NoiseConnection)
         return secured
       }
     }
     return encrypter
   }
+}
+
+function spare(connection: NoiseConnection): void {
+  const { decoder, handshake } = connection
+  if (decoder?.lengthDecoder !== undefined) decoder.lengthDecoder = lengthOf
+  const decrypt = connection.decrypt?.bind(connection)
+  if (decrypt === undefined || handshake === undefined) return
+  // The library first copies each message, as room for a cipher that works in place. That of long ones does not.
+  connection.decrypt = (message) => (message.byteLength < LONG_BYTES ? decrypt(message) : handshake.decrypt(message))
 }
 
 /** @returns the greatest where it has not come whole: the message has not either, then */

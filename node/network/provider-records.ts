@@ -20,6 +20,10 @@ const PAUSE_MS = 60_000
 const MAX_WAITING = 10_000
 /** Roots that each peer is told of over one stream. */
 const ROOTS_AT_ONCE = 256
+/** Rest after each root that was told. Each costs every peer a write: in a burst, the content itself goes first. */
+const REST_PER_ROOT_MS = 4
+/** The least rest after a round: its lookup and streams cost as much for one root as for many. */
+const REST_MS = 250
 /** Roots that are looked up at once, where the mesh is too large for a stream to each peer. */
 const LOOKUPS_AT_ONCE = 4
 
@@ -43,6 +47,7 @@ export class ProviderRecords implements Service {
   readonly #waiting = new Map<string, CID>()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
+  #rest: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
 
@@ -62,6 +67,7 @@ export class ProviderRecords implements Service {
 
   async stop(): Promise<void> {
     clearInterval(this.#timer)
+    clearTimeout(this.#rest)
     this.#stopped.abort()
     this.#libp2p.removeEventListener('peer:identify', this.#onPeer)
   }
@@ -83,7 +89,6 @@ export class ProviderRecords implements Service {
     }
   }
 
-  /** `getPeers` would make a peer id of each. */
   get #isAlone(): boolean {
     return this.#libp2p.getConnections().length === 0
   }
@@ -118,14 +123,20 @@ export class ProviderRecords implements Service {
     for (const root of roots) this.#waiting.delete(root.toString())
     this.#isTelling = true
     void this.#tell(roots).then((untold) => {
-      this.#isTelling = false
       for (const root of untold) {
         this.#keep(root)
         this.#wait(root)
       }
       if (untold.length > 0) this.#pausedUntil = performance.now() + PAUSE_MS
-      this.#next()
+      if (this.#stopped.signal.aborted) return
+      const isFilling = this.#waiting.size > MAX_WAITING / 2
+      this.#rest = setTimeout(this.#onRested, isFilling ? 0 : Math.max(REST_MS, roots.length * REST_PER_ROOT_MS))
     })
+  }
+
+  readonly #onRested = (): void => {
+    this.#isTelling = false
+    this.#next()
   }
 
   /** Never rejects. @returns those that no peer took */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { MultiaddrConnection, Transport, Upgrader } from '@libp2p/interface'
 import { tcp, type TCPComponents, type TCPOptions } from '@libp2p/tcp'
+import type { Uint8ArrayList } from 'uint8arraylist'
 import { closable } from './listeners.ts'
 
 type Upgraders = { upgrader: Upgrader }
@@ -36,7 +37,7 @@ function upgradingCoalesced<Options extends Upgraders>(options: Options): Option
 /** What libp2p's own connection of a socket has, though its types do not say so. */
 interface SocketConnection {
   socket?: Socket
-  sendData?: (data: Iterable<Uint8Array>) => unknown
+  sendData?: (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
 }
 
 /** Holds what is written until this turn and its microtasks are over. */
@@ -55,7 +56,10 @@ export function coalesced<Connection extends MultiaddrConnection>(connection: Co
       socket.cork()
       process.nextTick(release)
     }
-    return sendData.call(connection, data)
+    // All of it: libp2p stops after 64 KiB, and keeps the rest in a buffer of its own for one system call after another.
+    let canSendMore = true
+    for (const piece of data) canSendMore = socket.write(piece)
+    return { sentBytes: data.byteLength, canSendMore }
   }
   return connection
 }

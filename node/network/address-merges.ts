@@ -1,0 +1,33 @@
+import type { Libp2p, Peer } from '@libp2p/interface'
+
+/** Far below the age at which the address book forgets an address that was not merged again. */
+const REPEAT_MS = 10_000
+const MAX_RECENT = 16
+
+/**
+ * The DHT notes the addresses of a peer with each answer that names it, and with each root that it provides: all that is
+ * known of the peer is read, decoded and encoded. Here the same addresses are merged once, until the peer changes.
+ */
+export function mergeAddressesOnce(
+  libp2p: Pick<Libp2p, 'peerStore' | 'addEventListener'>,
+  now = (): number => performance.now(),
+): void {
+  const { peerStore } = libp2p
+  const [merge, remove] = [peerStore.merge.bind(peerStore), peerStore.delete.bind(peerStore)]
+  const recent = new Map<string, { addresses: string; peer: Peer; until: number }>()
+  peerStore.merge = async (peerId, data, options) => {
+    if (data.multiaddrs === undefined || Object.keys(data).length > 1) return merge(peerId, data, options)
+    const addresses = data.multiaddrs.join(' ')
+    const last = recent.get(peerId.toString())
+    if (last?.addresses === addresses && now() < last.until) return last.peer
+    const peer = await merge(peerId, data, options)
+    if (recent.size >= MAX_RECENT) recent.clear()
+    recent.set(peerId.toString(), { addresses, peer, until: now() + REPEAT_MS })
+    return peer
+  }
+  peerStore.delete = async (peerId, options) => {
+    await remove(peerId, options)
+    recent.delete(peerId.toString())
+  }
+  libp2p.addEventListener('peer:update', ({ detail: { peer } }) => recent.delete(peer.id.toString()))
+}
