@@ -1,3 +1,4 @@
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { keyOf } from '../../protocols/shared/key-of.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { EngineInput } from '../../wasm/bft/types.ts'
@@ -5,6 +6,8 @@ import type { Application, BftEvents, BftOptions, Clock, ProposedBlock, Transpor
 
 /** Two different proposals prove that a proposer contradicts itself; more would only cost work. */
 const MAX_PROPOSED_IN_ROUND = 2
+/** Made once: `abort` without a reason makes an error, with its stack, three times an epoch. */
+const ROUND_OVER = new CodedError('E_ABORTED', 'the round is over')
 
 /** A proposal, or the votes of a third, for a value: a reason to fetch and check its block. */
 export interface Name {
@@ -263,7 +266,7 @@ export class ProposalBuilder {
 
   /** @param before - only what is built for an earlier round */
   end(before = Infinity): void {
-    if (this.#round < before) this.#controller.abort()
+    if (this.#round < before) this.#controller.abort(ROUND_OVER)
   }
 
   /** Resolves when no block is being written. */

@@ -34,8 +34,8 @@ export class ReportPool {
   readonly #epochs = new Map<number, Epoch>()
   /** digests in hex of what a block must carry: taken however many there are of its author */
   #wanted: ReadonlySet<string> = new Set()
-  /** keys in hex */
-  #members = new Set<string>()
+  /** keys in hex; made for the first report of an epoch, which a node that catches up never sees */
+  #members: ReadonlySet<string> | undefined
   /** what the reports in the last block said, by author */
   #counted = new Map<string, ComplexQ30>()
 
@@ -53,9 +53,7 @@ export class ReportPool {
     this.#state = state
     this.#reporters = reportersAfter(state)
     this.#wanted = new Set()
-    const members = state.operators.flatMap((operator) => operator.members)
-    // Who has just left is still asked about the epoch before.
-    this.#members = new Set([...members, ...state.reporters.map(({ key }) => key)].map(hex))
+    this.#members = undefined
     for (const epoch of this.#epochs.keys()) if (!this.#isTimely(epoch)) this.#epochs.delete(epoch)
   }
 
@@ -73,6 +71,7 @@ export class ReportPool {
     if (report === undefined) return 'E_REPORT_MALFORMED'
     if (!this.#isTimely(report.epoch)) return 'E_REPORT_EPOCH'
     const author = hex(report.author)
+    this.#members ??= membersOf(this.#state)
     if (!this.#members.has(author)) return 'E_REPORT_UNCOUNTED'
     const { byDigest, byAuthor } = this.#epoch(report.epoch)
     const others = byAuthor.get(author) ?? []
@@ -153,4 +152,9 @@ export class ReportPool {
     this.#epochs.set(epoch, known)
     return known
   }
+}
+
+/** Who has just left is still asked about the epoch before. */
+function membersOf({ operators, reporters }: MeshState): Set<string> {
+  return new Set([...operators.flatMap(({ members }) => members), ...reporters.map(({ key }) => key)].map(hex))
 }

@@ -1,11 +1,11 @@
 import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import { statfs } from 'node:fs/promises'
 import { NamespaceDatastore } from 'datastore-core'
 import { Key } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../protocols/blocks/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { memberId } from '../../protocols/shared/peer-id.ts'
 import type {
   AddEntry,
   AddHooks,
@@ -75,9 +75,9 @@ class ContentService implements Content {
     this.local = createLocalPins({
       sublevel: init.pinIndex,
       store: this.#store,
-      onSettled: (root) => {
+      onSettled: (root, isPinned) => {
         this.#blocks?.settled(root)
-        void this.#announce(root)
+        if (isPinned) init.provide?.(root)
       },
     })
     this.repo = createRepo({
@@ -205,7 +205,7 @@ class ContentService implements Content {
   fetch(origins: readonly string[], { members = [], ...options }: OriginOptions = {}): GetBlock {
     const { libp2p } = this.#init
     const isConnected = (peer: PeerId): boolean => libp2p.getConnections(peer).length > 0
-    const connected = members.map((member) => peerIdFromString(member)).filter(isConnected)
+    const connected = members.map(memberId).filter(isConnected)
     return this.fetching({ ...options, holders: [...originPeers(libp2p, origins), ...connected] })
   }
 
@@ -271,13 +271,6 @@ class ContentService implements Content {
     const parsed = parsePath(isNamed(path) && this.#names !== undefined ? await this.#names(path, signal) : path)
     const tree = { get: this.#running().operation(), signal }
     return { cid: await resolvePath(parsed, tree), tree }
-  }
-
-  /** A pin that has become whole is told to others, wherever its blocks came from. */
-  async #announce(root: CID): Promise<void> {
-    // A read that fails has stopped the node.
-    const pin = await this.local.get(root).catch(() => undefined)
-    if (pin?.state === 'pinned') this.#init.provide?.(root)
   }
 
   #running(): Fetcher {

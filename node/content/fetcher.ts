@@ -48,7 +48,6 @@ export class Fetcher {
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
   readonly #fetches = new SharedTasks<Uint8Array>()
-  readonly #stopped = new AbortController()
 
   constructor(init: FetcherInit) {
     this.#init = init
@@ -57,30 +56,18 @@ export class Fetcher {
   }
 
   stop(): void {
-    this.#stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+    this.#fetches.end(new CodedError('E_STOPPING', 'the node is stopping'))
   }
 
   /** A way to get blocks that remembers, for one operation, who holds them. What it gives is stored. */
   operation(options: FetchOptions = {}): GetBlock {
     const operation = new Operation(this.#init.client, options)
-    const untilStopped = this.#untilStopped()
     return async (cid, signal) => {
       signal.throwIfAborted()
       const local = options.isRemote === true ? undefined : await this.#local(cid)
       if (local !== undefined) return local
       const remote = (shared: AbortSignal): Promise<Uint8Array> => this.#remote(cid, operation, shared)
-      return this.#fetches.run(cid.toString(), untilStopped(signal), remote)
-    }
-  }
-
-  /** All blocks of an operation come with one signal: it is combined once. */
-  #untilStopped(): (signal: AbortSignal) => AbortSignal {
-    let last: AbortSignal | undefined
-    let combined = this.#stopped.signal
-    return (signal) => {
-      if (signal !== last) combined = AbortSignal.any([signal, this.#stopped.signal])
-      last = signal
-      return combined
+      return this.#fetches.run(cid.toString(), signal, remote)
     }
   }
 

@@ -16,12 +16,14 @@ const LEFT = new CodedError('E_ABORTED', 'nobody waits for it any more')
  */
 export class SharedTasks<T> {
   readonly #tasks = new Map<string, Shared<T>>()
+  #ended: Error | undefined
 
   async run(key: string, signal: AbortSignal, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
     for (let old = this.#tasks.get(key); old?.controller.signal.aborted === true; old = this.#tasks.get(key)) {
       await old.result.catch(() => {})
     }
     signal.throwIfAborted()
+    if (this.#ended !== undefined) throw this.#ended
     const shared = this.#tasks.get(key) ?? this.#start(key, task)
     shared.waiting++
     try {
@@ -29,6 +31,12 @@ export class SharedTasks<T> {
     } finally {
       if (--shared.waiting === 0) shared.controller.abort(signal.reason ?? LEFT)
     }
+  }
+
+  /** Cancels all tasks, and refuses new ones. */
+  end(reason: Error): void {
+    this.#ended = reason
+    for (const { controller } of this.#tasks.values()) controller.abort(reason)
   }
 
   #start(key: string, task: (signal: AbortSignal) => Promise<T>): Shared<T> {

@@ -146,9 +146,10 @@ function isHeldEnough({ copies, pinned, replicationMin }: PinStatusDocument): bo
   return copies.every(({ status }) => status === 'pinned')
 }
 
-function wantedOf({ cid, mode, priority, origins, owner, allocations }: AgreedPin, self: string): Wanted {
+function wantedOf({ cid, mode, priority, origins, owner, allocations, metadata }: AgreedPin, self: string): Wanted {
   const members = [...new Set([owner, ...allocations])].filter((peerId) => peerId !== self)
-  return { cid, mode, priority, origins, members }
+  // The chain pins its own epochs, a thousand blocks each time, and must go on meanwhile.
+  return { cid, mode, priority, origins, members, ...(metadata['kind'] === 'epochs' && { isBackground: true }) }
 }
 
 interface Wait {

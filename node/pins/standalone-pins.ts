@@ -115,7 +115,7 @@ export class OwnPins implements PinOperations, Service {
 
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
     const { cid } = await this.add(path, options, signal)
-    yield* untilPinned(() => this.status(cid, { local: true }, signal), wait, signal)
+    yield* untilPinned(() => this.status(cid, { local: true }, signal), wait, signal, this.#tracker.doneSignal(cid))
   }
 
   async remove(path: string, signal: AbortSignal): Promise<PinDocument> {

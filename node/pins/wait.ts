@@ -8,6 +8,7 @@ const LAST_LOOK_MS = 1_000
 /**
  * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
  *
+ * @param doneHere - aborts when the copy of this node is whole: that ends a pause
  * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
  *   E_CONTENT_MALFORMED where too many have failed for good, E_TIMEOUT; saying what is missing
  */
@@ -15,10 +16,12 @@ export async function* untilPinned(
   look: () => Promise<PinStatusDocument>,
   { copies, timeoutMs }: PinWait,
   signal: AbortSignal,
+  doneHere?: AbortSignal,
 ): AsyncGenerator<PinStatusDocument> {
   const deadline = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs
   let last = ''
   for (let ms = FIRST_LOOK_MS; ; ms = Math.min(ms * 2, LAST_LOOK_MS)) {
+    const wake = doneHere?.aborted === false ? AbortSignal.any([signal, doneHere]) : signal
     const status = await look()
     refuseTooMany(status, copies)
     const text = JSON.stringify(status)
@@ -30,7 +33,7 @@ export async function* untilPinned(
     if (isEnough(status, copies)) return
     refuseFailed(status, copies)
     if (performance.now() + ms > deadline) throw late(status, copies)
-    await pause(ms, signal)
+    await pause(ms, wake).catch(() => signal.throwIfAborted())
   }
 }
 

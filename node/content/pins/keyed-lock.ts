@@ -1,3 +1,4 @@
+import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 
 interface Queue {
@@ -13,16 +14,16 @@ export class KeyedLock {
   async run<T>(key: string, signal: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const queue = this.#queues.get(key) ?? { last: Promise.resolve(), controllers: new Set() }
     this.#queues.set(key, queue)
-    const own = new AbortController()
-    const either = signal === undefined ? own.signal : AbortSignal.any([signal, own.signal])
+    const own = new LinkedAbort(signal)
     const before = queue.last
     const over = Promise.withResolvers<void>()
     queue.last = before.then(() => over.promise)
     queue.controllers.add(own)
     try {
-      await unlessAborted(before, either)
-      return await task(either)
+      await unlessAborted(before, own.signal)
+      return await task(own.signal)
     } finally {
+      own.unlink()
       over.resolve()
       queue.controllers.delete(own)
       if (queue.controllers.size === 0) this.#queues.delete(key)

@@ -26,7 +26,7 @@ export interface LocalPinsInit {
   sublevel: Sublevel
   store: PinStore
   /** A pin has become whole, or is gone. */
-  onSettled?: (root: CID) => void
+  onSettled?: (root: CID, isPinned: boolean) => void
   now?: () => number
   limits?: Partial<WalkLimits>
 }
@@ -43,7 +43,7 @@ export function createLocalPins(init: LocalPinsInit): LocalPins {
 class PinIndex implements LocalPins {
   readonly #sublevel: Sublevel
   readonly #store: PinStore
-  readonly #onSettled: (root: CID) => void
+  readonly #onSettled: (root: CID, isPinned: boolean) => void
   readonly #now: () => number
   readonly #limits: WalkLimits
   readonly #ledger: Ledger
@@ -101,7 +101,7 @@ class PinIndex implements LocalPins {
     await this.#turns.takeOver(nameOf(cid.bytes), reason, async () => {
       await this.#ledger.run((tx) => steps.leave(tx, cid.bytes))
       await this.#dropRows(cid.bytes)
-      this.#settled(cid)
+      this.#settled(cid, false)
     })
   }
 
@@ -196,7 +196,7 @@ class PinIndex implements LocalPins {
       const record = known === undefined && !isDirect ? undefined : await begun
       const ended = record?.state === 'pinned' ? record : await this.#hold(cid, record, options)
       await begun
-      this.#settled(cid)
+      this.#settled(cid, true)
       return rows.localPin(cid.bytes, ended)
     } catch (error) {
       await begun
@@ -227,18 +227,28 @@ class PinIndex implements LocalPins {
     return record
   }
 
-  #settled(cid: CID): void {
+  #settled(cid: CID, isPinned: boolean): void {
     this.#expected.delete(cid)
-    this.#onSettled(cid)
+    this.#onSettled(cid, isPinned)
   }
 
-  #walkInit({ get, signal, onProgress }: PinWalkOptions): WalkInit {
+  #walkInit({ get, signal, isBackground, onProgress }: PinWalkOptions): WalkInit {
     const report: WalkInit['report'] = ({ blocks, bytes, totalBytes }, missing) => {
       onProgress?.({ blocks, bytes, totalBytes, ...(missing === undefined ? {} : { missing: missing.toString() }) })
     }
     const limits = this.#limits
     const parts = { sublevel: this.#sublevel, ledger: this.#ledger, leases: this.#leases, store: this.#store }
-    return { ...parts, room: this.#room, sweeps: this.#sweeps, limits, get, signal, now: this.#now, report }
+    return {
+      ...parts,
+      room: this.#room,
+      sweeps: this.#sweeps,
+      limits,
+      get,
+      signal,
+      isBackground,
+      now: this.#now,
+      report,
+    }
   }
 
   /** Ends an unpin: all rows of the root, then the note that they are to go. */

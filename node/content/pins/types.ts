@@ -48,6 +48,8 @@ export interface PinWalkProgress {
 }
 
 export interface PinWalkOptions {
+  /** Nobody waits for it: few blocks at a time, so that it holds up nothing else. */
+  isBackground?: boolean | undefined
   mode: PinMode
   /** Fetches what is missing; ends when its signal aborts. */
   get: GetBlock

@@ -1,10 +1,17 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import type { GetBlock } from '../dag.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { Semaphore } from '../semaphore.ts'
-import { MAX_PIN_CONCURRENCY, MIN_PIN_CONCURRENCY, PIN_AHEAD_BYTES, WIDE_BLOCK_BYTES } from './constants.ts'
+import {
+  BACKGROUND_PIN_CONCURRENCY,
+  MAX_PIN_CONCURRENCY,
+  MIN_PIN_CONCURRENCY,
+  PIN_AHEAD_BYTES,
+  WIDE_BLOCK_BYTES,
+} from './constants.ts'
 import { Frontier, type Wanted } from './frontier.ts'
 import type { Leases } from './leases.ts'
 import type { Ledger, Transaction } from './ledger.ts'
@@ -28,6 +35,7 @@ export interface WalkInit {
   limits: WalkLimits
   get: GetBlock
   signal: AbortSignal
+  isBackground?: boolean | undefined
   now: () => number
   /** Of all walks. */
   room: MemoryBudget
@@ -109,10 +117,9 @@ async function writeBlock(
  * @returns what the last of its steps has written, undefined when there was none
  */
 export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkInit): Promise<PinRecord | undefined> {
-  const failed = new AbortController()
+  const failed = new LinkedAbort(outer.signal)
   const ahead = new Ahead()
-  const signal = AbortSignal.any([outer.signal, failed.signal])
-  const init: WalkInit = { ...outer, signal, blockBytes: () => ahead.averageBytes }
+  const init: WalkInit = { ...outer, signal: failed.signal, blockBytes: () => ahead.averageBytes }
   const frontier = new Frontier(init.sublevel, root.bytes, begun === undefined)
   if (begun === undefined) frontier.add([asV1(root)], 0)
   const running = new Set<Wanted>()
@@ -144,7 +151,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
     if (next !== undefined) {
       running.add(next)
       void run(next)
-      if (running.size < ahead.blocks) continue
+      if (running.size < (init.isBackground === true ? BACKGROUND_PIN_CONCURRENCY : ahead.blocks)) continue
     } else if (ended !== before) {
       continue
     }
@@ -152,6 +159,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
     init.report(latest ?? NOTHING_YET, firstOf(running)?.cid)
     await changed.promise
   }
+  failed.unlink()
   init.signal.throwIfAborted()
   return latest
 }

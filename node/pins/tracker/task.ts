@@ -7,6 +7,8 @@ export type Aim = 'pin' | 'unpin'
 
 /** One pin on its way to be held, or to be held no more. */
 export interface Task {
+  /** made when somebody waits for it */
+  done?: AbortController
   pin: Wanted
   aim: Aim
   state: 'queued' | 'running' | 'failed'

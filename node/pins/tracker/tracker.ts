@@ -50,6 +50,12 @@ export class Tracker {
     return task && trackedOf(task, this.#now())
   }
 
+  /** Aborts when all is as it was last wanted. @returns undefined when it is so already */
+  doneSignal(cid: string): AbortSignal | undefined {
+    const task = this.#tasks.get(cid)
+    return task && (task.done ??= new AbortController()).signal
+  }
+
   /** CIDs of what is under way or failed. */
   cids(): Iterable<string> {
     return this.#tasks.keys()
@@ -207,6 +213,7 @@ export class Tracker {
     const { pins, fetch } = this.#init
     await pins.pin(CID.parse(pin.cid), {
       mode: pin.mode,
+      isBackground: pin.isBackground,
       get: fetch(pin, (problem) => (running.problem = problem)),
       signal: running.controller.signal,
       onProgress: (progress) => {
@@ -221,6 +228,7 @@ export class Tracker {
 
   #done(task: Task): void {
     this.#tasks.delete(task.pin.cid)
+    task.done?.abort()
     this.#init.onChange?.(task.pin.cid)
   }
 

@@ -13,6 +13,8 @@ export interface Wanted {
   readonly origins: readonly string[]
   /** peer ids of others that are likely to have it: who asked for it, and who is to hold it, too */
   readonly members?: readonly string[]
+  /** nobody waits for it */
+  readonly isBackground?: boolean
 }
 
 /** What becomes of a pin that is not yet as it should be. */

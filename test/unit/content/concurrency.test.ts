@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { Semaphore } from '../../../node/content/semaphore.ts'
 import { SharedTasks } from '../../../node/content/shared-tasks.ts'
+import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 
 const { signal } = new AbortController()
 
@@ -64,5 +65,14 @@ describe('SharedTasks', () => {
     two.abort(new Error('two'))
     expect(await asking[1]).to.have.property('message', 'two')
     expect(inner?.aborted).to.equal(true)
+  })
+
+  it('at its end cancels what runs, and starts nothing more', async () => {
+    const tasks = new SharedTasks<number>()
+    const ask = (key: string) =>
+      tasks.run(key, signal, (shared) => unlessAborted(new Promise(() => {}), shared)).catch(String)
+    const running = ask('one')
+    tasks.end(new Error('over'))
+    expect([await running, await ask('two')]).to.deep.equal(['Error: over', 'Error: over'])
   })
 })

@@ -243,4 +243,14 @@ describe('pins: tracker', () => {
     tracker.want(wanted(2))
     expect([calls.length, calls[0]!.options.signal.aborted]).to.deep.equal([1, true])
   })
+
+  it('tells who waits when a pin is done, and tells its walk when nobody does', async () => {
+    const { tracker, calls } = begin()
+    tracker.want({ cid: cids[0]!, mode: 'recursive', priority: 0, origins: [], isBackground: true })
+    const done = tracker.doneSignal(cids[0]!)!
+    expect([done.aborted, calls[0]!.options.isBackground]).to.deep.equal([false, true])
+    calls[0]!.finish()
+    await turn()
+    expect([done.aborted, tracker.doneSignal(cids[0]!)]).to.deep.equal([true, undefined])
+  })
 })

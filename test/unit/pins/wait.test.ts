@@ -56,4 +56,19 @@ describe('pins: waiting for copies', () => {
   it('goes on where a copy has failed and is tried again', async () => {
     expect(await wait([[copy('a', 'pinned'), copy('b', 'pin_error', 'quota')], whole], {})).to.equal('2 rows')
   })
+
+  it('looks again at once when the copy here is done, and then pauses as before', async () => {
+    const [done, stop] = [new AbortController(), new AbortController()]
+    let looks = 0
+    const look = async (): Promise<PinStatusDocument> => {
+      looks += 1
+      done.abort()
+      return { cid: 'cid', name: '', replicationMin: 1, replicationMax: 2, pinned: 1, copies: half }
+    }
+    const ended = collect(untilPinned(look, {}, stop.signal, done.signal)).catch(String)
+    // Microtasks alone: no timer can have fired.
+    for (let i = 0; i < 100; i++) await Promise.resolve()
+    stop.abort(new Error('enough'))
+    expect([await ended, looks]).to.deep.equal(['Error: enough', 2])
+  })
 })

@@ -53,6 +53,26 @@ describe('a local pin', () => {
     await checkSwept(pins, store, namesOf([strange]))
   })
 
+  it('in the background has two blocks under way, and else many', async () => {
+    const leaves = Array.from({ length: 20 }, (_, n) => rawBlock(`leaf ${n}`))
+    const wide = node('wide', leaves)
+    const mostAtOnce = async (isBackground: boolean): Promise<number> => {
+      const { pins, store } = await openIndex()
+      const fetch = new Mesh().add(wide, ...leaves).over(store)
+      let [underWay, most] = [0, 0]
+      const get: GetBlock = async (cid, signal) => {
+        most = Math.max(most, ++underWay)
+        await new Promise(setImmediate)
+        return fetch(cid, signal).finally(() => underWay--)
+      }
+      expect(await pins.pin(wide.cid, { mode: 'recursive', get, signal: NEVER, isBackground })).to.include({
+        blocks: 21,
+      })
+      return most
+    }
+    expect([await mostAtOnce(true), await mostAtOnce(false)]).to.deep.equal([2, 20])
+  })
+
   it('changes its mode both ways', async () => {
     const { pins, store } = await openIndex()
     const get = mesh().over(store)
