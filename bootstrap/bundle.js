@@ -31,7 +31,7 @@ export async function bundle() {
 /** For a package that is installed elsewhere, of what the compiler has made. */
 async function bundlePackage() {
   const { build } = await import('esbuild')
-  await build({ ...program('dist/node/main.js', PACKAGED), minifyWhitespace: true, minifySyntax: true })
+  await build(program('dist/node/main.js', PACKAGED))
 }
 
 const program = (entry, outdir, times = {}) => ({
@@ -43,6 +43,10 @@ const program = (entry, outdir, times = {}) => ({
   format: 'esm',
   platform: 'node',
   target: 'node22',
+  // V8 keeps the source in memory, at two bytes a character where a comment has one that is not ASCII. Names stay, for stacks.
+  minifyWhitespace: true,
+  minifySyntax: true,
+  lineLimit: 500,
   logLevel: 'error',
   external: APART,
   plugins: [sources(outdir, times), lazyBuiltins],
@@ -74,6 +78,10 @@ const sources = (outdir, times) => ({
       const loader = extname(path).slice(1)
       return { loader, contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', here) }
     })
+    // Zod's messages in other languages, which every command would load.
+    build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
+      path: join(resolveDir, '../locales/en.js'),
+    }))
     build.onResolve({ filter: /\/helia-class\.[jt]s$/ }, () => ({
       path: join(root, 'node_modules/helia/dist/src/helia.js'),
     }))
