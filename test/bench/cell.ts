@@ -3,9 +3,10 @@ import { ThreeEtcds } from './cell-etcd.ts'
 import { ThreeNodes } from './cell-nodes.ts'
 import { batchedEntries } from './cell-batched.ts'
 import { raftMessages } from './raft-messages.ts'
-import { quantile, type Bench, type Figure } from './figure.ts'
+import { heldAgainst, inTurns, median, quantile, type Bench, type Figure } from './figure.ts'
 
-const LOAD_MS = 8_000
+const ROUNDS = 5
+const LOAD_MS = 3_000
 /** For either side: until then V8 has not compiled what the load needs, and a cell that has run for a day has. */
 const WARM_MS = 20_000
 const MANY = 64
@@ -14,55 +15,58 @@ const KILLS = Number(process.env.BENCH_KILLS ?? 10)
 
 /** The cell over real processes with fsync, and etcd in the same run when it is asked for. */
 export const benchCell: Bench = async (peers) => {
-  const ours = await ourFigures()
-  const etcd = peers.has('etcd') ? ThreeEtcds.version() : undefined
-  const theirs = etcd === undefined ? [] : await etcdFigures()
-  const remarks = peers.has('etcd') && etcd === undefined ? ['No etcd on the PATH: `apt install etcd-server`.'] : []
-  if (etcd !== undefined) {
-    remarks.push(`etcd ${etcd} was asked over its HTTP gateway by the same client; its gRPC clients are faster.`)
+  const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
+  const remarks = [
+    `Writes: medians of ${ROUNDS} rounds of ${LOAD_MS / 1000} s in turn, after ${WARM_MS / 1000} s of load.`,
+  ]
+  if (version !== undefined)
+    remarks.push(
+      `Ratios are to the HTTP gateway of etcd ${version}, asked by the same client as the cell. Its gRPC is asked over one connection of Node's HTTP/2.`,
+    )
+  else if (peers.has('etcd')) remarks.push('No etcd on the PATH: `apt install etcd-server`.')
+  return {
+    figures: [...(await processFigures(version !== undefined)), await raftMessages(), await batchedEntries()],
+    remarks,
   }
-  const withPeer = ours.map((figure) => heldAgainst(figure, theirs))
-  return { figures: [...withPeer, ...theirs, await raftMessages(), await batchedEntries()], remarks }
 }
 
-async function ourFigures(): Promise<Figure[]> {
+async function processFigures(withEtcd: boolean): Promise<Figure[]> {
   const nodes = await ThreeNodes.start()
+  let etcds: ThreeEtcds | undefined
   try {
-    const write = await nodes.writer(await nodes.leader())
-    const figures = await loads('cell', write)
-    return [...figures, ...(await elections(nodes))]
+    if (withEtcd) etcds = await ThreeEtcds.start()
+    const writers = { cell: await nodes.writer(await nodes.leader()), ...(await etcds?.leaderWriters()) }
+    for (const write of Object.values(writers)) await load(write, MANY, WARM_MS)
+    return [...(await loads(writers, 1)), ...(await loads(writers, MANY)), ...(await elections(nodes))]
   } finally {
-    await nodes.close()
+    await Promise.all([nodes.close(), etcds?.close()])
   }
 }
 
-async function etcdFigures(): Promise<Figure[]> {
-  const etcds = await ThreeEtcds.start()
-  try {
-    return await loads('etcd', await etcds.leaderWriter())
-  } finally {
-    await etcds.close()
-  }
-}
-
-async function loads(who: string, write: Write): Promise<Figure[]> {
-  await load(write, MANY, WARM_MS)
-  const one = await load(write, 1, LOAD_MS)
-  const many = await load(write, MANY, LOAD_MS)
-  return [...loadFigures(`${who}, one client`, one), ...loadFigures(`${who}, ${MANY} clients`, many)]
-}
-
-function loadFigures(who: string, { perSecond, p50, p99 }: Load): Figure[] {
+async function loads(writers: Record<string, Write>, clients: number): Promise<Figure[]> {
+  const sides = Object.entries(writers).map(([who, write]) => [who, () => load(write, clients, LOAD_MS)] as const)
+  const measured = await inTurns(ROUNDS, Object.fromEntries(sides))
+  const by = clients === 1 ? 'one client' : `${clients} clients`
+  const [ours = [], gateway = [], grpc = []] = Object.entries(measured).map(([who, rounds]) =>
+    loadFigures(`${who}, ${by}`, rounds),
+  )
   return [
-    { name: `${who}: writes of 256 B`, value: Math.round(perSecond), unit: 'writes/s' },
-    { name: `${who}: latency p50`, value: p50, unit: 'ms' },
-    { name: `${who}: latency p99`, value: p99, unit: 'ms' },
+    ...ours.map((figure, at) => heldAgainst(figure, gateway[at], figure.unit === 'ms' ? '≤' : '≥')),
+    ...gateway,
+    ...grpc,
   ]
 }
 
-function heldAgainst(figure: Figure, theirs: readonly Figure[]): Figure {
-  const baseline = figure.name.replace(/^cell/, 'etcd')
-  return theirs.some(({ name }) => name === baseline) ? { ...figure, baseline } : figure
+function loadFigures(who: string, rounds: readonly Load[]): Figure[] {
+  return [
+    {
+      name: `${who}: writes of 256 B`,
+      value: Math.round(median(rounds, ({ perSecond }) => perSecond)),
+      unit: 'writes/s',
+    },
+    { name: `${who}: latency p50`, value: median(rounds, ({ p50 }) => p50), unit: 'ms' },
+    { name: `${who}: latency p99`, value: median(rounds, ({ p99 }) => p99), unit: 'ms' },
+  ]
 }
 
 /** From the kill of the leader to the next acknowledged write, through a node that lives. */

@@ -49,11 +49,17 @@ export async function gcFigures(): Promise<Figure[]> {
     const removedPerSecond = await swept
     await pins.close()
     await store.close()
-    const [before, during] = [quantile(calm, 0.99), quantile(busy, 0.99)]
+    const [before, during] = [quantile(calm.reads, 0.99), quantile(busy.reads, 0.99)]
     return [
       { name: 'gc over a million blocks: reads during it, p99', value: during, unit: 'ms' },
       { name: 'gc over a million blocks: reads before it, p99', value: before, unit: 'ms' },
       { name: 'gc over a million blocks: reads, p99', value: during / before, unit: '× calm', target: '≤ 2' },
+      {
+        name: 'gc over a million blocks: a read and a pause of 1 ms, p99',
+        value: quantile(busy.cycles, 0.99) / quantile(calm.cycles, 0.99),
+        unit: '× calm',
+        target: '≤ 2',
+      },
       { name: 'gc over a million blocks, with reads: removed', value: Math.round(removedPerSecond), unit: 'blocks/s' },
     ]
   } finally {
@@ -95,17 +101,18 @@ async function sublevelBatches(writes: Iterable<Write>, write: (writes: Write[])
   await write(batch)
 }
 
-/** @returns how long each read took, ms */
-async function readFor(store: BlockStore, ms: number): Promise<number[]> {
+/** @returns how long each read took, ms; and with the pause after it, which shows an event loop that is held up */
+async function readFor(store: BlockStore, ms: number): Promise<{ reads: number[]; cycles: number[] }> {
   const until = performance.now() + ms
-  const times: number[] = []
+  const times = { reads: [] as number[], cycles: [] as number[] }
   const reader = async (): Promise<void> => {
     while (performance.now() < until) {
       const cid = cidOf(HELD_SHARE * Math.floor((Math.random() * BLOCKS) / HELD_SHARE))
       const began = performance.now()
       await collect(store.get(cid))
-      times.push(performance.now() - began)
+      times.reads.push(performance.now() - began)
       await delay(1)
+      times.cycles.push(performance.now() - began)
     }
   }
   await Promise.all(Array.from({ length: READERS }, reader))

@@ -8,6 +8,7 @@ import { CID } from 'multiformats/cid'
 import { addFiles, collectAll, type ContentNode } from '../helpers/content-node.ts'
 import type { TestLibp2p } from '../helpers/libp2p-pair.ts'
 import { syncedWriteSpeed } from './content-disk.ts'
+import { daemonFigures } from './content-daemons.ts'
 import { startPlainHelia } from './content-helia.ts'
 import { startDurableNode } from './content-node.ts'
 import { quantile, type Bench, type Figure, type Report } from './figure.ts'
@@ -51,8 +52,9 @@ export const benchContent: Bench = async (peers) => {
     small: Math.max(...fetched.map(({ small }) => small)),
   }
   const kubo = peers.has('kubo') ? await besideKubo() : { figures: [], remarks: [] }
+  const daemons = await daemonFigures(peers)
   const remarks = [
-    'Ours is on the disk when it is counted; Helia on blockstore-fs syncs nothing. Both over the same libp2p.',
+    'Ours is on the disk when it is counted; Helia on blockstore-fs syncs nothing. Both over the same libp2p, from a holder that has just started from its sources.',
   ]
   return {
     figures: [
@@ -60,8 +62,9 @@ export const benchContent: Bench = async (peers) => {
       ...fetchFigures('content', ours, 'plain Helia'),
       ...fetchFigures('plain Helia', helia),
       ...kubo.figures,
+      ...daemons.figures,
     ],
-    remarks: [...remarks, ...kubo.remarks],
+    remarks: [...remarks, ...kubo.remarks, ...daemons.remarks],
   }
 }
 

@@ -18,7 +18,7 @@ export interface Report {
 }
 
 /** Other programs that a group can be held against, each an option of that name; never a dependency. */
-export const PEERS = ['numpy', 'etcd', 'kubo', 'cometbft'] as const
+export const PEERS = ['numpy', 'etcd', 'kubo', 'iroh', 'cometbft'] as const
 export type Peer = (typeof PEERS)[number]
 
 /** Measures one group in a fresh process, beside those of the peers that are asked for. */
@@ -28,6 +28,27 @@ export type Bench = (peers: ReadonlySet<Peer>) => Promise<Figure[] | Report>
 export function quantile(values: readonly number[], share: number): number {
   const sorted = values.toSorted((a, b) => a - b)
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? NaN
+}
+
+/** Measures each side once in every round: a slow minute of the machine then hits all. @returns the rounds of each */
+export async function inTurns<T>(
+  rounds: number,
+  sides: Record<string, () => Promise<T>>,
+): Promise<Record<string, T[]>> {
+  const measured: Record<string, T[]> = {}
+  for (let round = 0; round < rounds; round++)
+    for (const [name, measure] of Object.entries(sides)) (measured[name] ??= []).push(await measure())
+  return measured
+}
+
+export function median<T>(rounds: readonly T[], of: (round: T) => number): number {
+  return quantile(rounds.map(of), 0.5)
+}
+
+/** Asks of a figure that it is at most, or at least, so many times that of a peer, where that was measured. */
+export function heldAgainst(figure: Figure, peer: Figure | undefined, bound: '≤' | '≥', times = 1): Figure {
+  if (peer === undefined) return figure
+  return { ...figure, baseline: peer.name, target: `${bound} ${Number((times * peer.value).toPrecision(4))}` }
 }
 
 /** @returns undefined when nothing is asked for */

@@ -23,7 +23,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
 const COMPANIONS: Record<string, string> = { content: 'pins' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** Of one group; on idle cores all take a few minutes. */
-const LONGEST_MS = 600_000
+const LONGEST_MS = 900_000
 
 type Measured = Record<string, Report | { error: string }>
 

@@ -48,7 +48,7 @@ async function benchHundredNodes(): Promise<Figure[]> {
     const delivered = () => topics.reduce((sum, topic) => sum + topic.delivered.length, 0)
     await until(() => delivered() === due, 10_000).catch(() => undefined)
     return [
-      { name: '100 nodes in one process: start to gossip mesh', value: readyMs / 1000, unit: 's', target: '≤ 60' },
+      { name: '100 nodes in one process: start to gossip mesh', value: readyMs / 1000, unit: 's', target: '≤ 30' },
       { name: '100 nodes, a report per 10 s: delivered', value: (100 * delivered()) / due, unit: '%', target: '100' },
       { name: '100 nodes: RSS', value: process.memoryUsage().rss / 1_048_576, unit: 'MiB' },
     ]

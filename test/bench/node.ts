@@ -32,7 +32,7 @@ export async function benchNode(): Promise<Figure[]> {
         target: '≤ 150',
       },
       { name: '`kairos status`, the whole process, worst', value: Math.max(...answers), unit: 'ms' },
-      { name: 'idle full node, RSS 20 s after its start', value: fullMb, unit: 'MB', target: '≤ 160' },
+      { name: 'idle full node, RSS 20 s after its start', value: fullMb, unit: 'MB', target: '≤ 100' },
       { name: 'idle light node, RSS 20 s after its start', value: lightMb, unit: 'MB', target: '≤ 130' },
     ]
   } finally {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { RealCell } from '../helpers/cell.ts'
 import { gcFigures } from './content-gc.ts'
-import { quantile, type Bench, type Figure, type Report } from './figure.ts'
+import { median, type Bench, type Figure, type Report } from './figure.ts'
 import { clusterVersion } from './kubo-cluster.ts'
 import { measureInside } from './kubo-peers.ts'
 import { kuboVersion } from './kubo.ts'
@@ -22,7 +22,8 @@ export const benchPins: Bench = async (peers) => {
   const ours = await cellFigures()
   const theirs = peers.has('kubo') ? await besideCluster() : { figures: [], remarks: [] }
   const figures = [...ours, ...theirs.figures, ...(await millionFigures()), ...(await gcFigures())]
-  return { figures, remarks: theirs.remarks }
+  const remark = 'A copy counts when it is on the disk. The DHT is told of it later, some 250 roots a second.'
+  return { figures, remarks: [remark, ...theirs.remarks] }
 }
 
 function besideCluster(): Promise<Report> {
@@ -38,11 +39,10 @@ function besideCluster(): Promise<Report> {
 }
 
 function fewFigures(who: string, rounds: readonly PinRates[]): Figure[] {
-  const median = (of: (rates: PinRates) => number): number => quantile(rounds.map(of), 0.5)
   const name = `${who}: ${FEW} of 1 KiB by ${FEW_CLIENTS} clients`
   return [
-    { name: `${name}, committed`, value: median(({ committed }) => committed), unit: 'pins/s' },
-    { name: `${name}, three copies seen pinned`, value: median(({ held }) => held), unit: 'pins/s' },
+    { name: `${name}, committed`, value: median(rounds, ({ committed }) => committed), unit: 'pins/s' },
+    { name: `${name}, three copies seen pinned`, value: median(rounds, ({ held }) => held), unit: 'pins/s' },
   ]
 }
 
@@ -63,7 +63,7 @@ async function cellFigures(): Promise<Figure[]> {
         name: 'pins: imported, of 1 KiB, three copies seen pinned',
         value: ingest.held,
         unit: 'pins/s',
-        target: '≥ 500',
+        target: '≥ 2000',
       },
       { name: `pins: added by ${CLIENTS} clients, committed by three nodes`, value: asked.committed, unit: 'pins/s' },
       { name: `pins: added by ${CLIENTS} clients, three copies seen pinned`, value: asked.held, unit: 'pins/s' },
