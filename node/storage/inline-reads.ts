@@ -1,5 +1,5 @@
 /** What reads may take of one turn of the event loop. */
-const TURN_MS = 2
+const TURN_MS = 1
 /** A read that takes longer has waited for the disk. */
 const SLOW_READ_MS = 5
 /** After a slow read all go to the thread pool for so many times as long: a slow disk holds the event loop 2 % of the time. */

@@ -25,7 +25,7 @@ export async function benchMesh(peers: ReadonlySet<Peer>): Promise<Report> {
   const isMissing = peers.has('cometbft') && version === undefined
   const remarks = isMissing ? ['CometBFT was asked for, but there is no `cometbft` on the PATH.'] : []
   const figures = [...(await localMesh()), ...blocks, await tenInOneProcess(), ...(await recordFigures())]
-  const method = `Local mesh: medians of ${ROUNDS} starts. Validators: all blocks and commands of ${ROUNDS} fresh meshes of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands; so the p99 of commands is the slowest one.`
+  const method = `Local mesh: medians of ${ROUNDS} starts. Validators: all blocks and commands of ${ROUNDS} fresh meshes of each side, in turn, each with ${MEASURE_MS / 1000} s of blocks and ${TRANSACTIONS} commands; so the p99 of commands is the slowest one. Commands come after the blocks, often while our validators pin their first 256 epochs.`
   return { figures, remarks: [method, ...remarks] }
 }
 

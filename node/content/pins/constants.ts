@@ -8,7 +8,7 @@ export const PIN_ROOM_STALL_MS = 1_000
 export const MIN_PIN_CONCURRENCY = 32
 export const MAX_PIN_CONCURRENCY = 128
 /** Of a pin in the background. */
-export const BACKGROUND_PIN_CONCURRENCY = 2
+export const BACKGROUND_PIN_CONCURRENCY = 16
 /** Links from the root to a block. The walk needs no memory for depth; an endless chain needs an end. */
 export const MAX_DAG_DEPTH = 1024
 /** Links that one pin follows, repeated ones too, so its blocks and its rows on disk are fewer than this. */
