@@ -1,9 +1,9 @@
 // The program and its libraries in a few large files: to find, read and link three thousand small ones takes half of a
 // node's start. `npm install` makes them; `node/bin.js` starts them for as long as nothing has changed since.
-// In a single one a node starts no sooner, and a small command takes three times as long.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { extname, join, relative } from 'node:path'
 import { folder, freshBundle, madeOf, root } from '../node/fresh-bundle.js'
+import { bundleScript } from './bundle-script.js'
 
 /** Changes with whatever npm installs. */
 const INSTALLED = 'node_modules/.package-lock.json'
@@ -11,6 +11,9 @@ const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
 /** They load files of their own, by where they lie. */
 const APART = ['classic-level', 'pino']
+/** `require` is for the libraries that are CommonJS. */
+const BANNER = `import { createRequire } from 'node:module'
+const require = createRequire(import.meta.url), importUnbundled = (url) => import(url);`
 
 /** Does nothing where esbuild is not installed: a node then starts from its sources. */
 export async function bundle() {
@@ -22,7 +25,7 @@ export async function bundle() {
   // Otherwise Node reads each file to find out.
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   const times = { [INSTALLED]: statSync(join(root, INSTALLED)).mtimeMs }
-  await build(program('node/main.ts', folder, times))
+  await buildBoth(build, program('node/main.ts', folder, times))
   removeOld()
   writeFileSync(`${madeOf}.new`, JSON.stringify(times))
   renameSync(`${madeOf}.new`, madeOf)
@@ -31,7 +34,12 @@ export async function bundle() {
 /** For a package that is installed elsewhere, of what the compiler has made. */
 async function bundlePackage() {
   const { build } = await import('esbuild')
-  await build(program('dist/node/main.js', PACKAGED))
+  await buildBoth(build, program('dist/node/main.js', PACKAGED))
+}
+
+async function buildBoth(build, options) {
+  await build(options)
+  await bundleScript(build, options)
 }
 
 const program = (entry, outdir, times = {}) => ({
@@ -50,11 +58,10 @@ const program = (entry, outdir, times = {}) => ({
   logLevel: 'error',
   external: APART,
   plugins: [sources(outdir, times), lazyBuiltins],
-  // For those of the libraries that are CommonJS.
-  banner: { js: "import{createRequire}from'node:module';const require=createRequire(import.meta.url);" },
+  banner: { js: BANNER },
 })
 
-/** A node that runs may still load a part of the bundle that it was started from. */
+/** A command that runs may still load a part of the bundle that it was started from. */
 function removeOld() {
   for (const name of readdirSync(folder)) {
     const file = join(folder, name)
@@ -73,10 +80,12 @@ const sources = (outdir, times) => ({
   setup(build) {
     build.onLoad({ filter: /\.[jt]s$/ }, ({ path }) => {
       if (path.includes('node_modules')) return undefined
-      times[relative(root, path)] = statSync(path).mtimeMs
+      times[relative(root, path)] ??= statSync(path).mtimeMs
       const here = `new URL(${JSON.stringify(relative(outdir, path))}, import.meta.url).href`
       const loader = extname(path).slice(1)
-      return { loader, contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', here) }
+      const text = readFileSync(path, 'utf8').replaceAll('import.meta.url', here)
+      // A script cannot import by itself.
+      return { loader, contents: text.replaceAll('import(/* webpackIgnore', 'importUnbundled(/*') }
     })
     // Zod's messages in other languages, which every command would load.
     build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
@@ -100,8 +109,10 @@ const lazyBuiltins = {
     }))
     build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
       contents: `
+        let loaded
+        const load = () => (loaded ??= process.getBuiltinModule('${path}'))
         for (const name of ${JSON.stringify(Object.keys(process.getBuiltinModule(path)))})
-          Object.defineProperty(exports, name, { enumerable: true, get: () => process.getBuiltinModule('${path}')[name] })`,
+          Object.defineProperty(exports, name, { enumerable: true, get: () => load()[name] })`,
     }))
   },
 }

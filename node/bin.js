@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // Plain JavaScript that an old Node can read: it may be started by any Node from 18 on and goes on
 // with the one that came along as the npm package `node`.
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import module, { createRequire } from 'node:module'
 import { constants } from 'node:os'
@@ -17,12 +16,14 @@ if (isNewEnough(process.versions.node)) {
   if (cache) module.enableCompileCache?.(cache)
   const source = new URL('./main.ts', import.meta.url)
   // Without the source this is the published package, which brings its own build.
-  const entry = existsSync(source) ? (freshBundle() ?? source) : new URL('../dist/program/main.js', import.meta.url)
-  await import(entry.href)
+  const bundle = existsSync(source) ? freshBundle() : new URL('../dist/program/main.js', import.meta.url)
+  // Both are the whole program: a `run` that is no verb does no harm.
+  if (bundle === undefined || !process.argv.includes('run')) await import((bundle ?? source).href)
+  else await import('./run-script.js').then(({ runScript }) => runScript(new URL('script.js', bundle)))
 } else {
   const bundled = bundledNode()
   if (bundled === undefined) refuse()
-  else runUnder(bundled)
+  else await runUnder(bundled)
 }
 
 function isNewEnough(version) {
@@ -49,7 +50,8 @@ function bundledNode() {
   }
 }
 
-function runUnder(bundled) {
+async function runUnder(bundled) {
+  const { spawn } = await import('node:child_process')
   const args = ['--disable-warning=ExperimentalWarning', fileURLToPath(import.meta.url), ...process.argv.slice(2)]
   const child = spawn(bundled, args, { stdio: 'inherit' })
   // A terminal signals both processes; `kairos run` takes two signals at once for one.

@@ -1,5 +1,5 @@
-import { flushCompileCache } from 'node:module'
 import type { RunningNode } from '../node.ts'
+import { saveCode } from '../host/code-cache.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { collectGarbage, fixHeapGrowth } from '../host/heap.ts'
 import type { Io } from '../cli/io.ts'
@@ -47,7 +47,7 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
  * would hold 40 MB of empty heap ready for the like, which a running node never does again.
  */
 function endLoading(): void {
-  flushCompileCache()
+  saveCode()
   // Not sooner: under other flags V8 takes nothing from the compile cache.
   fixHeapGrowth()
   collectGarbage('major')

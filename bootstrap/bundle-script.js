@@ -1,0 +1,60 @@
+// The program once more, as one script for `kairos run`: only a script's code can be cached after it ran, and a node needs
+// most of it. A small command would take longer to read it than to load its own few files.
+import { renameSync, writeFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
+import { dirname, join } from 'node:path'
+
+const ENTRY = `
+  import { onSaveCode } from './host/code-cache'
+  onSaveCode(saveScript)
+  await import('./main')`
+
+/**
+ * @param build - esbuild's
+ * @param options - as for the bundle of modules
+ */
+export async function bundleScript(build, { entryPoints: [main], outdir, external, plugins, ...options }) {
+  const { outputFiles } = await build({
+    ...options,
+    stdin: { contents: ENTRY, resolveDir: join(options.absWorkingDir, dirname(main)) },
+    write: false,
+    splitting: false,
+    define: { 'import.meta.url': 'scriptUrl' },
+    plugins: [...plugins, required(external)],
+    // As `node/run-script.js` calls it.
+    banner: { js: "(async function(require,scriptUrl,importUnbundled,saveScript){'use strict';" },
+    footer: { js: '})' },
+  })
+  const file = join(outdir, 'script.js')
+  const unfinished = `${file}.${process.pid}`
+  writeFileSync(unfinished, inAscii(outputFiles[0].text))
+  renameSync(unfinished, file)
+}
+
+/** esbuild leaves other characters in regular expressions; one of them doubles what the source takes in memory. */
+function inAscii(code) {
+  return code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+/** A script has no import statements: what stays outside it is required. */
+const required = (external) => ({
+  name: 'required',
+  setup(build) {
+    build.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) => {
+      if (!isBuiltin(path) && !external.includes(path)) return undefined
+      return kind === 'require-call' ? { path, external: true } : { path, namespace: 'required' }
+    })
+    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
+      contents: isBuiltin(path) ? exportsOf(path) : `module.exports = require('${path}')`,
+    }))
+  },
+})
+
+/** Only those that are used are read: some load more of Node. */
+function exportsOf(builtin) {
+  const names = Object.keys(process.getBuiltinModule(builtin))
+  return `
+    const loaded = require('${builtin}')
+    export default loaded
+    ${names.map((name) => `export const ${name} = /* @__PURE__ */ Reflect.get(loaded, '${name}')`).join('\n')}`
+}
