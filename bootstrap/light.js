@@ -94,19 +94,5 @@ const inBrowser = {
       loader: 'ts',
       contents: readFileSync(path, 'utf8').replace(`import { z } from 'zod'`, `import * as z from 'zod'`),
     }))
-    oneOfEach(build, 'protons-runtime')
   },
-}
-
-/** Where another version lies at the top of node_modules, npm gives each package that needs it a copy of its own. */
-function oneOfEach(build, name) {
-  const first = new Map()
-  build.onResolve({ filter: new RegExp(`^${name}$`) }, async ({ path, resolveDir, kind, pluginData }) => {
-    if (pluginData === first) return undefined
-    const found = await build.resolve(path, { resolveDir, kind, pluginData: first })
-    const [folder] = found.path.split(`${name}/dist/`)
-    const { version } = JSON.parse(readFileSync(join(folder, name, 'package.json'), 'utf8'))
-    if (!first.has(version)) first.set(version, found)
-    return first.get(version)
-  })
 }
