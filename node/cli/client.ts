@@ -5,14 +5,14 @@ import { createInterface } from 'node:readline'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { ERROR_TRAILER } from '../http/answer.ts'
 import type { ErrorBody } from '../host/errors.ts'
-import { queryOf } from '../http/query-text.ts'
-import { JSON_TYPE, type DocumentOf, type GivenParams, type Route, type RowOf } from '../http/route.ts'
+import { queryOf } from '../http/query-of.ts'
+import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
 import type { Io } from './io.ts'
 
 /** The running node, as verbs see it: through its HTTP API only. */
 export interface Client {
   /** The one document that a route answers with. */
-  ask<R extends Route>(route: R, params?: GivenParams<R>): Promise<DocumentOf<R>>
+  ask<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): Promise<DocumentOf<R>>
   /** Rows of a stream, until it ends or `--timeout` is over. */
   rows<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
   bytes<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<Uint8Array>
@@ -35,7 +35,7 @@ interface Access {
 /** Where the node listens: flag, variable, or the files of the node's own directory. */
 export function createClient(io: Io): Client {
   let known: Promise<Access> | undefined
-  const open = async (route: Route, params: object = {}): Promise<IncomingMessage> => {
+  const open = async (route: Endpoint, params: object = {}): Promise<IncomingMessage> => {
     known ??= findNode(io)
     const takesJson = route.accepts.includes(JSON_TYPE)
     const target = takesJson ? route.path : targetOf(route, params)
@@ -114,7 +114,7 @@ function checkedUrl(url: string): string {
 }
 
 /** Of a route that ends with `/*` the parameter `rest` stands there. */
-function targetOf({ path }: Route, params: { rest?: string }): string {
+function targetOf({ path }: Endpoint, params: { rest?: string }): string {
   if (!path.endsWith('/*')) return `${path}${queryOf(params)}`
   const { rest = '', ...query } = params
   return `${path.slice(0, -1)}${rest.split('/').map(encodeURIComponent).join('/')}${queryOf(query)}`

@@ -7,30 +7,12 @@ type Kind = 'number' | 'boolean' | 'list' | 'object' | 'text'
 const TRUE_OR_FALSE = z.stringbool()
 
 /**
- * Parameters as text, as the OpenAPI document declares them: a list between commas, an object as JSON.
- *
- * @returns `?…`, or nothing where there is none
- */
-export function queryOf(params: object): string {
-  const given = Object.entries(params).flatMap(([name, value]): [string, string][] =>
-    value === undefined ? [] : [[name, textOf(value)]],
-  )
-  const query = new URLSearchParams(given).toString()
-  return query === '' ? '' : `?${query}`
-}
-
-/**
  * The reverse of `queryOf`; text that is no number or the like stays text, so that the schema refuses it.
  *
  * @throws {CodedError} E_PARAMETER for what should be JSON and is not
  */
 export function readQuery(params: z.ZodObject, query: URLSearchParams): Record<string, unknown> {
   return Object.fromEntries([...query].map(([name, text]) => [name, valueOf(params.shape[name], name, text)]))
-}
-
-function textOf(value: unknown): string {
-  if (Array.isArray(value)) return value.join(',')
-  return typeof value === 'object' ? JSON.stringify(value) : String(value)
 }
 
 function valueOf(schema: z.core.$ZodType | undefined, name: string, text: string): unknown {

@@ -47,6 +47,9 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   produces: readonly string[]
 }
 
+/** What a client must know of a route. */
+export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts'>
+
 type RouteInit<P extends z.ZodObject, A extends Answers> = Omit<Route<P, A>, 'accepts' | 'produces'> & {
   accepts?: readonly string[]
 }

@@ -1,5 +1,6 @@
 import type { StatusDocument } from './schemas.ts'
-import { showStatus } from './routes.ts'
+import { STATUS } from './endpoint.ts'
+import type { showStatus } from './routes.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { createClient } from '../cli/client.ts'
 import { summaryText } from '../cell/text.ts'
@@ -19,7 +20,7 @@ export const register: Register = (program, io) => {
     .action(async (flags: { watch?: true; every: number }) => {
       const client = createClient(io)
       await watch(io, flags, async () => {
-        const status = await client.ask(showStatus)
+        const status = await client.ask<typeof showStatus>(STATUS)
         io.exitCode = status.ready ? EXIT.ok : EXIT.unhealthy
         return { document: status, text: (width) => describe(status, width) }
       })

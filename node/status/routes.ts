@@ -3,6 +3,7 @@ import { finding } from '../host/findings.ts'
 import { defineRoute, EVENTS_TYPE } from '../http/route.ts'
 import { nothing } from '../http/shapes.ts'
 import { nodeDocument, readinessDocument, statusDocument, versionDocument } from './schemas.ts'
+import { STATUS } from './endpoint.ts'
 
 export const showAlive = defineRoute({
   method: 'GET',
@@ -50,8 +51,7 @@ export const showVersion = defineRoute({
 })
 
 export const showStatus = defineRoute({
-  method: 'GET',
-  path: '/api/v1/status',
+  ...STATUS,
   policy: 'read',
   summary: 'The mesh as this node sees it.',
   params: nothing,
