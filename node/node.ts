@@ -93,6 +93,7 @@ export async function startNode({ paths, config, log }: NodeInit): Promise<Runni
   await node.startPins()
   await node.startFeatures()
   const api = await node.startApi()
+  node.started.resolve()
   const { self, meshId } = node.membership
   node.events.publish('node', { state: 'started' })
   node.main.info('node started', { peerId: self.peerId, mesh: meshId, role: self.role, cell: self.cell, api })
@@ -110,6 +111,8 @@ class Core {
   readonly life = new Lifecycle((service, error) => {
     this.main.error('a service did not stop cleanly', { service, error })
   })
+  /** Resolved when all parts run. */
+  readonly started = Promise.withResolvers<void>()
   readonly #stopped = Promise.withResolvers<void>()
   #hasFailed = false
   /** Resolved with the agreed state of the cell, which admission asks from then on. */
@@ -247,6 +250,7 @@ class Core {
         heads: () => this.#heads(),
         // Before there is a store to ask, nothing is dropped.
         holds: async (root) => (await (this.#content as Content | undefined)?.has(root).catch(() => true)) ?? true,
+        started: this.started.promise,
         onVerdict: gossipCounter(metrics),
         logger: log,
         userAgent: `kairos/${version().version}`,

@@ -10,6 +10,7 @@ import { dhtService } from './dht.ts'
 import { encrypterOf } from './encrypter.ts'
 import { gossipService } from './gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
+import { usePlainLocks } from './peer-locks.ts'
 import { noteProtocolsOnce } from './peer-protocols.ts'
 import { relayServer, relayTransport } from './relay.ts'
 import type { NetworkInit } from './types.ts'
@@ -48,7 +49,7 @@ export async function assembleLibp2p(
     transports: relay === 'serve' ? base.transports : [...base.transports, await relayTransport()],
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
-      ...baseServices(),
+      ...baseServices(init.started),
       pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score }),
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces }),
       ...(relay === 'serve' ? { relay: await relayServer(config.relay) } : {}),
@@ -56,6 +57,7 @@ export async function assembleLibp2p(
     ...(init.metrics === undefined ? {} : { metrics: init.metrics }),
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  usePlainLocks(libp2p.peerStore)
   noteProtocolsOnce(libp2p)
   mergeAddressesOnce(libp2p)
   libp2p.getPeers = () => connectedPeers(libp2p)

@@ -1,4 +1,4 @@
-import type { ComponentLogger, Libp2p } from '@libp2p/interface'
+import type { ComponentLogger, Connection, IdentifyResult, Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
@@ -25,6 +25,7 @@ export class DhtDiscovery implements Service {
   readonly name = 'neighbourhood'
   readonly #init: DhtDiscoveryInit
   readonly #stopped = new AbortController()
+  readonly #identified = new WeakSet<Connection>()
   #timer: NodeJS.Timeout | undefined
   #isSettling = false
   #isLooking = false
@@ -44,9 +45,12 @@ export class DhtDiscovery implements Service {
     clearTimeout(this.#timer)
   }
 
-  readonly #soon = (): void => {
-    if (this.#isLooking) this.#isDue = true
-    else this.#lookIn(SETTLE_MS)
+  readonly #soon = ({ detail: { connection } }: CustomEvent<IdentifyResult>): void => {
+    // A peer identifies itself again with each protocol or address that it gains.
+    const isNew = !this.#identified.has(connection)
+    this.#identified.add(connection)
+    if (this.#isLooking) this.#isDue ||= isNew
+    else if (isNew) this.#lookIn(SETTLE_MS)
   }
 
   #lookIn(ms: number): void {

@@ -1,4 +1,4 @@
-import type { StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
+import type { AbortOptions, Connection, PeerId, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, Selectors, Validators } from '@libp2p/kad-dht'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { sender, type DhtNamespace } from './dht-datastore.ts'
@@ -11,6 +11,11 @@ export interface DhtInit {
 
 /** Peers that a record is kept by, those closest to its key. */
 export const BUCKET_SIZE = 20
+
+/** Up to twice that, so that nodes which start together do not refresh together. */
+const FIRST_REFRESH_MS = 60_000
+/** For so long a handshake stands for a ping. */
+const FRESH_MS = 10_000
 
 export function dhtProtocol(meshId: string): string {
   return `/kairos/${meshId}/kad/1.0.0`
@@ -34,7 +39,38 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     incomingMessageTimeout: 5_000,
     datastorePrefix: '/dht',
   })
-  return (components) => create(withSender(components))
+  return (components) => refreshingLater(create(withFewerPings(withSender(components))))
+}
+
+/** What kad-dht's refresh of its table has, though its types do not say so. */
+interface Refresh {
+  afterStart(): Promise<void>
+  refreshTable(force: boolean): void
+  /** cleared when it stops */
+  refreshTimeoutId: NodeJS.Timeout
+}
+
+/** At its start kad-dht looks up its own key and random ones, and dials whom it asks. The random ones can wait. */
+function refreshingLater(dht: KadDHT): KadDHT {
+  const { routingTableRefresh: refresh } = dht as unknown as { routingTableRefresh: Refresh }
+  refresh.afterStart = async () => {
+    const ms = FIRST_REFRESH_MS * (1 + Math.random())
+    refresh.refreshTimeoutId = setTimeout(() => refresh.refreshTable(true), ms)
+  }
+  return dht
+}
+
+/** The DHT pings a peer before its table takes it. One that has just finished a handshake has shown that it is there. */
+export function withFewerPings(components: KadDHTComponents): KadDHTComponents {
+  const ping = async (peer: PeerId, options?: AbortOptions): Promise<number> => {
+    const isNew = components.connectionManager.getConnections(peer).some(isFresh)
+    return isNew ? 0 : components.ping.ping(peer, options)
+  }
+  return Object.create(components, { ping: { value: { ping } } }) as KadDHTComponents
+}
+
+function isFresh({ status, timeline }: Connection): boolean {
+  return status === 'open' && Math.abs(Date.now() - timeline.open) < FRESH_MS
 }
 
 /** Has the datastore know whose message is being handled. Both are class instances, which cannot be copied. */

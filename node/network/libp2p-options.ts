@@ -79,13 +79,22 @@ export function libp2pOptions({ config, encrypters, gater, trusted }: OptionsIni
   } satisfies Libp2pOptions
 }
 
-/** What every role speaks. */
-export function baseServices() {
+/** What every role speaks. @param started - nothing is pushed to peers before it resolves */
+export function baseServices(started = Promise.resolve()) {
   return {
     identify: identify({ maxMessageSize: 8192, timeout: 5000, maxInboundStreams: 1 }),
-    identifyPush: identifyPush({ maxMessageSize: 8192, concurrency: 8, debounce: 1000 }),
+    identifyPush: pushingAfter(started),
     // Nodes of the first release take a refused ping for a dead peer; the DHT and people ping, too.
     ping: ping({ maxInboundStreams: 8, maxOutboundStreams: 8 }),
+  }
+}
+
+function pushingAfter(started: Promise<void>): ReturnType<typeof identifyPush> {
+  return (components) => {
+    const service = identifyPush({ maxMessageSize: 8192, concurrency: 8, debounce: 1000 })(components)
+    const push = service.push.bind(service)
+    service.push = () => started.then(push)
+    return service
   }
 }
 

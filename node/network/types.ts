@@ -73,6 +73,8 @@ export interface NetworkInit {
   metrics?: (components: never) => Metrics
   /** Whether the block of a root is here; one that is not is told no more. */
   holds?: (root: CID) => Promise<boolean>
+  /** Resolves when the node speaks all its protocols. Peers are told of them then, not of each as it comes. */
+  started?: Promise<void>
   /** Told of each gossip message that was judged. */
   onVerdict?: (topic: string, verdict: Verdict) => void
 }

@@ -19,7 +19,7 @@ describe('network: neighbours from the DHT', () => {
   let part: DhtDiscovery
 
   const settled = (): Promise<void> => new Promise(setImmediate)
-  const arrive = (): boolean => events.emit('peer:identify')
+  const arrive = (connection = {}): boolean => events.emit('peer:identify', { detail: { connection } })
 
   beforeEach(async () => {
     mock.timers.enable({ apis: ['setTimeout'] })
@@ -62,6 +62,17 @@ describe('network: neighbours from the DHT', () => {
     asked[0]!.resolve()
     await settled()
     expect(heard).to.equal(1)
+  })
+
+  it('does not ask again when a peer only tells what has changed', async () => {
+    const connection = {}
+    arrive(connection)
+    mock.timers.tick(SETTLE_MS)
+    asked[0]!.resolve()
+    await settled()
+    arrive(connection)
+    mock.timers.tick(RETRY_MS)
+    expect(asked).to.have.lengthOf(1)
   })
 
   it('asks once for those who come together, and again for who came while it asked', async () => {

@@ -1,0 +1,22 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { expect } from 'chai'
+import { createLibp2p } from 'libp2p'
+import { usePlainLocks } from '../../../node/network/peer-locks.ts'
+
+describe('the locks of the address book', () => {
+  it('keep calls for one peer in order, also past one that fails or is aborted', async () => {
+    const { peerStore } = await createLibp2p({ start: false })
+    usePlainLocks(peerStore)
+    const peer = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+    const calls = await Promise.allSettled([
+      peerStore.get(peer),
+      peerStore.merge(peer, { protocols: ['/a'] }),
+      peerStore.merge(peer, { protocols: ['/b'] }, { signal: AbortSignal.abort() }),
+      peerStore.merge(peer, { protocols: ['/c'] }),
+      peerStore.get(peer),
+    ])
+    const seen = calls.map((call) => (call.status === 'fulfilled' ? call.value.protocols.join() : call.reason.name))
+    expect(seen).to.deep.equal(['NotFoundError', '/a', 'AbortError', '/a,/c', '/a,/c'])
+  })
+})
