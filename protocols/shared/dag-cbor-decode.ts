@@ -42,7 +42,7 @@ function read(depth: number): unknown {
   if (kind === TAG) return argument === LINK_TAG && depth > 0 ? readLink() : undefined
   if (argument > bytes.length - at) return undefined
   if (kind === BYTES) return readBytes(argument)
-  if (kind === TEXT) return readAscii(argument)
+  if (kind === TEXT) return argument > LONGEST_CACHED_TEXT ? readLongAscii(argument) : readAscii(argument)
   if (depth === 0) return undefined
   return kind === LIST ? readList(argument, depth - 1) : readMap(argument, depth - 1)
 }
@@ -83,15 +83,20 @@ function readAscii(length: number): string | undefined {
   }
   const slot = hash & (texts.length - 1)
   const cached = texts[slot]!
-  if (cached.length === length && startsWith(cached, start)) return cached
-  const text = decoder.decode(source.subarray(start, at))
-  if (length <= LONGEST_CACHED_TEXT) texts[slot] = text
-  return text
+  if (cached.length === length && isSame(cached, source, start)) return cached
+  return (texts[slot] = decoder.decode(source.subarray(start, at)))
 }
 
-function startsWith(text: string, start: number): boolean {
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false
+function isSame(text: string, source: Uint8Array, start: number): boolean {
+  for (let i = text.length - 1; i >= 0; i--)
+    if (String.prototype.charCodeAt.call(text, i) !== source[start + i]) return false
   return true
+}
+
+/** A byte that is not ASCII makes the text shorter than its bytes, or becomes U+FFFD. */
+function readLongAscii(length: number): string | undefined {
+  const text = decoder.decode(bytes.subarray(at, (at += length)))
+  return text.length === length && !text.includes('\ufffd') ? text : undefined
 }
 
 function readList(length: number, depth: number): unknown[] | undefined {

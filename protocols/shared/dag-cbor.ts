@@ -19,7 +19,7 @@ export function encodesTo(value: unknown, bytes: Uint8Array): boolean {
 
 const MAX_DEPTH = 64
 /** A longer text is quicker encoded by the library of the platform. */
-const LONGEST_BY_HAND = 512
+const LONGEST_BY_HAND = 64
 const FEW_KEYS = 16
 const [UINT, NEGATIVE, BYTES, TEXT, LIST, MAP] = [0x00, 0x20, 0x40, 0x60, 0x80, 0xa0]
 const [FALSE, TRUE, NULL, FLOAT] = [0xf4, 0xf5, 0xf6, 0xfb]
@@ -114,7 +114,7 @@ function writeNumber(value: number): boolean {
 }
 
 function writeText(text: string): boolean {
-  if (text.length <= LONGEST_BY_HAND && writeAscii(text)) return true
+  if (writeAscii(text)) return true
   const bytes = encoder.encode(text)
   writeHead(TEXT, bytes.length)
   return writeRaw(bytes)
@@ -122,16 +122,24 @@ function writeText(text: string): boolean {
 
 /** @returns false, with nothing written, where a character is not ASCII */
 function writeAscii(text: string): boolean {
+  const { length } = text
   const start = at
-  writeHead(TEXT, text.length)
-  reserve(text.length)
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i)
-    if (code > 0x7f) {
-      at = start
-      return false
-    }
-    buffer[at++] = code
+  writeHead(TEXT, length)
+  reserve(length)
+  const isAscii =
+    length > LONGEST_BY_HAND
+      ? encoder.encodeInto(text, buffer.subarray(at, at + length)).read === length
+      : copyAscii(text, length, buffer, at)
+  at = isAscii ? at + length : start
+  return isAscii
+}
+
+function copyAscii(text: string, length: number, target: Uint8Array, offset: number): boolean {
+  for (let i = 0; i < length; i++) {
+    // V8 has many kinds of strings, and would look `text.charCodeAt` up for each character.
+    const code = String.prototype.charCodeAt.call(text, i)
+    if (code > 0x7f) return false
+    target[offset + i] = code
   }
   return true
 }

@@ -54,6 +54,15 @@ describe('dag-cbor', () => {
     expect([...first]).to.deep.equal([0xa1, 0x61, 0x61, 1])
   })
 
+  it('takes a long text for ASCII only where it is', () => {
+    for (const odd of ['', 'é', '\ufeff', '\ufffd', '\ud800', '🙂'])
+      for (const text of ['x'.repeat(70) + odd, odd + 'x'.repeat(70)]) {
+        expect(outcome(encode, [text, 1])).to.equal(outcome(dagCbor.encode, [text, 1]))
+        expect(decodeUsual(encode(text), 0)).to.equal(odd === '' ? text : undefined)
+      }
+    expect(decodeUsual(encode('x'.repeat(70)).with(9, 0x80), 0)).to.equal(undefined)
+  })
+
   it('tells its own bytes from any others', () => {
     for (const one of [{ a: [1, 'b'] }, { é: 2n ** 60n }]) {
       const bytes = encode(one)
