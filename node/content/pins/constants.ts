@@ -7,8 +7,9 @@ export const PIN_ROOM_STALL_MS = 1_000
 /** In blocks: never less, however large they are, nor more, however small. Many share a sync of the disk. */
 export const MIN_PIN_CONCURRENCY = 32
 export const MAX_PIN_CONCURRENCY = 128
-/** Of a pin in the background. */
-export const BACKGROUND_PIN_CONCURRENCY = 16
+/** A pin in the background takes so many blocks at a time, and rests after each: at most 200 a second. */
+export const BACKGROUND_PIN_CONCURRENCY = 8
+export const BACKGROUND_PIN_REST_MS = 40
 /** Links from the root to a block. The walk needs no memory for depth; an endless chain needs an end. */
 export const MAX_DAG_DEPTH = 1024
 /** Links that one pin follows, repeated ones too, so its blocks and its rows on disk are fewer than this. */

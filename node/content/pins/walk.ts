@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
@@ -7,6 +8,7 @@ import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { Semaphore } from '../semaphore.ts'
 import {
   BACKGROUND_PIN_CONCURRENCY,
+  BACKGROUND_PIN_REST_MS,
   MAX_PIN_CONCURRENCY,
   MIN_PIN_CONCURRENCY,
   PIN_AHEAD_BYTES,
@@ -134,6 +136,7 @@ export async function walk(root: CID, begun: PinRecord | undefined, outer: WalkI
         frontier.add(held.cids, wanted.depth + 1)
         latest = held.record
         ahead.saw(held.bytes)
+        if (init.isBackground === true) await delay(BACKGROUND_PIN_REST_MS)
       }
     } catch (error) {
       fail(error)

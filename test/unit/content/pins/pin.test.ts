@@ -70,7 +70,7 @@ describe('a local pin', () => {
       })
       return most
     }
-    expect([await mostAtOnce(true), await mostAtOnce(false)]).to.deep.equal([16, 20])
+    expect([await mostAtOnce(true), await mostAtOnce(false)]).to.deep.equal([8, 20])
   })
 
   it('changes its mode both ways', async () => {
