@@ -123,7 +123,7 @@ export class NodeCell implements CellService {
       raftIdOf: (peer) => this.#peers.leastIdOf(peer),
       offered: (index, release) => this.#machine.offered(index, release),
       clockAhead: (raftId, aheadMs) => this.#refuseClock(raftId, aheadMs),
-      admit: (peer, incarnation) => this.#verbs.admit(peer, incarnation),
+      admit: (peer, incarnation) => this.#admit(peer, incarnation),
     })
     await this.#transport.start()
     this.#transport.members(this.#peers.byId())
@@ -199,6 +199,13 @@ export class NodeCell implements CellService {
       log: this.#log,
       onProblem: (problem) => (this.#problem = problem),
     }
+  }
+
+  /** Not with this node's own problem: two that both want to join would quote each other without end. */
+  async #admit(peer: PeerId, incarnation: Uint8Array) {
+    if (this.#cell === undefined)
+      throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')
+    return this.#verbs.admit(peer, incarnation)
   }
 
   async #join(): Promise<void> {

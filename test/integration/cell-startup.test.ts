@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { CellMemberRow } from '../../node/operations.ts'
 import { seal } from '../../node/storage/checksum.ts'
 import { RealCell } from '../helpers/cell.ts'
+import { eventually } from '../helpers/processes.ts'
 
 const EXITS: Readonly<Record<string, number>> = { E_DATA_VERSION: 4, E_STATE_DIVERGED: 1 }
 
@@ -86,5 +87,21 @@ describe('a real node whose store of the cell is not as it left it', () => {
     expect(rowOf(await cell.members('a'))!.raftId).to.be.greaterThan(before.raftId)
     expect(await cell.labels('c', 'a')).to.deep.equal({ agreed: 'yes' })
     expect((await cell.setLabel('c', 'c', 'again', 'here')).ok).to.equal(true)
+  })
+})
+
+describe('two real nodes that want to join while their cell is away', () => {
+  let cell: RealCell
+  before(async () => void (cell = await RealCell.of(1)))
+  after(() => cell.close())
+
+  it('say so, and do not quote each other', async () => {
+    for (const name of ['b', 'c']) await cell.enter(name, await cell.ticket('a'))
+    await cell.end('a')
+    await Promise.all([cell.run('b'), cell.run('c')])
+    await cell.stage.did('b', ['peers', 'connect', cell.address('c')])
+    const status = async () => JSON.stringify(await cell.get('b', 'status'))
+    await eventually('c has answered', async () => (await status()).includes('does not let this node in'))
+    expect(await status()).to.include('does not let this node in: the node that was asked has not joined it either')
   })
 })
