@@ -14,9 +14,12 @@ export function encode(value: unknown): Uint8Array {
 /** Whether `encode` gives these bytes; none are allocated to find out. */
 export function encodesTo(value: unknown, bytes: Uint8Array): boolean {
   at = 0
-  return equals(write(value, 0) ? buffer.subarray(0, at) : dagCbor.encode(value), bytes)
+  const own = write(value, 0) ? buffer.subarray(0, at) : dagCbor.encode(value)
+  return compareInNode === undefined ? equals(own, bytes) : compareInNode(own, bytes) === 0
 }
 
+/** A page has none, and bundlers find no import of it. */
+const compareInNode = globalThis.process?.getBuiltinModule?.('node:buffer')?.Buffer.compare
 const MAX_DEPTH = 64
 /** A longer text is quicker encoded by the library of the platform. */
 const LONGEST_BY_HAND = 64
