@@ -33,6 +33,6 @@ export const READS_AT_ONCE = 16
 /** Blocks that gc looks at before it rests as long as that took: half of the time is for readers alone. */
 export const GC_PAGE_BLOCKS = 64
 /** The same while others read: a larger page holds them up for longer. */
-export const GC_PAGE_BLOCKS_BUSY = 16
+export const GC_PAGE_BLOCKS_BUSY = 8
 /** Blocks under leases, of all leases together (about 100 bytes each); a lease beyond it holds every block. */
 export const MAX_LEASED_BLOCKS = 262_144
