@@ -11,7 +11,7 @@ import { prepare, type PlacedNode, type PrepareOptions } from './prepare.ts'
 const POLL_MS = 100
 /** A node that is asked all the time starts late: it is left alone for so many times as long as it took to answer. */
 const POLL_REST = 10
-const LONGEST_POLL_MS = 1_000
+const LONGEST_POLL_MS = 500
 /** A node that has not stopped by then is killed. */
 const STOP_TIMEOUT_MS = 10_000
 
@@ -56,15 +56,14 @@ export class LocalMesh {
       this.#options.signal.throwIfAborted()
       this.#throwIfDead()
       const next = this.running.find((running) => this.#lacks(running) !== undefined)
-      if (next === undefined) {
-        // What the others said may be over.
+      const asked = performance.now()
+      if (next !== undefined) await refresh(next)
+      if (next === undefined || this.#lacks(next) === undefined) {
+        // When one is ready, the others mostly are; and what they said before may be over.
         await this.refresh()
         if (this.unready().length === 0) return
         continue
       }
-      const asked = performance.now()
-      await refresh(next)
-      if (this.#lacks(next) === undefined) continue
       const restMs = Math.min(POLL_REST * (performance.now() - asked), LONGEST_POLL_MS)
       await delay(Math.max(POLL_MS, restMs), undefined, { signal: this.#options.signal })
     }
