@@ -11,6 +11,8 @@ const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
 /** They load files of their own, by where they lie. */
 const APART = ['classic-level', 'pino']
+/** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
+const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g
 /** `require` is for the libraries that are CommonJS. */
 const BANNER = `import { createRequire } from 'node:module'
 const require = createRequire(import.meta.url), importUnbundled = (url) => import(url);`
@@ -85,7 +87,7 @@ const sources = (outdir, times) => ({
       const loader = extname(path).slice(1)
       const text = readFileSync(path, 'utf8').replaceAll('import.meta.url', here)
       // A script cannot import by itself.
-      return { loader, contents: text.replaceAll('import(/* webpackIgnore', 'importUnbundled(/*') }
+      return { loader, contents: text.replace(UNBUNDLED_IMPORT, 'importUnbundled') }
     })
     // Zod's messages in other languages, which every command would load.
     build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
