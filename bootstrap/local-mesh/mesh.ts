@@ -49,7 +49,7 @@ export class LocalMesh {
 
   /**
    * Resolves when every node is connected as its role says and hears every reporting node, each cell is whole, and epochs
-   * are final. Asks one node at a time, the first that lacks something: nine that are asked at once start late.
+   * are final. Polls only the first node that lacks something: nine that are polled at once start late.
    */
   async ready(): Promise<void> {
     for (;;) {

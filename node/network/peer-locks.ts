@@ -1,4 +1,5 @@
 import type { AbortOptions, PeerId, PeerStore } from '@libp2p/interface'
+import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
 
 /** @returns what releases it */
 type Lock = (peerId: PeerId, options?: AbortOptions) => Promise<() => void>
@@ -21,10 +22,17 @@ export function usePlainLocks(peerStore: PeerStore): void {
     const before = last.get(id)
     const { promise, resolve } = Promise.withResolvers<void>()
     last.set(id, promise)
-    await before
-    return () => {
+    const release = (): void => {
       if (last.get(id) === promise) last.delete(id)
       resolve()
+    }
+    if (before === undefined) return release
+    try {
+      await (options?.signal === undefined ? before : unlessAborted(before, options.signal))
+      return release
+    } catch (error) {
+      void before.then(release)
+      throw error
     }
   }
 }

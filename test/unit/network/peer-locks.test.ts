@@ -9,14 +9,18 @@ describe('the locks of the address book', () => {
     const { peerStore } = await createLibp2p({ start: false })
     usePlainLocks(peerStore)
     const peer = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
-    const calls = await Promise.allSettled([
+    const late = new AbortController()
+    const calls = Promise.allSettled([
       peerStore.get(peer),
       peerStore.merge(peer, { protocols: ['/a'] }),
-      peerStore.merge(peer, { protocols: ['/b'] }, { signal: AbortSignal.abort() }),
+      peerStore.merge(peer, { protocols: ['/b'] }, { signal: late.signal }),
       peerStore.merge(peer, { protocols: ['/c'] }),
       peerStore.get(peer),
     ])
-    const seen = calls.map((call) => (call.status === 'fulfilled' ? call.value.protocols.join() : call.reason.name))
+    late.abort()
+    const seen = (await calls).map((call) =>
+      call.status === 'fulfilled' ? call.value.protocols.join() : call.reason.name,
+    )
     expect(seen).to.deep.equal(['NotFoundError', '/a', 'AbortError', '/a,/c', '/a,/c'])
   })
 })
