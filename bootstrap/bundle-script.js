@@ -27,8 +27,16 @@ export async function bundleScript(build, { entryPoints: [main], outdir, externa
   })
   const file = join(outdir, 'script.js')
   const unfinished = `${file}.${process.pid}`
-  writeFileSync(unfinished, inAscii(outputFiles[0].text))
+  writeFileSync(unfinished, inAscii(withOneKey(outputFiles[0].text)))
   renameSync(unfinished, file)
+}
+
+/**
+ * esbuild wraps each module in an object with its path as the key. V8 remembers some 1500 first keys of such objects; past
+ * that, other small objects get a new shape each time that they are copied, and writes to LevelDB take twice as long.
+ */
+function withOneKey(code) {
+  return code.replace(/\b(__(?:esm|commonJS)\(\s*\{\s*(?:async\s*)?)"[^"]+"/g, '$1"module"')
 }
 
 /** esbuild leaves other characters in regular expressions; one of them doubles what the source takes in memory. */

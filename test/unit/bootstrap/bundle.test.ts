@@ -1,8 +1,10 @@
 import { expect } from 'chai'
-import { copyFile, mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { bundle } from '../../../bootstrap/bundle.js'
+import { folder as bundleFolder } from '../../../node/fresh-bundle.js'
 
 const FRESH_BUNDLE = join(import.meta.dirname, '../../../node/fresh-bundle.js')
 
@@ -10,6 +12,13 @@ describe('the bundle that a checkout starts', () => {
   let root: string
   beforeEach(async () => void (root = await mkdtemp(join(tmpdir(), 'kairos-bundle-'))))
   afterEach(() => rm(root, { recursive: true }))
+
+  it('has a script whose modules are all wrapped under one key', async () => {
+    await bundle()
+    const script = await readFile(join(bundleFolder, 'script.js'), 'latin1')
+    const keys = script.matchAll(/__(?:esm|commonJS)\([^"]*"([^"]*)"/g).map(([, key]) => key)
+    expect([...new Set(keys)]).to.deep.equal(['module'])
+  })
 
   it('is fresh until a file that it was made of is changed or gone', async () => {
     for (const folder of ['node', 'node_modules/.cache/kairos']) await mkdir(join(root, folder), { recursive: true })
