@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { bundle } from '../../../bootstrap/bundle.js'
-import { folder as bundleFolder } from '../../../node/fresh-bundle.js'
 
 const FRESH_BUNDLE = join(import.meta.dirname, '../../../node/fresh-bundle.js')
+const SCRIPT = join(import.meta.dirname, '../../../node_modules/.cache/kairos/script.js')
 
 describe('the bundle that a checkout starts', () => {
   let root: string
@@ -15,7 +15,7 @@ describe('the bundle that a checkout starts', () => {
 
   it('has a script whose modules are all wrapped under one key', async () => {
     await bundle()
-    const script = await readFile(join(bundleFolder, 'script.js'), 'latin1')
+    const script = await readFile(SCRIPT, 'latin1')
     const keys = script.matchAll(/__(?:esm|commonJS)\([^"]*"([^"]*)"/g).map(([, key]) => key)
     expect([...new Set(keys)]).to.deep.equal(['module'])
   })
