@@ -22,7 +22,7 @@ export async function checkCell(parts: Pick<Parts, 'cell' | 'membership'>): Prom
   // A cell whose store is damaged has none to show; the first finding says so.
   const members = await cell.members({ stale: true }).catch(() => [])
   const nameOf = namesOf(parts)
-  const ofMembers = [tolerance(cell), learners(members), silent(members)]
+  const ofMembers = [tolerance(cell, members), learners(members), silent(members)]
   const ofDisk = [lag(cell), log(cell), flushes(cell), stores(cell)]
   return [leadership(parts, cell, nameOf), ...ofMembers, ...ofDisk, engine(cell), messages(cell)]
 }
@@ -46,13 +46,15 @@ function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf:
   )
 }
 
-function tolerance({ status: { voters, learners } }: CellService): Finding {
+function tolerance({ status: { voters, learners } }: CellService, members: CellMemberRow[]): Finding {
   const spare = Math.floor((voters.length - 1) / 2)
   if (voters.length !== 2) {
     const count = voters.length === 1 ? '1 voter' : `${voters.length} voters`
     return good('cell voters', `${count}; ${Math.max(0, spare)} of them may fail`)
   }
-  const next = learners.length > 0 ? 'a third one is catching up: wait for it' : 'invite a third full node'
+  // A voter that leaves is a learner for a moment, too.
+  const isComing = members.some(({ peerId }) => learners.includes(peerId))
+  const next = isComing ? 'a third one is catching up: wait for it' : 'invite a third full node'
   return warning('cell voters', '2 voters: when either fails the cell stops', next)
 }
 

@@ -64,6 +64,11 @@ describe('doctor on the cell', () => {
     ])
   })
 
+  it('does not take a voter that has left for one that catches up', async () => {
+    const { remedy } = await found('cell voters', { voters: WELL.voters.slice(0, 2), learners: ['no member any more'] })
+    expect(remedy).to.equal('invite a third full node')
+  })
+
   it('counts how many voters may fail, and gives a joiner its minute', async () => {
     const voters = (count: number) => found('cell voters', { voters: Array.from({ length: count }, () => ALPHA_1) })
     expect((await voters(1)).message).to.equal('1 voter; 0 of them may fail')
