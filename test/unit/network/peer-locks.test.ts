@@ -5,6 +5,15 @@ import { createLibp2p } from 'libp2p'
 import { usePlainLocks } from '../../../node/network/peer-locks.ts'
 
 describe('the locks of the address book', () => {
+  it('are not shared by two nodes of one process', async () => {
+    const peer = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+    const [one, other] = [await createLibp2p({ start: false }), await createLibp2p({ start: false })]
+    for (const { peerStore } of [one, other]) usePlainLocks(peerStore)
+    const release = await Reflect.get(one.peerStore, 'store').getWriteLock(peer)
+    expect(await other.peerStore.has(peer)).to.equal(false)
+    release()
+  })
+
   it('keep calls for one peer in order, also past one that fails or is aborted', async () => {
     const { peerStore } = await createLibp2p({ start: false })
     usePlainLocks(peerStore)
