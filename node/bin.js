@@ -17,7 +17,7 @@ if (isNewEnough(process.versions.node)) {
   const source = new URL('./main.ts', import.meta.url)
   // Without the source this is the published package, which brings its own build.
   const bundle = existsSync(source) ? freshBundle() : new URL('../dist/program/main.js', import.meta.url)
-  // Both are the whole program: a `run` that is no verb does no harm.
+  // A node starts faster from the script. It has every verb, so `kairos add run` works, too.
   if (bundle === undefined || !process.argv.includes('run')) await import((bundle ?? source).href)
   else await import('./run-script.js').then(({ runScript }) => runScript(new URL('script.js', bundle)))
 } else {

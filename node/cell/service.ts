@@ -201,7 +201,7 @@ export class NodeCell implements CellService {
     }
   }
 
-  /** Not with this node's own problem: two that both want to join would quote each other without end. */
+  /** A node that has not joined refuses in fixed words: two of them would else quote each other's refusals without end. */
   async #admit(peer: PeerId, incarnation: Uint8Array) {
     if (this.#cell === undefined)
       throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')

@@ -12,7 +12,7 @@ export interface DhtInit {
 /** Peers that a record is kept by, those closest to its key. */
 export const BUCKET_SIZE = 20
 
-/** Up to twice that, so that nodes which start together do not refresh together. */
+/** The table is first refreshed after one to two times this, so that nodes do not all refresh at once. */
 const FIRST_REFRESH_MS = 60_000
 /** For so long a handshake stands for a ping. */
 const FRESH_MS = 10_000
