@@ -43,12 +43,28 @@ export class IpnsImporter {
 
   async #step(name: string, { address, cid, sequence, seen }: Import, signal: AbortSignal): Promise<void> {
     // Somebody has set or removed the name.
-    if (names.get(this.#cell.tree, name)?.[0]?.[0] !== cid) return this.end(name)
+    if (this.#cidOf(name) !== cid) return this.end(name)
     const record = await this.#resolver.find(keyIn(address), signal)
     // Those that had the newest may be gone, and older ones be there still.
     if (record === undefined || record.sequence < BigInt(sequence)) return
     const isNews = record.sequence > BigInt(sequence) || Date.now() - seen > SEEN_MS
     if (isNews) await this.import(name, address, cid, signal)
+  }
+
+  /** As `import`, whatever the name stands for now. The leader's renewal of the same import is no conflict. */
+  async follow(name: string, address: string, signal: AbortSignal): Promise<{ cid: string; was: string | null }> {
+    await this.#cell.read()
+    const was = this.#cidOf(name)
+    const { cid } = await this.import(name, address, was, signal).catch((error: unknown) => {
+      const now = imports.get(this.#cell.tree, name)
+      if (codeOf(error) !== 'E_NAME_CHANGED' || now?.address !== address) throw error
+      return this.import(name, address, now.cid, signal)
+    })
+    return { cid, was }
+  }
+
+  #cidOf(name: string): string | null {
+    return names.get(this.#cell.tree, name)?.[0]?.[0] ?? null
   }
 
   /**

@@ -131,9 +131,7 @@ function importing(own: OwnNames, cell: Cell, resolver: IpnsResolver, importer: 
       if (record !== undefined)
         await resolver.publish(key, await readRecord(key, Buffer.from(record, 'base64')), signal)
       await resolver.find(key, signal, { isFresh: true })
-      await cell.read()
-      const was = names.get(cell.tree, name)?.[0]?.[0] ?? null
-      const { cid } = await importer.import(name, addressOf(key), was, signal)
+      const { cid, was } = await importer.follow(name, addressOf(key), signal)
       return { name, cid, was, follows: aboutIn(cell, name).follows! }
     }),
     serve(route.readNameRecord, async function* ({ params: { name }, signal }) {

@@ -3,7 +3,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { CellState } from '../../../node/cell/types.ts'
-import { keyIn } from '../../../node/names/ipns/address.ts'
+import { addressOf, keyIn } from '../../../node/names/ipns/address.ts'
 import { checkIpns } from '../../../node/names/ipns/checks.ts'
 import { imports, publications, secrets } from '../../../node/names/ipns/commands.ts'
 import { IpnsImporter } from '../../../node/names/ipns/importer.ts'
@@ -48,11 +48,16 @@ class Member {
   readonly events: object[] = []
   /** Content whose blocks nobody has. */
   missing: string | undefined
+  /** What others do while this member resolves a record. */
+  meanwhile: (() => unknown) | undefined
 
   constructor(records: Records, state = new NameState(), key: Ed25519PrivateKey = KEY) {
     this.state = state
     const self = peerIdFromPrivateKey(key).toString()
-    const cell = { submit: async (request: { type: string }) => this.run(request) } as unknown as CellState
+    const cell = {
+      read: async () => {},
+      submit: async (request: { type: string }) => this.run(request),
+    } as unknown as CellState
     Object.defineProperty(cell, 'tree', { get: () => this.tree })
     Object.defineProperty(cell, 'isLeader', { get: () => this.isLeader })
     const log = {
@@ -61,6 +66,7 @@ class Member {
     const content = {
       resolve: async (path: string, signal: AbortSignal) => {
         if (path === this.missing) await new Promise((_, reject) => signal.addEventListener('abort', reject))
+        await this.meanwhile?.()
         return parsePath(path).root
       },
     }
@@ -233,6 +239,17 @@ describe('a name that follows an IPNS name', () => {
     const other = leader()
     await other.importer.run(NEVER)
     expect([now(), other.asked, other.events]).to.deep.equal([V1, [], []])
+  })
+
+  it('is imported again while the leader renews it, but not while somebody sets it', async () => {
+    const follow = (meanwhile: () => unknown) =>
+      Object.assign(leader(), { meanwhile }).importer.follow('theirs', addressOf(keyIn(address)), NEVER)
+    await publish(`/ipfs/${V2}`, 6)
+    expect(await follow(() => leader().importer.run(NEVER))).to.deep.equal({ cid: V2, was: V1 })
+    expect(await follow(() => cell.set('theirs', V1)).catch((error: CodedError) => error.code)).to.equal(
+      'E_NAME_CHANGED',
+    )
+    expect(now()).to.equal(V1)
   })
 
   it('does not wait for another whose content nobody has', async () => {
