@@ -40,7 +40,7 @@ export function report(io: Io, given: unknown): number {
 }
 
 const FILE_HINTS: Readonly<Record<string, string>> = {
-  ENOENT: 'check the path: there is nothing',
+  ENOENT: 'check the spelling of the path',
   ENOTDIR: 'check the path: a part of it is no directory',
   EISDIR: 'name a file: this is a directory',
   EACCES: 'let this user have it, or name another place',

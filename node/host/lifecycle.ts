@@ -28,7 +28,7 @@ export class Lifecycle {
 
   /** Takes something that must be given back, such as a lock or an open database. */
   async hold<T>(name: string, take: () => Promise<T>, giveBack: (taken: T) => Promise<void>): Promise<T> {
-    return this.#step(name, async () => {
+    return this.#step('the node', async () => {
       const taken = await take()
       this.#started.push({ name, stop: () => giveBack(taken) })
       return taken

@@ -48,7 +48,7 @@ describe('a failure of the file system, as a person reads it', () => {
     const { exit, stderr } = told(await failure(open('/nowhere/at/all')))
     expect(exit).to.equal(6)
     expect(stderr).to.equal(
-      'error E_IO: /nowhere/at/all: no such file or directory\n  check the path: there is nothing\n',
+      'error E_IO: /nowhere/at/all: no such file or directory\n  check the spelling of the path\n',
     )
   })
 
@@ -58,7 +58,7 @@ describe('a failure of the file system, as a person reads it', () => {
       error: {
         code: 'E_IO',
         message: '/nowhere/at/all: no such file or directory',
-        hint: 'check the path: there is nothing',
+        hint: 'check the spelling of the path',
       },
     })
     expect(told(error, { debug: true }).stderr).to.contain('    at ')

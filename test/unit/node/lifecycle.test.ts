@@ -52,7 +52,7 @@ describe('lifecycle', () => {
   it('gives nothing back that could not be taken', async () => {
     const take = () => Promise.reject(new CodedError('E_LOCKED', 'pid 7'))
     const failure = await failureOf(life.hold('lock', take, async () => void told.push('-lock')))
-    expect([failure?.code, failure?.message, told]).to.deep.equal(['E_LOCKED', 'lock did not start: pid 7', []])
+    expect([failure?.code, failure?.message, told]).to.deep.equal(['E_LOCKED', 'the node did not start: pid 7', []])
   })
 
   it('goes on past a service that cannot stop, and says which', async () => {
