@@ -1,8 +1,9 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { access } from 'node:fs/promises'
+import { access, glob } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { bundle } from '../../bootstrap/bundle.js'
 import { kairosHere } from '../helpers/here.ts'
 import { ended, kairos, startKairos } from '../helpers/kairos.ts'
 import { temporaryDirectory } from '../helpers/node-directory.ts'
@@ -18,8 +19,8 @@ describe('kairos run', () => {
   afterEach(() => directory.remove())
 
   /** @param channel - as a launcher has one to its nodes */
-  async function run(channel?: 'ipc') {
-    const child = startKairos(['run', '--json', '--path', path], channel === undefined ? {} : { channel })
+  async function run(channel?: 'ipc', env: NodeJS.ProcessEnv = {}) {
+    const child = startKairos(['run', '--json', '--path', path], { env, ...(channel && { channel }) })
     const end = ended(child)
     const line = createInterface({ input: child.stdout })
     const [text] = (await Promise.race([once(line, 'line'), end.then(({ stderr }) => expect.fail(stderr))])) as [string]
@@ -38,6 +39,15 @@ describe('kairos run', () => {
     expect([stopped.code, stopped.stdout]).to.deep.equal([0, 'stopped\n'])
     expect((await end).code).to.equal(0)
     expect((await kairosHere(['id', '--path', path])).code).to.equal(2)
+  })
+
+  it('keeps what it has compiled for the next start', async () => {
+    await bundle()
+    const cache = join(directory.path, 'cache')
+    const { child, end } = await run(undefined, { NODE_COMPILE_CACHE: cache })
+    child.kill('SIGTERM')
+    await end
+    expect(await Array.fromAsync(glob(join(cache, '*/script-*')))).to.have.length(1)
   })
 
   it('stops cleanly on SIGINT, also when it comes twice at once', async () => {

@@ -4,6 +4,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import type { GetBlock } from '../../../../node/content/dag.ts'
+import { BACKGROUND_PIN_REST_MS } from '../../../../node/content/pins/constants.ts'
 import { createLocalPins, type PinWalkProgress } from '../../../../node/content/pins/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { block, Mesh, nameOf, namesOf, NEVER, node, openIndex, rawBlock } from '../../../helpers/pin-fixtures.ts'
@@ -71,6 +72,17 @@ describe('a local pin', () => {
       return most
     }
     expect([await mostAtOnce(true), await mostAtOnce(false)]).to.deep.equal([8, 20])
+  })
+
+  it('in the background rests after a block: a shorter timer ends first', async () => {
+    const { pins, store } = await openIndex()
+    const order: string[] = []
+    const get: GetBlock = (cid, signal) => {
+      setTimeout(() => order.push('timer'), BACKGROUND_PIN_REST_MS / 2)
+      return mesh().over(store)(cid, signal)
+    }
+    await pins.pin(a.cid, { mode: 'recursive', get, signal: NEVER, isBackground: true })
+    expect(order).to.deep.equal(['timer'])
   })
 
   it('changes its mode both ways', async () => {
