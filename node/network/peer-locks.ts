@@ -1,4 +1,5 @@
 import type { AbortOptions, PeerId, PeerStore } from '@libp2p/interface'
+import { KeyQueue } from '../../protocols/shared/key-queue.ts'
 import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
 
 /** @returns what releases it */
@@ -15,23 +16,16 @@ interface Locking {
  */
 export function usePlainLocks(peerStore: PeerStore): void {
   const { store } = peerStore as unknown as Locking
-  const last = new Map<string, Promise<void>>()
-  store.getReadLock = store.getWriteLock = async (peerId, options) => {
-    options?.signal?.throwIfAborted()
-    const id = peerId.toString()
-    const before = last.get(id)
-    const { promise, resolve } = Promise.withResolvers<void>()
-    last.set(id, promise)
-    const release = (): void => {
-      if (last.get(id) === promise) last.delete(id)
-      resolve()
-    }
-    if (before === undefined) return release
+  const queue = new KeyQueue()
+  store.getReadLock = store.getWriteLock = async (peerId, { signal } = {}) => {
+    signal?.throwIfAborted()
+    const granted = new Promise<() => void>(
+      (grant) => void queue.run(peerId.toString(), () => new Promise<void>(grant)),
+    )
     try {
-      await (options?.signal === undefined ? before : unlessAborted(before, options.signal))
-      return release
+      return await (signal === undefined ? granted : unlessAborted(granted, signal))
     } catch (error) {
-      void before.then(release)
+      void granted.then((release) => release())
       throw error
     }
   }

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { Budget } from '../../../../node/content/blocks/budget.ts'
 import { DirectorySyncs } from '../../../../node/content/blocks/directory-syncs.ts'
-import { KeyQueue } from '../../../../node/content/blocks/key-queue.ts'
+import { KeyQueue } from '../../../../protocols/shared/key-queue.ts'
 import { pipelined } from '../../../../node/content/blocks/pipelined.ts'
 import { codeThrown, collectAll } from '../../../helpers/content-node.ts'
 
