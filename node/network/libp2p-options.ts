@@ -44,7 +44,6 @@ export function libp2pOptions({ config, encrypters, gater, trusted }: OptionsIni
       sparingYamux({
         maxInboundStreams: 256,
         maxOutboundStreams: 256,
-        maxMessageSize: 65_536,
         maxEarlyStreams: 10,
         streamOptions: {
           // A window below the read buffer, so that a paused stream holds the sender and is not reset.

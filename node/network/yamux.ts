@@ -1,8 +1,11 @@
 import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
+import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
 
 /** A fresh epoch of this many round trips or less doubles the window, as in @libp2p/yamux and in Go's. */
 const FAST_ROUND_TRIPS = 4
+/** That of @libp2p/yamux. */
+const DEFAULT_MAX_WINDOW_BYTES = 16_777_216
 
 /**
  * Yamux that gives window back when half of it is used, as Go's does.
@@ -12,21 +15,24 @@ const FAST_ROUND_TRIPS = 4
  */
 export function sparingYamux(init: YamuxMuxerInit): () => StreamMuxerFactory {
   const create = yamux(init)
+  const maxWindowBytes = init.streamOptions?.maxStreamWindowSize ?? DEFAULT_MAX_WINDOW_BYTES
   return () => {
     const factory = create()
     const createStreamMuxer = factory.createStreamMuxer.bind(factory)
     return Object.assign(factory, {
-      createStreamMuxer: (connection: MessageStream) => sparing(createStreamMuxer(connection)),
+      createStreamMuxer: (connection: MessageStream) => sparing(createStreamMuxer(connection), maxWindowBytes),
     })
   }
 }
 
 interface Muxer {
+  decoder?: YamuxDecoder
   _newStream?: (...args: unknown[]) => Stream
 }
 
-function sparing(muxer: StreamMuxer): StreamMuxer {
+function sparing(muxer: StreamMuxer, maxWindowBytes: number): StreamMuxer {
   const inner = muxer as Muxer
+  inner.decoder = new YamuxDecoder(maxWindowBytes)
   const create = inner._newStream
   if (create !== undefined) {
     inner._newStream = (...args) => {
@@ -48,7 +54,7 @@ interface YamuxStream {
   epochStart: number
   getRTT(): number
   getSendFlags(): number
-  sendFrame(header: { type: number; flag: number; streamID: number; length: number }): unknown
+  sendFrame(header: FrameHeader): unknown
   sendWindowUpdate(): void
 }
 

@@ -54,6 +54,16 @@ describe('network: small messages', () => {
     await until(() => received.bytes === 8 * WINDOW + 1)
   })
 
+  it('a peer that announces a frame larger than any window is cut off', async () => {
+    const { stream, received } = await linked()
+    await send(stream, received, 1)
+    const { streamId, sendFrame } = stream as unknown as { streamId: number; sendFrame: (...args: unknown[]) => void }
+    sendFrame({ type: 0, flag: 0, streamID: streamId, length: 2 ** 31 }, new Uint8Array(1))
+    const [closed] = await once(received.stream!, 'close')
+    expect(closed).to.have.nested.property('error.code', 'E_FRAME_TOO_LARGE')
+    await until(() => nodes.every((node) => node.getConnections().length === 0))
+  })
+
   async function send(stream: Stream, received: { bytes: number }, bytes: number): Promise<void> {
     const wanted = received.bytes + bytes
     stream.send(new Uint8Array(bytes))
