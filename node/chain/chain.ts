@@ -90,8 +90,8 @@ export class ChainStore {
   readonly #sets: Sublevel
   /** CID to block, of the height that is being decided. */
   readonly #proposals: Sublevel
-  /** A node that only follows has none, and then need not look for them with each epoch. */
-  #mayHaveProposals = true
+  /** Keys of `#proposals`: to list them there, LevelDB would pass the deleted one of each earlier epoch. */
+  readonly #proposed: Uint8Array[] = []
   readonly #recent = new RecentEpochs()
   #head: ChainHead = EMPTY_CHAIN
   /** Of the last epoch: settles when it is durable. */
@@ -160,7 +160,7 @@ export class ChainStore {
 
   /** Durable when it resolves: a block that this node is about to vote for. */
   async persist(value: Uint8Array, block: Uint8Array): Promise<void> {
-    this.#mayHaveProposals = true
+    this.#proposed.push(value)
     await this.#proposals.put(value, block)
   }
 
@@ -243,7 +243,6 @@ export class ChainStore {
       { sublevel: this.#store.meta, writes: this.#store.writes(next) },
     ])
     this.#head = next
-    if (gone.proposals.length === 0) this.#mayHaveProposals = false
     for (const { height, value, block, certificate } of certificates) {
       this.#recent.put(height, { value, block, certificate })
     }
@@ -264,9 +263,7 @@ export class ChainStore {
       if (value !== undefined) gone.heights.push({ type: 'del', key: value })
     }
     gone.states.push(...oldStateAt(this.#head.height - 1))
-    if (this.#mayHaveProposals) {
-      for await (const key of this.#proposals.keys()) gone.proposals.push({ type: 'del', key })
-    }
+    for (const key of this.#proposed.splice(0)) gone.proposals.push({ type: 'del', key })
     return gone
   }
 
@@ -274,6 +271,7 @@ export class ChainStore {
     const found = await this.#store.read()
     if (found !== undefined) {
       this.#head = found
+      for await (const key of this.#proposals.keys()) this.#proposed.push(key)
       return proveChain(this, this.#values)
     }
     for (const rows of [this.#blocks, this.#values, this.#heights, this.#states]) {

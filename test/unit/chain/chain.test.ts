@@ -41,6 +41,16 @@ describe('store of epochs', () => {
     })
   })
 
+  it('forgets the proposed blocks of each height with its epoch', async () => {
+    await mesh.using(async ({ chain }) => {
+      for (const height of [1, 2]) {
+        await chain.persist(valueOf(`other ${height}`), bytes('another block'))
+        await chain.commit([rowOf(height)])
+        expect(await chain.proposal(valueOf(`other ${height}`))).to.equal(undefined)
+      }
+    })
+  })
+
   it('keeps states of the last two epochs and of every 256th height', async () => {
     await mesh.fill(1, 515)
     await mesh.using(async ({ chain }) => {
