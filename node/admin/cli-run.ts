@@ -1,7 +1,7 @@
 import type { RunningNode } from '../node.ts'
 import { saveCode } from '../host/code-cache.ts'
 import { EXIT } from '../host/error-kinds.ts'
-import { collectGarbage, fixHeapGrowth } from '../host/heap.ts'
+import { collectGarbage, tuneHeap } from '../host/heap.ts'
 import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 
@@ -49,7 +49,7 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
 function endLoading(): void {
   saveCode()
   // Not sooner: under other flags V8 takes nothing from the compile cache.
-  fixHeapGrowth()
+  tuneHeap()
   collectGarbage('major')
 }
 

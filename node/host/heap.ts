@@ -1,18 +1,18 @@
 import v8 from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-const SCAVENGE_AFTER_BYTES = 2 * 1_048_576
-const GROWTH_FLAG = '--heap-growing-percent'
+const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
 
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
 
-/**
- * Has the whole heap collected when it has doubled, unless Node was told otherwise. V8's own choice is between 1.1 and 4
- * times: the first while blocks are moved, ten collections a second; the second while a large state is loaded.
- */
-export function fixHeapGrowth(): void {
-  if (!process.execArgv.some((flag) => flag.startsWith(GROWTH_FLAG))) v8.setFlagsFromString(`${GROWTH_FLAG}=100`)
+/** Sets V8's collector for a running node, unless Node was told otherwise (docs/dependencies.md, "Node"). */
+export function tuneHeap(): void {
+  const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
+  // V8's own choice is between 1.1 and 4 times: the first while blocks are moved, the second while a large state is loaded.
+  if (!isGiven('heap-growing-percent')) v8.setFlagsFromString('--heap-growing-percent=100')
+  // After one burst of requests V8 would take all later ones for long-lived.
+  if (!isGiven('allocation-site-pretenuring')) v8.setFlagsFromString('--no-allocation-site-pretenuring')
 }
 
 /** @param type - `minor` for young objects alone */

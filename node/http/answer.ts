@@ -7,6 +7,7 @@ const SECURITY_HEADERS = {
   'x-content-type-options': 'nosniff',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
 }
+const DOCUMENT_HEADERS = Object.entries(headers(JSON_TYPE)).flat()
 /** Trailer with the error document of an answer of bytes that ends early. */
 export const ERROR_TRAILER = 'kairos-error'
 const encoder = new TextEncoder()
@@ -16,7 +17,7 @@ let alreadySent: Promise<Response> | undefined
 /** Written at once: the way over a `Response` takes a millisecond, most of it waiting. */
 export function document({ outgoing }: Pick<Call, 'outgoing'>, value: unknown): Promise<Response> {
   const body = `${JSON.stringify(value)}\n`
-  outgoing.writeHead(200, { ...headers(JSON_TYPE), 'content-length': Buffer.byteLength(body) })
+  outgoing.writeHead(200, [...DOCUMENT_HEADERS, 'content-length', String(Buffer.byteLength(body))])
   outgoing.end(body)
   alreadySent ??= import('@hono/node-server/utils/response').then(({ RESPONSE_ALREADY_SENT: sent }) => sent)
   return alreadySent

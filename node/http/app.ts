@@ -6,7 +6,7 @@ import { kindOf } from '../host/errors.ts'
 import type { Config } from '../config/schema.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
-import { checkNames, checkRight, type Admit } from './guard.ts'
+import { checkNames, checkRight, type Admit, type Right } from './guard.ts'
 import { checkContentType, readParams, readUpload } from './request.ts'
 import { isAt, type Route } from './route.ts'
 import type { Call, Handler } from './serve.ts'
@@ -58,28 +58,12 @@ export function createApp(init: AppInit): Hono<Env> {
 
 async function answer(handler: Handler, c: Context<Env>, init: AppInit): Promise<Response> {
   const { route } = handler
-  const { incoming, outgoing } = c.env
+  const { incoming } = c.env
   const { token, admit = [] } = init
   const right = route.policy === 'none' ? 'read' : checkRight(incoming, route.policy, { token, admit })
   checkContentType(route, c.req.header('content-type'))
-  const proceed = () => {
-    init.expectUpload(incoming)
-    if (incoming.headers.expect !== undefined) outgoing.writeContinue()
-  }
-  let signal: AbortSignal | undefined
-  const call: Call = {
-    params: await readParams(route, queryOf(route, c.req.url), incoming),
-    right,
-    header: (name) => c.req.header(name),
-    upload: () => readUpload(incoming, proceed),
-    get signal() {
-      return (signal ??= signalOf(outgoing, init.signal))
-    },
-    outgoing,
-    brokenOff(error) {
-      if (!call.signal.aborted) init.log.warn('answer broken off', { path: route.path, error })
-    },
-  }
+  const params = await readParams(route, queryOf(route, c.req.url), incoming)
+  const call = new HttpCall(route, { params, right }, c, init)
   if (route.policy !== 'admin' || route.isUnnoted) return handler.answer(call)
   // The caller need not wait for those who are told.
   const tell = (outcome: string) =>
@@ -94,7 +78,45 @@ async function answer(handler: Handler, c: Context<Env>, init: AppInit): Promise
   }
 }
 
-/** Made when a call first asks for it: most do not. */
+/** A class for its getter (docs/dependencies.md, "Node"). Handlers take it apart, so its functions are bound. */
+class HttpCall implements Call {
+  readonly params: Call['params']
+  readonly right: Right
+  readonly outgoing: HttpBindings['outgoing']
+  readonly #route: Route
+  readonly #context: Context<Env>
+  readonly #init: AppInit
+  #signal: AbortSignal | undefined
+
+  constructor(route: Route, { params, right }: Pick<Call, 'params' | 'right'>, context: Context<Env>, init: AppInit) {
+    this.params = params
+    this.right = right
+    this.outgoing = context.env.outgoing
+    this.#route = route
+    this.#context = context
+    this.#init = init
+  }
+
+  /** Made when it is first asked for: most calls do not. */
+  get signal(): AbortSignal {
+    return (this.#signal ??= signalOf(this.outgoing, this.#init.signal))
+  }
+
+  readonly header = (name: string): string | undefined => this.#context.req.header(name)
+
+  readonly upload = (): AsyncIterable<Uint8Array> => {
+    const { incoming } = this.#context.env
+    return readUpload(incoming, () => {
+      this.#init.expectUpload(incoming)
+      if (incoming.headers.expect !== undefined) this.outgoing.writeContinue()
+    })
+  }
+
+  readonly brokenOff = (error: unknown): void => {
+    if (!this.signal.aborted) this.#init.log.warn('answer broken off', { path: this.#route.path, error })
+  }
+}
+
 function signalOf(outgoing: HttpBindings['outgoing'], stopping: AbortSignal): AbortSignal {
   const gone = new AbortController()
   // It closes after every answer, too.

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { access, glob } from 'node:fs/promises'
+import { globSync } from 'node:fs'
+import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { bundle } from '../../bootstrap/bundle.js'
@@ -47,7 +48,7 @@ describe('kairos run', () => {
     const { child, end } = await run(undefined, { NODE_COMPILE_CACHE: cache })
     child.kill('SIGTERM')
     await end
-    expect(await Array.fromAsync(glob(join(cache, '*/script-*')))).to.have.length(1)
+    expect(globSync(join(cache, '*/script-*'))).to.have.length(1)
   })
 
   it('stops cleanly on SIGINT, also when it comes twice at once', async () => {

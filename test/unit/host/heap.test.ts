@@ -4,13 +4,13 @@ import { expect } from 'chai'
 const HEAP = new URL('../../../node/host/heap.ts', import.meta.url).href
 
 describe('the heap', () => {
-  it('has its young objects collected after each 2 MiB of buffers', () => {
+  it('has its young objects collected after each 4 MiB of buffers', () => {
     const program = `
       import { countBuffers } from '${HEAP}'
       for (let i = 0; i < 4096; i++) countBuffers(Buffer.alloc(65536).length)`
     const trace = execFileSync(process.execPath, ['--trace-gc', '--input-type=module', '-e', program], {
       encoding: 'utf8',
     })
-    expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(120, 128)
+    expect(trace.match(/Scavenge.*testing/g)).to.have.length.within(60, 64)
   })
 })
