@@ -8,7 +8,11 @@ import {
 } from './constants.ts'
 
 /** Gives the checked bytes of a block, from here or from the mesh. */
-export type GetBlock = (cid: CID, signal: AbortSignal) => Promise<Uint8Array>
+export interface GetBlock {
+  (cid: CID, signal: AbortSignal): Promise<Uint8Array>
+  /** The caller keeps nothing of these bytes, not even a view: their memory may be freed at once. */
+  release?: (bytes: Uint8Array) => void
+}
 
 /** A block to visit, with what its parent knows about it. */
 export interface Visit<Context> {

@@ -3,6 +3,7 @@ import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { BlocksClient } from '../../protocols/blocks/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { keyOf } from '../../protocols/shared/key-of.ts'
 import { BlockFetch } from './block-fetch.ts'
 import { collect, type BlockStore } from './blocks/index.ts'
 import { Cancels } from './cancels.ts'
@@ -13,6 +14,9 @@ import { Holders } from './holders.ts'
 import { searchBlock } from './search.ts'
 import { Semaphore } from './semaphore.ts'
 import { SharedTasks } from './shared-tasks.ts'
+
+/** Smaller buffers may be parts of Node's pool. */
+const RELEASED_FROM_BYTES = 131_072
 
 export interface FetcherInit {
   helia: Helia
@@ -48,6 +52,8 @@ export class Fetcher {
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
   readonly #fetches = new SharedTasks<Uint8Array>()
+  /** Large blocks that came over our protocol, each in a buffer of its own, and that only one caller has. */
+  readonly #unshared = new WeakSet<Uint8Array>()
 
   constructor(init: FetcherInit) {
     this.#init = init
@@ -62,13 +68,27 @@ export class Fetcher {
   /** A way to get blocks that remembers, for one operation, who holds them. What it gives is stored. */
   operation(options: FetchOptions = {}): GetBlock {
     const operation = new Operation(this.#init.client, options)
-    return async (cid, signal) => {
+    const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
       const local = options.isRemote === true ? undefined : await this.#local(cid)
       if (local !== undefined) return local
-      const remote = (shared: AbortSignal): Promise<Uint8Array> => this.#remote(cid, operation, shared)
-      return this.#fetches.run(cid.toString(), signal, remote)
+      let isJoining = true
+      const bytes = await this.#fetches.run(keyOf(cid.bytes), signal, (shared) => {
+        isJoining = false
+        return this.#remote(cid, operation, shared)
+      })
+      if (isJoining) this.#unshared.delete(bytes)
+      return bytes
     }
+    get.release = this.#release
+    return get
+  }
+
+  /** A block outlives two collections of young objects; left to V8, each 32 MiB would cost one of the whole heap. */
+  readonly #release = (bytes: Uint8Array): void => {
+    // A turn later: by then all who joined its fetch have got it.
+    if (this.#unshared.has(bytes))
+      setImmediate(() => this.#unshared.delete(bytes) && (bytes.buffer as ArrayBuffer).transfer(0))
   }
 
   async #local(cid: CID): Promise<Uint8Array | undefined> {
@@ -92,6 +112,7 @@ export class Fetcher {
       holders: operation.holders,
       put: async (bytes) => {
         await store.put(cid, bytes)
+        if (bytes.byteLength >= RELEASED_FROM_BYTES) this.#unshared.add(bytes)
       },
       search: (either) => this.#search(cid, operation, either),
       onProblem: (code, message) => operation.problem(cid, code, message),

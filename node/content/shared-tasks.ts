@@ -29,7 +29,7 @@ export class SharedTasks<T> {
     try {
       return await unlessAborted(shared.result, signal)
     } finally {
-      if (--shared.waiting === 0) shared.controller.abort(signal.reason ?? LEFT)
+      if (--shared.waiting === 0 && this.#tasks.get(key) === shared) shared.controller.abort(signal.reason ?? LEFT)
     }
   }
 

@@ -1,8 +1,11 @@
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { parserOf } from '../../protocols/shared/schema-parser.ts'
 import { encodingOf } from '../storage/text-file.ts'
 import { importedRows } from './import-formats.ts'
 import { pinExportRow, type PinRefusedRow } from './schemas.ts'
 import type { PinImportLine } from './types.ts'
+
+const parseRow = parserOf(pinExportRow)
 
 /** Kubo writes all of its pins into one line; the same holds for a document over several, as `pin ls --json` prints it. */
 const MAX_LINE_BYTES = 16 * 1024 * 1024
@@ -52,7 +55,7 @@ function* pinsOf(line: number, text: string, leftOut: LeftOut): Generator<PinImp
 }
 
 function pinOf(line: number, row: unknown): PinImportLine {
-  const parsed = pinExportRow.safeParse(row)
+  const parsed = parseRow(row)
   if (parsed.success) return { type: 'pin', line, pin: parsed.data }
   const [issue] = parsed.error.issues
   const where = issue?.path.join('.') ?? ''

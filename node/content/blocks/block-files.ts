@@ -4,7 +4,7 @@ import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { ensureDirectory, syncDirectory } from '../../storage/files.ts'
+import { ensureDirectory } from '../../storage/files.ts'
 import { isMissing, storageError } from '../../storage/storage-error.ts'
 import { Budget } from './budget.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
@@ -163,7 +163,7 @@ export class BlockFiles {
     let made = this.#directories.get(directory)
     if (made === undefined) {
       made = mkdir(directory, { recursive: true, mode: DIRECTORY_MODE }).then(async (created) => {
-        if (created !== undefined) await syncDirectory(this.#path).catch(syncFailed)
+        if (created !== undefined) await this.#syncs.sync(this.#path).catch(syncFailed)
       })
       made.catch(() => this.#directories.delete(directory))
       this.#directories.set(directory, made)

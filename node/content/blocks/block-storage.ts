@@ -1,6 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { KeyQueue } from '../../../protocols/shared/key-queue.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
@@ -279,5 +280,5 @@ export class BlockStorage {
 }
 
 function textOf({ bytes }: MultihashDigest): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
+  return keyOf(bytes)
 }

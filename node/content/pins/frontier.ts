@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import { MAX_WAITING_BLOCKS, PAGE_ROWS } from './constants.ts'
-import { nameOf } from './ledger.ts'
 import { decodeVarints, keyEnd, wantedOf } from './records.ts'
 
 export interface Wanted {
@@ -34,7 +34,7 @@ export class Frontier {
   /** Blocks whose rows have just been written. */
   add(cids: readonly CID[], depth: number): void {
     for (const cid of cids) {
-      const name = nameOf(cid.bytes)
+      const name = keyOf(cid.bytes)
       if (this.#taken.has(name)) continue
       if (this.#waiting.length >= MAX_WAITING_BLOCKS) {
         this.#again = true
@@ -53,7 +53,7 @@ export class Frontier {
 
   /** Of one whose row is gone. */
   done({ cid }: Wanted): void {
-    this.#taken.delete(nameOf(cid.bytes))
+    this.#taken.delete(keyOf(cid.bytes))
   }
 
   async #read(): Promise<void> {

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { OwnLease } from './leases.ts'
-import { nameOf } from './ledger.ts'
 import { isLeaf, linksOf } from './links.ts'
 import { asV1 } from './records.ts'
 import type { PinStore } from './types.ts'
@@ -75,8 +75,8 @@ export class Sparing {
     for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
       signal.throwIfAborted()
       // Memory is bounded for every DAG.
-      if (lease.isOfAll) return
-      const name = nameOf(cid.multihash.bytes)
+      if (lease.isOfAll()) return
+      const name = keyOf(cid.multihash.bytes)
       if (seen.has(name) || !(await store.has(cid))) continue
       seen.add(name)
       await lease.add(cid)

@@ -1,10 +1,10 @@
 import { setTimeout as rest } from 'node:timers/promises'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { GcRow } from '../schemas.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import { GC_PAGE_BLOCKS, GC_PAGE_BLOCKS_BUSY } from './constants.ts'
 import type { Sparing } from './gc-roots.ts'
 import type { Leases } from './leases.ts'
-import { nameOf } from './ledger.ts'
 import { countKey, keyEnd } from './records.ts'
 import type { PinStore } from './types.ts'
 
@@ -36,7 +36,7 @@ export async function* collectGarbage(init: GcInit): AsyncGenerator<GcRow> {
     init.signal.throwIfAborted()
     const begun = performance.now()
     const counted = await countedOf(page, init.sublevel)
-    const free = page.filter(({ cid }) => !counted.has(nameOf(cid.multihash.bytes)))
+    const free = page.filter(({ cid }) => !counted.has(keyOf(cid.multihash.bytes)))
     const taken = await take(free, init)
     row.removed += taken.length
     row.freedBytes += bytesOf(taken)
@@ -83,7 +83,7 @@ async function countedOf(page: readonly Listed[], sublevel: Sublevel): Promise<S
   const counted = new Set<string>()
   // The limit is for a store that lists in another order, whose pages lie far apart.
   for await (const key of sublevel.keys({ gte: keys[0]!, lte: keys.at(-1)!, limit: 2 * GC_PAGE_BLOCKS })) {
-    counted.add(nameOf(keyEnd(key)))
+    counted.add(keyOf(keyEnd(key)))
   }
   return counted
 }

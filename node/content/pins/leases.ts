@@ -1,11 +1,11 @@
 import type { CID } from 'multiformats/cid'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { MAX_LEASED_BLOCKS } from './constants.ts'
-import { nameOf } from './ledger.ts'
 import type { Lease } from './types.ts'
 
 export interface OwnLease extends Lease {
   /** It went beyond the limit: until it is released, every block is held. */
-  readonly isOfAll: boolean
+  isOfAll(): boolean
 }
 
 /**
@@ -45,11 +45,9 @@ export class Leases {
       own.add(name)
     }
     return {
-      get isOfAll() {
-        return state === 'all'
-      },
+      isOfAll: () => state === 'all',
       add: async (cid) => {
-        const name = nameOf(cid.multihash.bytes)
+        const name = keyOf(cid.multihash.bytes)
         // The lease first, so that gc cannot close the block again while we wait.
         take(name)
         await this.#closed.get(name)
@@ -64,13 +62,13 @@ export class Leases {
   }
 
   isHeld(cid: CID): boolean {
-    return this.#holdingAll > 0 || this.#held.has(nameOf(cid.multihash.bytes))
+    return this.#holdingAll > 0 || this.#held.has(keyOf(cid.multihash.bytes))
   }
 
   /** Closes those blocks that no lease holds, each given once, while `decide` runs. */
   async closed<B extends { cid: CID }, T>(blocks: readonly B[], decide: (free: B[]) => Promise<T>): Promise<T> {
     const free = blocks.filter(({ cid }) => !this.isHeld(cid))
-    const names = free.map(({ cid }) => nameOf(cid.multihash.bytes))
+    const names = free.map(({ cid }) => keyOf(cid.multihash.bytes))
     const { promise, resolve } = Promise.withResolvers<void>()
     for (const name of names) this.#closed.set(name, promise)
     try {

@@ -1,3 +1,4 @@
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel, Write } from '../../storage/sublevel.ts'
 import { MAX_BATCH_STEPS, MAX_BATCH_WRITES, READS_AT_ONCE } from './constants.ts'
 
@@ -97,7 +98,7 @@ class ReadAhead {
   }
 
   async read(keys: readonly Uint8Array[]): Promise<void> {
-    const wanted = new Map(keys.map((key) => [nameOf(key), key])).entries()
+    const wanted = new Map(keys.map((key) => [keyOf(key), key])).entries()
     const reader = async (): Promise<void> => {
       for (const [name, key] of wanted) this.#rows.set(name, await this.#sublevel.get(key))
     }
@@ -105,7 +106,7 @@ class ReadAhead {
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const name = nameOf(key)
+    const name = keyOf(key)
     return this.#rows.has(name) ? this.#rows.get(name) : this.#sublevel.get(key)
   }
 }
@@ -123,17 +124,17 @@ class Overlay implements Transaction {
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const own = this.#writes.get(nameOf(key))
+    const own = this.#writes.get(keyOf(key))
     if (own === undefined) return this.#below(key)
     return own.type === 'put' ? own.value : undefined
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.#writes.set(nameOf(key), { type: 'put', key, value })
+    this.#writes.set(keyOf(key), { type: 'put', key, value })
   }
 
   del(key: Uint8Array): void {
-    this.#writes.set(nameOf(key), { type: 'del', key })
+    this.#writes.set(keyOf(key), { type: 'del', key })
   }
 
   copyTo(other: Overlay): void {
@@ -143,8 +144,4 @@ class Overlay implements Transaction {
   writes(): Write[] {
     return [...this.#writes.values()]
   }
-}
-
-export function nameOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
 }

@@ -3,8 +3,8 @@ import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { MAX_BLOCK_LINKS, MAX_DIGEST_BYTES } from './constants.ts'
-import { nameOf } from './ledger.ts'
 import { asV1 } from './records.ts'
 
 const IDENTITY = 0
@@ -73,7 +73,7 @@ export function linksOf(cid: CID, bytes: Uint8Array): CID[] {
       if (++links > MAX_BLOCK_LINKS) throw tooWide(cid)
       checkWalkable(link)
       if (isInline(link)) blocks.push({ cid: link, bytes: link.multihash.digest })
-      else found.set(nameOf(asV1(link).bytes), asV1(link))
+      else found.set(keyOf(asV1(link).bytes), asV1(link))
     }
   }
   return [...found.values()]

@@ -1,12 +1,13 @@
 import { CID } from 'multiformats/cid'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import { MAX_DAG_DEPTH, MAX_DAG_LINKS } from './constants.ts'
 import { ExpectedRoots, Sparing } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
 import { Leases } from './leases.ts'
-import { Ledger, nameOf, type Transaction } from './ledger.ts'
+import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
@@ -78,7 +79,7 @@ class PinIndex implements LocalPins {
     for await (const key of this.#sublevel.keys(rows.allLeaving())) {
       const root = rows.keyEnd(key).slice()
       // A failure is the database's, which stops the node; the next start goes on.
-      void this.#turns.run(nameOf(root), undefined, () => this.#dropRows(root)).catch(() => {})
+      void this.#turns.run(keyOf(root), undefined, () => this.#dropRows(root)).catch(() => {})
     }
   }
 
@@ -92,13 +93,13 @@ class PinIndex implements LocalPins {
   async pin(cid: CID, options: PinWalkOptions): Promise<LocalPin> {
     this.#checkOpen()
     checkRoot(cid)
-    return this.#turns.run(nameOf(cid.bytes), options.signal, (signal) => this.#pin(cid, { ...options, signal }))
+    return this.#turns.run(keyOf(cid.bytes), options.signal, (signal) => this.#pin(cid, { ...options, signal }))
   }
 
   async unpin(cid: CID): Promise<void> {
     this.#checkOpen()
     const reason = new CodedError('E_ABORTED', `${cid} was unpinned`)
-    await this.#turns.takeOver(nameOf(cid.bytes), reason, async () => {
+    await this.#turns.takeOver(keyOf(cid.bytes), reason, async () => {
       await this.#ledger.run((tx) => steps.leave(tx, cid.bytes))
       await this.#dropRows(cid.bytes)
       this.#settled(cid, false)
@@ -260,9 +261,9 @@ class PinIndex implements LocalPins {
 
   /** Makes a pin of mode direct what it is: its root alone, with no link taken. */
   async #dropBelow(cid: CID): Promise<void> {
-    const own = nameOf(cid.multihash.bytes)
+    const own = keyOf(cid.multihash.bytes)
     await this.#dropWanted(cid.bytes)
-    await this.#dropMembers(cid.bytes, (multihash) => nameOf(multihash) !== own)
+    await this.#dropMembers(cid.bytes, (multihash) => keyOf(multihash) !== own)
     await this.#ledger.run((tx) => steps.keepBare(tx, cid))
   }
 

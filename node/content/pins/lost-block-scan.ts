@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
-import { nameOf, type Ledger } from './ledger.ts'
+import { type Ledger } from './ledger.ts'
 import { pagesOfKeys } from './pages.ts'
 import * as rows from './records.ts'
 import * as steps from './index-transactions.ts'
@@ -35,7 +36,7 @@ export class LostBlockScan {
   }
 
   add(cid: CID, signal: AbortSignal): void {
-    this.#blocks.set(nameOf(cid.multihash.bytes), cid)
+    this.#blocks.set(keyOf(cid.multihash.bytes), cid)
     // A failure is the database's, which stops the node.
     this.#looking ??= this.#look(signal)
       .catch(() => {})
@@ -80,7 +81,7 @@ export class LostBlockScan {
 
   async #loseOf(root: Uint8Array, cid: CID): Promise<void> {
     const { turns, ledger, store, now, onLost } = this.#init
-    await turns.run(nameOf(root), undefined, async () => {
+    await turns.run(keyOf(root), undefined, async () => {
       // Somebody may have fetched it meanwhile.
       if (await store.has(cid)) return
       const error = { code: 'E_BLOCK_CORRUPT', message: `block ${cid} of it was damaged and is gone` }

@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { decode as readVarint, encode as varint, encodingLength } from 'uint8-varint'
+import { allocUnsafe } from 'uint8arrays/alloc'
 import { concat } from 'uint8arrays/concat'
 import type { Range } from '../../storage/sublevel.ts'
 import type { HeldStat, LocalPin } from './types.ts'
@@ -79,7 +80,7 @@ export function decodeVarints(bytes: Uint8Array): number[] {
 }
 
 /** Blocks are the same in both versions; rows know them by version 1. */
-export const asV1 = (cid: CID): CID => CID.createV1(cid.code, cid.multihash)
+export const asV1 = (cid: CID): CID => cid.toV1()
 
 /** The CID of a row's block; of one whose codec no row has, as raw bytes. */
 export function cidOf(multihash: Uint8Array, codec: number = raw.code): CID {
@@ -97,6 +98,10 @@ function under(prefix: Uint8Array): Range & { gte: Uint8Array } {
   return { gte: prefix, lt: beyond(prefix) }
 }
 
-function key(letter: string, ...parts: Uint8Array[]): Uint8Array {
-  return concat([Uint8Array.of(letter.charCodeAt(0)), ...parts])
+function key(letter: string, first: ArrayLike<number> = [], second: ArrayLike<number> = []): Uint8Array {
+  const bytes = allocUnsafe(1 + first.length + second.length)
+  bytes[0] = letter.charCodeAt(0)
+  bytes.set(first, 1)
+  bytes.set(second, 1 + first.length)
+  return bytes
 }

@@ -60,7 +60,10 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
     const bytes = await storedBlock(wanted.cid, place, init)
     const write = (): Promise<HeldLinks> => writeBlock(root, wanted, bytes, init, isDirect)
     const isWide = bytes.byteLength > WIDE_BLOCK_BYTES && !isLeaf(wanted.cid)
-    return await (isWide ? wide.run(write, init.signal) : write())
+    const held = await (isWide ? wide.run(write, init.signal) : write())
+    // Links are views of their block.
+    if (held.cids.length === 0) init.get.release?.(bytes)
+    return held
   } finally {
     lease.release()
     place.release()
