@@ -108,14 +108,24 @@ function castOf(tree: Tree): Cast {
   return cast
 }
 
-function resolved(tree: Tree, cid: string, { seats, owner, min, max, expires, ...rest }: PinRecord): AgreedPin {
+function resolved(tree: Tree, cid: string, record: PinRecord): AgreedPin {
+  const { revision, name, mode, seats, expires, metadata, origins, owner, priority, created } = record
+  const asked = { min: record.min, max: record.max }
   const { usual, peers } = castOf(tree)
   const peerOf = (seat: number): string => peers.get(seat) ?? named(tree, peers, seat)
+  const { min, max } = replicationOf(asked, usual)
   return {
-    ...rest,
-    ...replicationOf({ min, max }, usual),
     cid,
-    asked: { min, max },
+    revision,
+    name,
+    mode,
+    min,
+    max,
+    asked,
+    metadata,
+    origins,
+    priority,
+    created,
     allocations: seats.map(peerOf),
     expires,
     owner: typeof owner === 'string' ? owner : peerOf(owner),

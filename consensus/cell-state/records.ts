@@ -17,6 +17,19 @@ export const STATE_FORMAT = 1
 
 const record = <T>(name: string, schema: z.ZodType<T>): Codec<T> => defineCodec(name, MAX_VALUE_BYTES, schema)
 
+/** One that is read with each command and seldom changes: the last one is not decoded again. */
+function hotRecord<T>(name: string, schema: z.ZodType<T>): Codec<Readonly<T>> {
+  const codec = record(name, schema)
+  let last: { bytes: Uint8Array; value: T } | undefined
+  return {
+    ...codec,
+    decode(bytes) {
+      if (last?.bytes !== bytes) last = { bytes, value: codec.decode(bytes) }
+      return last.value
+    },
+  }
+}
+
 /** @throws {CodedError} E_FRAME_SCHEMA or the like when the record is damaged */
 export function readRecord<T>(tree: Tree, key: string, codec: Codec<T>): T | undefined {
   const bytes = get(tree, key)
@@ -85,7 +98,7 @@ export const textRecord = record('state text', z.string())
 export const counterRecord = record('state counter', whole)
 /** [index, term, time]: a list, since every command writes it, and maps take four times as long. */
 export const appliedRecord = record('state applied', z.tuple([whole, whole, whole]))
-export const configurationRecord = record(
+export const configurationRecord = hotRecord(
   'state configuration',
   z.strictObject({ voters: ids, learners: ids, votersOutgoing: ids, learnersNext: ids }),
 )
@@ -96,7 +109,7 @@ export const configurationRecord = record(
  * change, Unix milliseconds; `draining`: gets no copies; `leaving`: the mesh is told before that epoch that the cell does
  * without it; `reason`: of the removal.
  */
-export const memberRecord = record(
+export const memberRecord = hotRecord(
   'state member',
   z.strictObject({
     id: z.int().min(1),

@@ -19,8 +19,10 @@ import {
 } from './limits.ts'
 import type { EpochBlock, EpochHeader, FinalEpoch } from './types.ts'
 
-const list = (name: string, max: number, maxBytes: number): Codec<readonly Uint8Array[]> =>
-  defineCanonical(name, max * (maxBytes + 3) + 9, listOf(bytes(1, maxBytes), max))
+const AS_VIEWS = { asViews: true }
+
+const list = (name: string, max: number, maxBytes: number, options = {}): Codec<readonly Uint8Array[]> =>
+  defineCanonical(name, max * (maxBytes + 3) + 9, listOf(bytes(1, maxBytes), max), undefined, options)
 
 /** The lists of a block, each a dag-cbor block of its own that the header links to. */
 export const LIST = {
@@ -29,8 +31,9 @@ export const LIST = {
     MAX_CERTIFICATE_BYTES,
     orNull(readCertificate),
     (value) => (value === null ? null : writeCertificate(value)),
+    AS_VIEWS,
   ),
-  reports: list('reports', MAX_REPORTS, MAX_REPORT_BYTES),
+  reports: list('reports', MAX_REPORTS, MAX_REPORT_BYTES, AS_VIEWS),
   attestations: list('attestations', MAX_OPERATORS, MAX_ATTESTATION_BYTES),
   governance: list('governance', MAX_COMMANDS, MAX_COMMAND_BYTES),
   evidence: list('evidence list', MAX_EVIDENCE, MAX_EVIDENCE_BYTES),
@@ -63,6 +66,7 @@ export const partsCodec: Codec<BlockParts> = defineCanonical(
     }
   },
   (parts) => [parts.header, ...LISTS.map((name) => parts[name])],
+  AS_VIEWS,
 )
 
 export type BlockLists = Omit<EpochBlock, 'header'>

@@ -1,12 +1,9 @@
-import { sha256 } from '@noble/hashes/sha2.js'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { concatBytes } from '../light/bytes.ts'
 
 /** CIDv1, dag-cbor, sha2-256 of 32 bytes. */
 const PREFIX = Uint8Array.of(0x01, 0x71, 0x12, 0x20)
 export const CID_BYTES = 36
-
-/** Node's own, which is three times as fast; a page has none, and bundlers find no import of it. */
-const inNode = globalThis.process?.getBuiltinModule?.('node:crypto')?.hash
 
 /** @returns the CID of a dag-cbor block, 36 bytes; of a header, the value that its epoch was voted for under */
 export function cidOf(block: Uint8Array): Uint8Array {
@@ -15,7 +12,7 @@ export function cidOf(block: Uint8Array): Uint8Array {
 
 /** sha-256, 32 bytes */
 export function digestOf(bytes: Uint8Array): Uint8Array {
-  return inNode === undefined ? sha256(bytes) : inNode('sha256', bytes, 'buffer')
+  return sha256(bytes)
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))

@@ -11,12 +11,15 @@ export type Read<T> = (value: unknown) => T
 /**
  * A codec whose bytes have one form: what decodes re-encodes to the same. No schema library: these bytes are read
  * hundreds of times a second by a node that follows, and by pages that weigh every kilobyte.
+ *
+ * @param options.asViews - long byte strings are not copied; not for what the state keeps, which would keep its whole block
  */
 export function defineCanonical<T>(
   name: string,
   maxBytes: number,
   read: Read<T>,
   write: (value: T) => unknown = (value) => value,
+  { asViews = false } = {},
 ): Codec<T> {
   const bounded = (bytes: Uint8Array): Uint8Array => {
     if (bytes.byteLength <= maxBytes) return bytes
@@ -27,7 +30,7 @@ export function defineCanonical<T>(
     maxBytes,
     encode: (value) => bounded(encode(write(value))),
     decode(bytes) {
-      const value = within(name, read, decodeBounded(name, bounded(bytes)))
+      const value = within(name, read, decodeBounded(name, bounded(bytes), asViews))
       if (encodesTo(write(value), bytes)) return value
       throw new CodedError('E_FRAME_MALFORMED', `${name}: not canonical dag-cbor`)
     },

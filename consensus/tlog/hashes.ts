@@ -1,21 +1,21 @@
-import { hash } from 'node:crypto'
 import { concat } from 'uint8arrays/concat'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 
 /** The Merkle tree of RFC 6962 §2.1, over SHA-256. */
 export const HASH_BYTES = 32
 const [LEAF, NODE] = [Uint8Array.of(0), Uint8Array.of(1)]
 
 export function leafHash(entry: Uint8Array): Uint8Array {
-  return hash('sha256', concat([LEAF, entry]), 'buffer')
+  return sha256(concat([LEAF, entry]))
 }
 
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
-  return hash('sha256', concat([NODE, left, right]), 'buffer')
+  return sha256(concat([NODE, left, right]))
 }
 
 /** Of no entries. */
 export function emptyHash(): Uint8Array {
-  return hash('sha256', new Uint8Array(), 'buffer')
+  return sha256(new Uint8Array())
 }
 
 /** The largest power of two below a number of at least 2: where its tree is split. */

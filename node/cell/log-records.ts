@@ -1,7 +1,7 @@
-import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { marked, unmarked } from '../storage/mark.ts'
 
 /** Version of what is written here, apart from the database's own; a newer one is refused. */
 export const LOG_VERSION = 1
@@ -9,7 +9,6 @@ export const LOG_VERSION = 1
 export const MAX_ENTRY_BYTES = 8_388_608
 const MAX_MEMBERS = 1024
 const MAX_ROOT_BYTES = 128
-const MARK_BYTES = 8
 
 const count = z.int().min(0)
 const bytes = (max: number) => z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength <= max)
@@ -104,15 +103,10 @@ export function corruptLog(what: string, cause?: unknown): CodedError {
 
 function markedFormat<T>(codec: Codec<T>): RecordFormat<T> {
   return {
-    encode(key, value) {
-      const body = codec.encode(value)
-      return Buffer.concat([body, markOf(key, body)])
-    },
+    encode: (key, value) => marked(key, codec.encode(value)),
     decode(key, record) {
-      const body = record.subarray(0, Math.max(0, record.byteLength - MARK_BYTES))
-      if (!markOf(key, body).equals(record.subarray(body.byteLength))) {
-        throw corruptLog(`${codec.name} ${nameOf(key)} does not match its mark`)
-      }
+      const body = unmarked(key, record)
+      if (body === undefined) throw corruptLog(`${codec.name} ${nameOf(key)} does not match its mark`)
       try {
         return codec.decode(body)
       } catch (error) {
@@ -120,11 +114,6 @@ function markedFormat<T>(codec: Codec<T>): RecordFormat<T> {
       }
     },
   }
-}
-
-// Not a CRC: the database's own covers this record, and a CRC over bytes that end in their CRC proves nothing.
-function markOf(key: Uint8Array, body: Uint8Array): Buffer {
-  return hash('sha256', Buffer.concat([key, body]), 'buffer').subarray(0, MARK_BYTES)
 }
 
 function nameOf(key: Uint8Array): string {

@@ -1,12 +1,11 @@
-import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { marked, unmarked } from '../storage/mark.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
 
 /** Version of what the stores of the mesh write, apart from the database's own; a newer one is refused. */
 export const MESH_STORE_VERSION = 1
-const MARK_BYTES = 8
 const MAX_RECORD_BYTES = 4096
 
 export interface StoreOwner {
@@ -112,11 +111,9 @@ export class StoreHead<H> {
   }
 
   #open<T>(codec: Codec<T>, key: Uint8Array, record: Uint8Array): T {
-    const body = record.subarray(0, Math.max(0, record.byteLength - MARK_BYTES))
+    const body = unmarked(key, record)
     const name = `its record “${Buffer.from(key).toString()}”`
-    if (!markOf(key, body).equals(record.subarray(body.byteLength))) {
-      throw this.#init.damaged(`${name} does not match its mark`)
-    }
+    if (body === undefined) throw this.#init.damaged(`${name} does not match its mark`)
     try {
       return codec.decode(body)
     } catch (error) {
@@ -147,13 +144,4 @@ export async function asDamage<T>(damaged: StoreHeadInit<unknown>['damaged'], re
 
 function ownerOf({ meshId, peerId }: StoreOwner): StoreOwner {
   return { meshId, peerId }
-}
-
-// Not a CRC: the database's own covers this record, and a CRC over bytes that end in their CRC proves nothing.
-function markOf(key: Uint8Array, body: Uint8Array): Buffer {
-  return hash('sha256', Buffer.concat([key, body]), 'buffer').subarray(0, MARK_BYTES)
-}
-
-function marked(key: Uint8Array, body: Uint8Array): Uint8Array {
-  return Buffer.concat([body, markOf(key, body)])
 }

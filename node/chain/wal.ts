@@ -1,8 +1,8 @@
-import { hash } from 'node:crypto'
 import { z } from 'zod'
 import { hex } from '../../consensus/chain/index.ts'
 import type { Wal } from '../../consensus/bft/ports.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import type { Database } from '../storage/database.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
 import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './store-head.ts'
@@ -209,9 +209,9 @@ function recordKey(height: number, index: number): Uint8Array {
 }
 
 function reportKey(height: number, envelope: Uint8Array): Uint8Array {
-  return Buffer.concat([heightKey(height), hash('sha256', envelope, 'buffer')])
+  return Buffer.concat([heightKey(height), sha256(envelope)])
 }
 
 function chained(before: Uint8Array, record: Uint8Array): Uint8Array {
-  return hash('sha256', Buffer.concat([before, record]), 'buffer')
+  return sha256(Buffer.concat([before, record]))
 }

@@ -43,9 +43,14 @@ export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType
   }
 }
 
-/** Decodes what is short enough. @throws {CodedError} E_FRAME_MALFORMED */
-export function decodeBounded(name: string, bytes: Uint8Array): unknown {
-  const usual = decodeUsual(bytes, MAX_DEPTH)
+/**
+ * Decodes what is short enough.
+ *
+ * @param asViews - as for `decodeUsual`
+ * @throws {CodedError} E_FRAME_MALFORMED
+ */
+export function decodeBounded(name: string, bytes: Uint8Array, asViews = false): unknown {
+  const usual = decodeUsual(bytes, MAX_DEPTH, asViews)
   if (usual !== undefined) return usual
   try {
     checkDepth(bytes)

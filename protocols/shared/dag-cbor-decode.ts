@@ -5,9 +5,11 @@ import { CID } from 'multiformats/cid'
  * refuses nothing by itself: the library judges what is unusual (a big integer, text that is not ASCII) or malformed.
  *
  * @param maxDepth - of lists, maps and links inside each other
+ * @param asViews - long byte strings are not copied: whoever keeps one keeps all of `encoded`
  * @returns undefined for what is left to the library
  */
-export function decodeUsual(encoded: Uint8Array, maxDepth: number): unknown {
+export function decodeUsual(encoded: Uint8Array, maxDepth: number, asViews = false): unknown {
+  givesViews = asViews
   bytes = encoded
   at = 0
   const value = read(maxDepth)
@@ -29,6 +31,7 @@ const decoder = new TextDecoder()
 const texts = Array.from({ length: 1024 }, () => '')
 let bytes: Uint8Array = NOTHING
 let at = 0
+let givesViews = false
 
 function read(depth: number): unknown {
   const first = bytes[at++]
@@ -67,7 +70,11 @@ function readSimple(first: number): unknown {
 }
 
 function readBytes(length: number): Uint8Array {
-  if (length > LONGEST_COPY_BY_HAND) return new Uint8Array(bytes.subarray(at, (at += length)))
+  if (length > LONGEST_COPY_BY_HAND) {
+    const view = new Uint8Array(bytes.buffer, bytes.byteOffset + at, length)
+    at += length
+    return givesViews ? view : view.slice()
+  }
   const copy = new Uint8Array(length)
   for (let i = 0; i < length; i++) copy[i] = bytes[at++]!
   return copy
