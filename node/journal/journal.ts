@@ -76,7 +76,7 @@ export class Journal {
     const t = Math.max(last, Math.round(this.#init.now()))
     this.#waiting.push(ready(bounded({ ...said, v: 1, t } as Entry)))
     this.#said += 1
-    this.#writing ??= this.#write().finally(() => (this.#writing = undefined))
+    this.#writing ??= this.#write()
   }
 
   /** Resolves when the disk has what was said before; where nothing was said since, the store may then be closed. */
@@ -116,12 +116,14 @@ export class Journal {
         this.#waiting = this.#waiting.slice(batch.length)
         this.#tellWritten(batch.length)
         if (this.#lost > 0) this.#tellLost()
+        if (this.#waiting.length === 0) await this.#prune()
       }
-      await this.#prune()
     } catch (error) {
       this.#isBroken = true
       this.#tellWritten(0)
       this.#init.onFatal(error)
+    } finally {
+      this.#writing = undefined
     }
   }
 

@@ -49,3 +49,18 @@ describe('a journal that is spoken to all the time', () => {
     expect(journal.waiting).to.equal(0)
   })
 })
+
+describe('a journal that drops old entries', () => {
+  it('writes what is said meanwhile', async () => {
+    const store = await JournalStore.open(new MemorySublevel())
+    const privateKey = await generateKeyPair('Ed25519')
+    const onFatal = (error: unknown) => expect.fail(String(error))
+    const journal = new Journal({ store, privateKey, origin: 'old', now: Date.now, keptFrom: () => 1, onFatal })
+    const say = (): void => journal.say({ kind: 'event', type: 'node', data: {} })
+    store.prune = async () => say()
+    say()
+    await journal.settled()
+    await journal.settled()
+    expect(store.size).to.equal(2)
+  })
+})
