@@ -1,8 +1,9 @@
-import type { Libp2p, Peer } from '@libp2p/interface'
+import type { Libp2p, Peer, PeerInfo } from '@libp2p/interface'
 
 /** Far below the age at which the address book forgets an address that was not merged again. */
 const REPEAT_MS = 10_000
-const MAX_RECENT = 16
+/** More than the 20 peers that one answer names. */
+const MAX_RECENT = 64
 
 /**
  * The DHT notes the addresses of a peer with each answer that names it, and with each root that it provides: all that is
@@ -24,6 +25,33 @@ export function mergeAddressesOnce(
     if (recent.size >= MAX_RECENT) recent.clear()
     recent.set(peerId.toString(), { addresses, peer, until: now() + REPEAT_MS })
     return peer
+  }
+  peerStore.delete = async (peerId, options) => {
+    await remove(peerId, options)
+    recent.delete(peerId.toString())
+  }
+  libp2p.addEventListener('peer:update', ({ detail: { peer } }) => recent.delete(peer.id.toString()))
+}
+
+/** The DHT reads all that is known of 20 peers for each answer. Here their addresses are read once, until a peer changes. */
+export function readAddressesOnce(
+  libp2p: Pick<Libp2p, 'peerStore' | 'addEventListener'>,
+  now = (): number => performance.now(),
+): void {
+  const { peerStore } = libp2p
+  const [read, remove] = [peerStore.getInfo.bind(peerStore), peerStore.delete.bind(peerStore)]
+  const recent = new Map<string, { info: Promise<PeerInfo>; until: number }>()
+  peerStore.getInfo = async (peerId, options) => {
+    options?.signal?.throwIfAborted()
+    const key = peerId.toString()
+    let last = recent.get(key)
+    if (last === undefined || now() >= last.until) {
+      if (recent.size >= MAX_RECENT) recent.clear()
+      recent.set(key, (last = { info: read(peerId), until: now() + REPEAT_MS }))
+      last.info.catch(() => recent.delete(key))
+    }
+    const { id, multiaddrs } = await last.info
+    return { id, multiaddrs: [...multiaddrs] }
   }
   peerStore.delete = async (peerId, options) => {
     await remove(peerId, options)

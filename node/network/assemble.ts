@@ -3,7 +3,7 @@ import type { KadDHT } from '@libp2p/kad-dht'
 import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { ROLES } from '../host/roles.ts'
-import { mergeAddressesOnce } from './address-merges.ts'
+import { mergeAddressesOnce, readAddressesOnce } from './address-merges.ts'
 import type { AddressRanges } from './address-range.ts'
 import { DhtDatastore } from './dht-datastore.ts'
 import { dhtService } from './dht.ts'
@@ -60,6 +60,7 @@ export async function assembleLibp2p(
   usePlainLocks(libp2p.peerStore)
   noteProtocolsOnce(libp2p)
   mergeAddressesOnce(libp2p)
+  readAddressesOnce(libp2p)
   libp2p.getPeers = () => connectedPeers(libp2p)
   return { libp2p, datastore }
 }

@@ -2,7 +2,9 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
+import { cacheKeys } from '../../node/network/key-cache.ts'
 import type { Network } from '../../node/network/types.ts'
+import { createLog } from '../../node/telemetry/log.ts'
 import { addressOf, openTopic, TestMesh, until } from '../integration/network/mesh.ts'
 import type { FlooderOrder } from './network-flooder.ts'
 
@@ -38,7 +40,10 @@ async function benchHundredNodes(): Promise<Figure[]> {
   try {
     for (const [index, topic] of topics.entries()) {
       const bootstrap = nodes.length === 0 ? [] : [addressOf(nodes[Math.floor(index / 2)] as Network)]
-      nodes.push(await mesh.start(index, { topics: [topic], config: { bootstrap } }))
+      // Keys and log as a node has them.
+      cacheKeys(mesh.seat(index).key)
+      const logger = createLog({ level: 'info', format: 'json', write: () => {} })
+      nodes.push(await mesh.start(index, { topics: [topic], config: { bootstrap }, logger }))
     }
     await until(() => nodes.every(({ pubsub }) => pubsub.getSubscribers(TOPIC).length >= MIN_NEIGHBOURS), 150_000)
     const readyMs = performance.now() - started

@@ -1,9 +1,10 @@
+import { mock } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { mergeAddressesOnce } from '../../../node/network/address-merges.ts'
+import { mergeAddressesOnce, readAddressesOnce } from '../../../node/network/address-merges.ts'
 
 describe('addresses that the DHT hears of', () => {
   it('are merged again only when they are others, the peer has changed, or a while has passed', async () => {
@@ -28,5 +29,24 @@ describe('addresses that the DHT hears of', () => {
       await change()
       expect([await isMerged(2), await isMerged(2)]).to.deep.equal([true, false])
     }
+  })
+
+  it('are read again only when the peer has changed, or a while has passed', async () => {
+    const libp2p = await createLibp2p({ start: false })
+    const { peerStore } = libp2p
+    const peer = peerIdFromPrivateKey(await generateKeyPair('Ed25519'))
+    const reads = mock.method(peerStore, 'getInfo').mock
+    let now = 0
+    readAddressesOnce(libp2p, () => now)
+    const read = async () => [(await peerStore.getInfo(peer)).multiaddrs.splice(0).join(), reads.callCount()]
+    for (const port of [1, 2]) {
+      const address = `/ip4/127.0.0.1/tcp/${port}`
+      await peerStore.patch(peer, { multiaddrs: [multiaddr(address)] })
+      expect([...(await read()), ...(await read())]).to.deep.equal([address, port, address, port])
+    }
+    now += 10_000
+    expect((await read())[1]).to.equal(3)
+    await peerStore.delete(peer)
+    expect(await read().catch(({ name }: Error) => name)).to.equal('NotFoundError')
   })
 })

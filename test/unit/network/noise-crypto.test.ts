@@ -26,6 +26,14 @@ describe('the cryptography of Noise', () => {
     }
   })
 
+  it('agrees on the same secret as the library, and on none with a key of small order', () => {
+    const [ours, theirs] = [noiseCrypto.generateX25519KeyPair(), defaultCrypto.generateX25519KeyPair()]
+    const secret = defaultCrypto.generateX25519SharedKey(theirs.privateKey, ours.publicKey)
+    expect(noiseCrypto.generateX25519SharedKey(ours.privateKey, theirs.publicKey)).to.deep.equal(secret)
+    expect(noiseCrypto.generateX25519SharedKey(theirs.privateKey, ours.publicKey)).to.deep.equal(secret)
+    expect(() => noiseCrypto.generateX25519SharedKey(ours.privateKey, new Uint8Array(32))).to.throw()
+  })
+
   it('refuses what was changed on its way, or is under another key', () => {
     for (const size of SIZES) {
       const sealed = noiseCrypto.chaCha20Poly1305Encrypt(randomBytes(size), nonce, data, key).subarray()
