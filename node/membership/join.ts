@@ -2,12 +2,12 @@ import type { ConnectionEncrypter, Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
-import { yamux } from '@libp2p/yamux'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { joinHost, parseTicket, refusalFrom, type Joined } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { encrypterOf } from '../network/encrypter.ts'
+import { sparingYamux } from '../network/yamux.ts'
 
 const DIAL_TIMEOUT_MS = 15_000
 /** What another node may answer otherwise. */
@@ -50,7 +50,7 @@ export async function redeemTicket(init: RedeemInit): Promise<Joined & { bootstr
     privateKey: init.privateKey,
     transports: [tcp(), webSockets()],
     connectionEncrypters: [(await encrypterOf(init.transport, host)) as (components: unknown) => ConnectionEncrypter],
-    streamMuxers: [yamux()],
+    streamMuxers: [sparingYamux({ streamOptions: { maxStreamWindowSize: 1_048_576 } })],
     // In a browser libp2p else dials no private address, and no WebSocket without TLS.
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: { reconnectRetries: 0, addressDialTimeout: DIAL_TIMEOUT_MS, dialTimeout: DIAL_TIMEOUT_MS },

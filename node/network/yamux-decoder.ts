@@ -3,6 +3,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 
 const HEADER_BYTES = 12
 const DATA = 0
+const PROTOCOL_ERROR = 1
 /** SYN and ACK. The other flags end a stream. */
 const OPENING_FLAGS = 0b11
 
@@ -58,10 +59,10 @@ export class YamuxDecoder {
   #takeHeader(): FrameHeader {
     const view = this.#header
     this.#headerBytes = 0
-    if (view.getUint8(0) !== 0) throw new CodedError('E_FRAME_MALFORMED', 'yamux: an unknown version')
+    if (view.getUint8(0) !== 0) throw refusal('E_FRAME_MALFORMED', 'an unknown version')
     const [type, length] = [view.getUint8(1), view.getUint32(8)]
     if (type === DATA && length > this.#maxDataBytes)
-      throw new CodedError('E_FRAME_TOO_LARGE', `yamux: ${length} bytes, the limit is ${this.#maxDataBytes}`)
+      throw refusal('E_FRAME_TOO_LARGE', `${length} bytes, the limit is ${this.#maxDataBytes}`)
     return { type, flag: view.getUint16(2), streamID: view.getUint32(4), length }
   }
 
@@ -74,4 +75,9 @@ export class YamuxDecoder {
     this.#rest = { ...rest, flag: rest.flag & ~OPENING_FLAGS, length: rest.length - available }
     return { ...rest, flag: rest.flag & OPENING_FLAGS, length: available }
   }
+}
+
+/** The muxer tells the peer `reason` as it goes away. */
+function refusal(code: string, message: string): CodedError {
+  return Object.assign(new CodedError(code, `yamux: ${message}`), { reason: PROTOCOL_ERROR })
 }

@@ -44,6 +44,8 @@ describe('the decoder of yamux', () => {
   it('refuses by the header alone a frame that fits no window, or of another version', () => {
     expect(decoded(frame(DATA, 0, LIMIT))).to.deep.equal([])
     expect(() => decoded(frame(DATA, 0, LIMIT + 1))).to.throw('the limit is 100')
-    expect(() => decoded(frame(DATA, 0, 1).fill(1, 0, 1))).to.throw('version')
+    expect(() => decoded(frame(DATA, 0, 1).fill(1, 0, 1)))
+      .to.throw('version')
+      .with.property('reason', 1)
   })
 })
