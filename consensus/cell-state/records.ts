@@ -17,7 +17,7 @@ export const STATE_FORMAT = 1
 
 const record = <T>(name: string, schema: z.ZodType<T>): Codec<T> => defineCodec(name, MAX_VALUE_BYTES, schema)
 
-/** One that is read with each command and seldom changes: the last one is not decoded again. */
+/** One that is read with each command and seldom changes: who reads the same bytes in a row shares one value. */
 function hotRecord<T>(name: string, schema: z.ZodType<T>): Codec<Readonly<T>> {
   const codec = record(name, schema)
   let last: { bytes: Uint8Array; value: T } | undefined
@@ -92,7 +92,7 @@ export interface AppliedMark {
   readonly time: number
 }
 
-const ids = z.array(z.int().min(1))
+const ids = z.array(z.int().min(1)).readonly()
 export const formatRecord = record('state format', whole)
 export const textRecord = record('state text', z.string())
 export const counterRecord = record('state counter', whole)

@@ -27,7 +27,7 @@ interface Ask {
 }
 
 /**
- * One block from whoever sends it first. One holder is asked; the next one, and at last everybody, when it
+ * One block from whoever sends it first. The least busy holder is asked; the next one, and at last everybody, when it
  * has the block not, fails, or is silent: so a slow peer's wants go to others. All that is still asked is then taken back.
  */
 export class BlockFetch {

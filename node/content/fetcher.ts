@@ -15,7 +15,7 @@ import { searchBlock } from './search.ts'
 import { Semaphore } from './semaphore.ts'
 import { SharedTasks } from './shared-tasks.ts'
 
-/** Smaller buffers may be parts of Node's pool. */
+/** Smaller blocks are left to the collector, and so are those that may lie in Node's pool. */
 const RELEASED_FROM_BYTES = 131_072
 
 export interface FetcherInit {
@@ -112,7 +112,7 @@ export class Fetcher {
       holders: operation.holders,
       put: async (bytes) => {
         await store.put(cid, bytes)
-        if (bytes.byteLength >= RELEASED_FROM_BYTES) this.#unshared.add(bytes)
+        if (bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)) this.#unshared.add(bytes)
       },
       search: (either) => this.#search(cid, operation, either),
       onProblem: (code, message) => operation.problem(cid, code, message),

@@ -12,7 +12,6 @@ export class Holders {
   readonly #holders = new Map<string, Holder>()
   readonly #pending: (peer: PeerId) => number
   #search: Promise<void> | undefined
-  #isFirst = true
 
   /** @param pending - wants that a peer has not answered */
   constructor(pending: (peer: PeerId) => number, known: Iterable<PeerId> = []) {
@@ -50,17 +49,11 @@ export class Holders {
     this.#holders.delete(peer.toString())
   }
 
-  /**
-   * The one with the least to do among those that were not yet tried for a block and pass the test. The very first want
-   * goes to the first: of a new pin the others have nothing yet.
-   */
+  /** The one with the least to do among those that were not yet tried for a block and pass the test. */
   next(tried: ReadonlySet<Holder>, isWanted: (holder: Holder) => boolean = () => true): Holder | undefined {
-    const isFirst = this.#isFirst
-    this.#isFirst = false
     let best: Holder | undefined
     for (const holder of this.#holders.values()) {
       if (tried.has(holder) || holder.isMute || !isWanted(holder)) continue
-      if (isFirst) return holder
       if (best === undefined || this.#pending(holder.peer) < this.#pending(best.peer)) best = holder
     }
     return best

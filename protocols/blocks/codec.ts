@@ -87,7 +87,7 @@ function attach(name: string, header: object, payload: Uint8Array): object {
   let at = 0
   const blocks = sized.map(({ cid, size }) => {
     const bytes = payload.subarray(at, (at += size))
-    // One small block that is kept would else keep its whole frame in memory.
+    // No two blocks share a buffer: one that is kept would keep the others, and one that is released would free them.
     return { cid, bytes: sized.length > 1 ? new Uint8Array(bytes) : bytes }
   })
   return { ...header, blocks }

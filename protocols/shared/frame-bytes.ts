@@ -49,6 +49,7 @@ export class FrameBytes {
     const start = end + 1
     this.#needed = start + length
     if (this.#list.byteLength < this.#needed) return undefined
+    // A copy: the reader may free its buffer.
     const frame = this.#list.slice(start, this.#needed)
     this.#list.consume(this.#needed)
     this.#needed = 1

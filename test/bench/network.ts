@@ -42,7 +42,7 @@ async function benchHundredNodes(): Promise<Figure[]> {
       const bootstrap = nodes.length === 0 ? [] : [addressOf(nodes[Math.floor(index / 2)] as Network)]
       // Keys and log as a node has them.
       cacheKeys(mesh.seat(index).key)
-      const logger = createLog({ level: 'info', format: 'json', write: () => {} })
+      const logger = createLog({ level: 'info', format: 'structured', write: () => {} })
       nodes.push(await mesh.start(index, { topics: [topic], config: { bootstrap }, logger }))
     }
     await until(() => nodes.every(({ pubsub }) => pubsub.getSubscribers(TOPIC).length >= MIN_NEIGHBOURS), 150_000)

@@ -61,14 +61,6 @@ describe('fetching blocks from members', () => {
     await Promise.all(stops.map((stop) => stop()))
   })
 
-  it('asks the first holder for the root of each operation, however busy it is', async () => {
-    const blocks = await randomBlocks(20, 1024)
-    const servers = [await serve(blocks), await serve(blocks)]
-    const holders = servers.map(({ peer }) => peer)
-    await Promise.all(blocks.map((block) => fetchAll([block], { holders })))
-    expect(servers.map((server) => server.loaded())).to.deep.equal([20 * 1024, 0])
-  })
-
   it('frees a large block that is released, but none that another caller has too', async () => {
     const [own, shared] = (await randomBlocks(2, MIB)) as [TestBlock, TestBlock]
     const get = reader.content.fetching({ holders: [(await serve([own, shared])).peer] })
