@@ -1,8 +1,9 @@
 import type { ComponentLogger, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import type { CID } from 'multiformats/cid'
+import { drained } from '../../protocols/shared/drain.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
-import { writeFrame } from '../../protocols/shared/frames.ts'
+import { sendFrames } from '../../protocols/shared/frames.ts'
 import { openStream } from '../../protocols/shared/open-stream.ts'
 import type { Service } from '../host/service.ts'
 import { BUCKET_SIZE, dhtProtocol } from './dht.ts'
@@ -172,7 +173,8 @@ export class ProviderRecords implements Service {
     const addresses = this.#libp2p.getMultiaddrs()
     try {
       stream = await openStream(this.#libp2p, peer, dhtProtocol(this.#meshId), { signal })
-      for (const root of roots) await writeFrame(stream, providerMessage(root, peerId, addresses), signal)
+      const messages = roots.map((root) => providerMessage(root, peerId, addresses))
+      if (!sendFrames(stream, messages)) await drained(stream, signal)
       await stream.close({ signal })
       return true
     } catch (error) {

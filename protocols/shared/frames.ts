@@ -1,6 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import * as varint from 'uint8-varint'
 import { Uint8ArrayList } from 'uint8arraylist'
+import { concat } from 'uint8arrays/concat'
 import { drained } from './drain.ts'
 import { CodedError } from './errors.ts'
 import { FrameBytes, MAX_PREFIX_BYTES } from './frame-bytes.ts'
@@ -58,6 +59,11 @@ function brokenFrame(isClosed: boolean): CodedError {
 /** Hands one frame to the stream. @returns false when the peer is slower than we are: then wait with `drained` */
 export function sendFrame(stream: Stream, bytes: Uint8Array): boolean {
   return stream.send(new Uint8ArrayList(varint.encode(bytes.byteLength), bytes))
+}
+
+/** As `sendFrame`, for several: they are encrypted and written as one. */
+export function sendFrames(stream: Stream, frames: readonly Uint8Array[]): boolean {
+  return stream.send(concat(frames.flatMap((bytes) => [varint.encode(bytes.byteLength), bytes])))
 }
 
 /** Sends one frame and waits while the peer is slower than we are. */

@@ -2,11 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
-import { sendFrame } from '../shared/frames.ts'
+import { sendFrames } from '../shared/frames.ts'
 import type { RateLimit } from '../shared/rate-limit.ts'
 import { answerCodec, type SyncAnswer, type SyncRequest } from './codec.ts'
 import { MIN_ANSWER_COST_BYTES } from './constants.ts'
 import type { SyncEpoch, SyncHead } from './types.ts'
+
+/** Epochs of a range are written together, once they have so many bytes. */
+const BATCH_BYTES = 49_152
 
 /** What is handed out. */
 export interface SyncChain {
@@ -36,9 +39,11 @@ interface To {
   readonly stream: Stream
   readonly peer: string
   readonly signal: AbortSignal
+  /** Frames that are not written yet. */
+  readonly batch: Uint8Array[]
 }
 
-/** Answers one request: an epoch is read when the one before has been taken, so that a slow reader holds no memory here. */
+/** Answers one request: epochs are read when those before have been taken, so that a slow reader holds no memory here. */
 export class Answerer {
   readonly #init: AnswererInit
 
@@ -48,7 +53,7 @@ export class Answerer {
 
   /** @throws {CodedError} E_SYNC_PRUNED, E_SYNC_UNKNOWN, E_SYNC_STALLED, E_STREAM_CLOSED, E_ABORTED */
   async answer(stream: Stream, peer: string, request: SyncRequest, signal: AbortSignal): Promise<void> {
-    const to = { stream, peer, signal }
+    const to = { stream, peer, signal, batch: [] }
     switch (request.type) {
       case 'head':
         return this.#send(to, { type: 'head', ...this.#init.chain.head() })
@@ -65,10 +70,16 @@ export class Answerer {
 
   /** As many as there are; the asker sees by their heights what is missing. */
   async #range(to: To, from: number, count: number): Promise<void> {
-    for (let height = from; height < from + count && height <= this.#init.chain.head().height; height++) {
-      await this.#send(to, await this.#epoch(height))
+    try {
+      for (let height = from; height < from + count && height <= this.#init.chain.head().height; height++) {
+        await this.#add(to, await this.#epoch(height))
+        if (to.batch.reduce((sum, { byteLength }) => sum + byteLength, 0) >= BATCH_BYTES) await this.#flush(to)
+      }
+      await this.#add(to, { type: 'end' })
+    } finally {
+      // Also those before one that is not kept.
+      await this.#flush(to)
     }
-    await this.#send(to, { type: 'end' })
   }
 
   async #follow(to: To, from: number): Promise<void> {
@@ -100,13 +111,29 @@ export class Answerer {
     return { type: 'epoch', height, block: epoch.block, certificate: epoch.certificate }
   }
 
-  async #send({ stream, peer, signal }: To, answer: SyncAnswer): Promise<void> {
+  async #send(to: To, answer: SyncAnswer): Promise<void> {
+    await this.#add(to, answer)
+    await this.#flush(to)
+  }
+
+  /** Adds an answer to the batch, when the peer's rate allows it. */
+  async #add(to: To, answer: SyncAnswer): Promise<void> {
+    const { peer, signal, batch } = to
     const frame = answerCodec.encode(answer)
     const cost = Math.max(frame.byteLength, MIN_ANSWER_COST_BYTES)
     const waitMs = this.#init.pace.take(peer, cost, performance.now())
-    if (waitMs > 0) await delay(waitMs, undefined, { signal })
+    if (waitMs > 0) {
+      await this.#flush(to)
+      await delay(waitMs, undefined, { signal })
+    }
     signal.throwIfAborted()
-    if (sendFrame(stream, frame)) return
+    batch.push(frame)
+  }
+
+  async #flush({ stream, signal, batch }: To): Promise<void> {
+    if (batch.length === 0) return
+    signal.throwIfAborted()
+    if (sendFrames(stream, batch.splice(0))) return
     const stalled = AbortSignal.timeout(this.#init.stallMs)
     try {
       await drained(stream, AbortSignal.any([signal, stalled]))

@@ -56,6 +56,18 @@ describe('/kairos/sync/1.0.0', () => {
     expect(await codeThrown(() => peers.client.state(peers.server(), 255, peers.signal))).to.equal('E_SYNC_UNKNOWN')
   })
 
+  it('gives the epochs of a range up to one that is gone', async () => {
+    const chain = new FakeChain(10)
+    const read = chain.epoch.bind(chain)
+    chain.epoch = async (height) => (height === 3 ? undefined : read(height))
+    await peers.start([chain])
+    const heights: number[] = []
+    const code = await codeThrown(async () => {
+      for await (const { height } of peers.client.range(peers.server(), 1, 10, peers.signal)) heights.push(height)
+    })
+    expect([heights, code]).to.deep.equal([[1, 2], 'E_SYNC_PRUNED'])
+  })
+
   it('gives its newest epoch with the way to it from one that the asker trusts, or says why not', async () => {
     const chain = new FakeChain(300)
     await peers.start([chain])
