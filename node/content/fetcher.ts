@@ -84,7 +84,7 @@ export class Fetcher {
     return get
   }
 
-  /** A block outlives two collections of young objects; left to V8, each 32 MiB would cost one of the whole heap. */
+  /** Frees the memory now. Left to V8, every 32 MiB of blocks would cost a full garbage collection. */
   readonly #release = (bytes: Uint8Array): void => {
     // A turn later: by then all who joined its fetch have got it.
     if (this.#unshared.has(bytes))

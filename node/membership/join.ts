@@ -7,6 +7,7 @@ import { createLibp2p } from 'libp2p'
 import { joinHost, parseTicket, refusalFrom, type Joined } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { encrypterOf } from '../network/encrypter.ts'
+import { MAX_STREAM_WINDOW_BYTES } from '../network/limits.ts'
 import { sparingYamux } from '../network/yamux.ts'
 
 const DIAL_TIMEOUT_MS = 15_000
@@ -50,7 +51,7 @@ export async function redeemTicket(init: RedeemInit): Promise<Joined & { bootstr
     privateKey: init.privateKey,
     transports: [tcp(), webSockets()],
     connectionEncrypters: [(await encrypterOf(init.transport, host)) as (components: unknown) => ConnectionEncrypter],
-    streamMuxers: [sparingYamux({ streamOptions: { maxStreamWindowSize: 1_048_576 } })],
+    streamMuxers: [sparingYamux({ streamOptions: { maxStreamWindowSize: MAX_STREAM_WINDOW_BYTES } })],
     // In a browser libp2p else dials no private address, and no WebSocket without TLS.
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: { reconnectRetries: 0, addressDialTimeout: DIAL_TIMEOUT_MS, dialTimeout: DIAL_TIMEOUT_MS },

@@ -1,6 +1,7 @@
 import type { GossipSub, GossipSubComponents, Message, TopicValidatorFn } from '@libp2p/gossipsub'
 import { gossipsub, StrictSign, TopicValidatorResult } from '@libp2p/gossipsub'
 import type { PeerId } from '@libp2p/interface'
+import { keyOf } from '../../protocols/shared/key-of.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from './address-range.ts'
@@ -111,7 +112,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
 }
 
 function latin1(bytes: Uint8Array | undefined): string {
-  return bytes === undefined ? '' : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
+  return bytes === undefined ? '' : keyOf(bytes)
 }
 
 export interface ValidatorInit {

@@ -48,7 +48,7 @@ export function libp2pOptions({ config, encrypters, gater, trusted }: OptionsIni
         streamOptions: {
           // A window below the read buffer, so that a paused stream holds the sender and is not reset.
           initialStreamWindowSize: 262_144,
-          maxStreamWindowSize: 1_048_576,
+          maxStreamWindowSize: limits.MAX_STREAM_WINDOW_BYTES,
           maxReadBufferLength: 2_097_152,
           // 4 MiB breaks bitswap.
           maxWriteBufferLength: 16_777_216,

@@ -58,3 +58,6 @@ export const MAX_CIRCUITS_PER_SOURCE = 16
  * mesh whose members were together for longer could not find one that comes back elsewhere.
  */
 export const ADDRESS_AGE_MS = 30 * 86_400_000
+
+/** What a peer may send on one stream before it is read, and so the longest yamux frame. */
+export const MAX_STREAM_WINDOW_BYTES = 1_048_576

@@ -19,6 +19,7 @@ export function usePlainLocks(peerStore: PeerStore): void {
   const queue = new KeyQueue()
   store.getReadLock = store.getWriteLock = async (peerId, { signal } = {}) => {
     signal?.throwIfAborted()
+    // The task lasts until the holder of the lock calls its `resolve`.
     const granted = new Promise<() => void>(
       (grant) => void queue.run(peerId.toString(), () => new Promise<void>(grant)),
     )

@@ -43,7 +43,7 @@ interface To {
   readonly batch: Uint8Array[]
 }
 
-/** Answers one request: epochs are read when those before have been taken, so that a slow reader holds no memory here. */
+/** Answers one request: epochs are read when those before have been taken, so that a slow reader holds one batch at most. */
 export class Answerer {
   readonly #init: AnswererInit
 

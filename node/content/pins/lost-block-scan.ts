@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
-import { type Ledger } from './ledger.ts'
+import type { Ledger } from './ledger.ts'
 import { pagesOfKeys } from './pages.ts'
 import * as rows from './records.ts'
 import * as steps from './index-transactions.ts'

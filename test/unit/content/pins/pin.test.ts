@@ -85,6 +85,14 @@ describe('a local pin', () => {
     expect(order).to.deep.equal(['timer'])
   })
 
+  it('releases the bytes of its leaves, but not of blocks whose links it still needs', async () => {
+    const { pins, store } = await openIndex()
+    const released: Uint8Array[] = []
+    const get = Object.assign(mesh().over(store), { release: (bytes: Uint8Array) => void released.push(bytes) })
+    await pins.pin(root.cid, { mode: 'recursive', get, signal: NEVER })
+    expect(released).to.have.deep.members([a.bytes, b.bytes, c.bytes])
+  })
+
   it('changes its mode both ways', async () => {
     const { pins, store } = await openIndex()
     const get = mesh().over(store)

@@ -4,7 +4,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { mergeAddressesOnce, readAddressesOnce } from '../../../node/network/address-merges.ts'
+import { mergeAddressesOnce, readAddressesOnce } from '../../../node/network/address-cache.ts'
 
 describe('addresses that the DHT hears of', () => {
   it('are merged again only when they are others, the peer has changed, or a while has passed', async () => {

@@ -5,17 +5,16 @@ const REPEAT_MS = 10_000
 /** More than the 20 peers that one answer names. */
 const MAX_RECENT = 64
 
+type AddressBook = Pick<Libp2p, 'peerStore' | 'addEventListener'>
+
 /**
  * The DHT notes the addresses of a peer with each answer that names it, and with each root that it provides: all that is
  * known of the peer is read, decoded and encoded. Here the same addresses are merged once, until the peer changes.
  */
-export function mergeAddressesOnce(
-  libp2p: Pick<Libp2p, 'peerStore' | 'addEventListener'>,
-  now = (): number => performance.now(),
-): void {
+export function mergeAddressesOnce(libp2p: AddressBook, now = (): number => performance.now()): void {
   const { peerStore } = libp2p
-  const [merge, remove] = [peerStore.merge.bind(peerStore), peerStore.delete.bind(peerStore)]
-  const recent = new Map<string, { addresses: string; peer: Peer; until: number }>()
+  const merge = peerStore.merge.bind(peerStore)
+  const recent = cacheByPeer<{ addresses: string; peer: Peer; until: number }>(libp2p)
   peerStore.merge = async (peerId, data, options) => {
     if (data.multiaddrs === undefined || Object.keys(data).length > 1) return merge(peerId, data, options)
     const addresses = data.multiaddrs.join(' ')
@@ -26,21 +25,13 @@ export function mergeAddressesOnce(
     recent.set(peerId.toString(), { addresses, peer, until: now() + REPEAT_MS })
     return peer
   }
-  peerStore.delete = async (peerId, options) => {
-    await remove(peerId, options)
-    recent.delete(peerId.toString())
-  }
-  libp2p.addEventListener('peer:update', ({ detail: { peer } }) => recent.delete(peer.id.toString()))
 }
 
 /** The DHT reads all that is known of 20 peers for each answer. Here their addresses are read once, until a peer changes. */
-export function readAddressesOnce(
-  libp2p: Pick<Libp2p, 'peerStore' | 'addEventListener'>,
-  now = (): number => performance.now(),
-): void {
+export function readAddressesOnce(libp2p: AddressBook, now = (): number => performance.now()): void {
   const { peerStore } = libp2p
-  const [read, remove] = [peerStore.getInfo.bind(peerStore), peerStore.delete.bind(peerStore)]
-  const recent = new Map<string, { info: Promise<PeerInfo>; until: number }>()
+  const read = peerStore.getInfo.bind(peerStore)
+  const recent = cacheByPeer<{ info: Promise<PeerInfo>; until: number }>(libp2p)
   peerStore.getInfo = async (peerId, options) => {
     options?.signal?.throwIfAborted()
     const key = peerId.toString()
@@ -53,9 +44,17 @@ export function readAddressesOnce(
     const { id, multiaddrs } = await last.info
     return { id, multiaddrs: [...multiaddrs] }
   }
+}
+
+/** By peer id; an entry goes when its peer changes or is deleted. */
+function cacheByPeer<T>(libp2p: AddressBook): Map<string, T> {
+  const { peerStore } = libp2p
+  const remove = peerStore.delete.bind(peerStore)
+  const recent = new Map<string, T>()
   peerStore.delete = async (peerId, options) => {
     await remove(peerId, options)
     recent.delete(peerId.toString())
   }
   libp2p.addEventListener('peer:update', ({ detail: { peer } }) => recent.delete(peer.id.toString()))
+  return recent
 }
