@@ -1,4 +1,5 @@
 import { errorBody, kindOf } from '../host/errors.ts'
+import { Reply } from './reply.ts'
 import { JSON_TYPE, NDJSON_TYPE } from './route.ts'
 import type { Call } from './serve.ts'
 
@@ -7,36 +8,24 @@ const SECURITY_HEADERS = {
   'x-content-type-options': 'nosniff',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
 }
-const DOCUMENT_HEADERS = Object.entries(headers(JSON_TYPE)).flat()
+const DOCUMENT_HEADERS = headers(JSON_TYPE)
 /** Trailer with the error document of an answer of bytes that ends early. */
 export const ERROR_TRAILER = 'kairos-error'
-const encoder = new TextEncoder()
-/** Loaded with the first answer: it makes Node load its `fetch`, which takes a command longer than all that it does. */
-let alreadySent: Promise<Response> | undefined
 
-/** Written at once: the way over a `Response` takes a millisecond, most of it waiting. */
-export function document({ outgoing }: Pick<Call, 'outgoing'>, value: unknown): Promise<Response> {
-  const body = `${JSON.stringify(value)}\n`
-  outgoing.writeHead(200, [...DOCUMENT_HEADERS, 'content-length', String(Buffer.byteLength(body))])
-  outgoing.end(body)
-  alreadySent ??= import('@hono/node-server/utils/response').then(({ RESPONSE_ALREADY_SENT: sent }) => sent)
-  return alreadySent
+export function json(value: unknown, status = 200): Reply {
+  return new Reply(status, DOCUMENT_HEADERS, `${JSON.stringify(value)}\n`)
 }
 
-export function json(value: unknown, status = 200): Response {
-  return new Response(`${JSON.stringify(value)}\n`, { status, headers: headers(JSON_TYPE) })
-}
-
-export function text(body: string, type: string, status = 200): Response {
-  return new Response(body, { status, headers: headers(type) })
+export function text(body: string, type: string, status = 200): Reply {
+  return new Reply(status, headers(type), body)
 }
 
 /** The error's document with its status; see `node/host/errors.ts`. */
-export function failure(error: unknown, extra: Record<string, string> = {}): Response {
+export function failure(error: unknown, extra: Record<string, string> = {}): Reply {
   const { status } = kindOf(error)
   const challenge = status === 401 ? { 'www-authenticate': 'Bearer realm="kairos"' } : {}
   const body = `${JSON.stringify(errorBody(error))}\n`
-  return new Response(body, { status, headers: { ...headers(JSON_TYPE), ...challenge, ...extra } })
+  return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge, ...extra }, body)
 }
 
 type Answered = Pick<Call, 'header' | 'outgoing' | 'brokenOff'>
@@ -46,12 +35,12 @@ type Answered = Pick<Call, 'header' | 'outgoing' | 'brokenOff'>
  * later one a trailer for a client that reads trailers (`TE: trailers`, RFC 9110 §6.5.1), and for
  * any other a cut connection, so that nobody takes a part for the whole.
  */
-export async function bytes(call: Answered, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Response> {
+export async function bytes(call: Answered, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
   const source = await started(chunks)
-  if (!/\btrailers\b/i.test(call.header('te') ?? '')) return stream(endingInCut(source, call), type, (chunk) => chunk)
-  // Trailers exist in the chunked coding only; a short answer would else be sent with its length.
-  const headers = { 'transfer-encoding': 'chunked', trailer: ERROR_TRAILER }
-  return stream(endingInTrailer(source, call), type, (chunk) => chunk, headers)
+  if (!/\btrailers\b/i.test(call.header('te') ?? '')) return new Reply(200, headers(type), endingInCut(source, call))
+  // Trailers exist in the chunked coding only.
+  const chunked = { ...headers(type), 'transfer-encoding': 'chunked', trailer: ERROR_TRAILER }
+  return new Reply(200, chunked, endingInTrailer(source, call))
 }
 
 /**
@@ -64,38 +53,18 @@ export async function ndjson(
   call: Answered,
   rows: AsyncIterable<unknown>,
   options: { live?: boolean } = {},
-): Promise<Response> {
+): Promise<Reply> {
   const source = options.live === true ? rows : await started(rows)
-  return stream(endingInError(source, call), NDJSON_TYPE, (row) => encoder.encode(`${JSON.stringify(row)}\n`))
+  return new Reply(200, headers(NDJSON_TYPE), linesEndingInError(source, call))
 }
 
 /** Server-sent events, already formatted. */
-export function eventStream(call: Answered, events: AsyncIterable<string>): Response {
-  return stream(endingInCut(events, call), 'text/event-stream', (event) => encoder.encode(event))
+export function eventStream(call: Answered, events: AsyncIterable<string>): Reply {
+  return new Reply(200, headers('text/event-stream'), endingInCut(events, call))
 }
 
 function headers(type: string): Record<string, string> {
   return { ...SECURITY_HEADERS, 'content-type': type }
-}
-
-function stream<T>(
-  source: AsyncIterable<T>,
-  type: string,
-  encode: (item: T) => Uint8Array,
-  extra: Record<string, string> = {},
-): Response {
-  const iterator = source[Symbol.asyncIterator]()
-  const body = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      const { done, value } = await iterator.next()
-      if (done === true) controller.close()
-      else controller.enqueue(encode(value))
-    },
-    async cancel() {
-      await iterator.return?.()
-    },
-  })
-  return new Response(body, { headers: { ...headers(type), ...extra } })
 }
 
 /** Waits for the first item, so that an early error can still choose the status. */
@@ -111,12 +80,12 @@ async function started<T>(source: AsyncIterable<T>): Promise<AsyncIterable<T>> {
   })()
 }
 
-async function* endingInError(rows: AsyncIterable<unknown>, { brokenOff }: Answered): AsyncIterable<unknown> {
+async function* linesEndingInError(rows: AsyncIterable<unknown>, { brokenOff }: Answered): AsyncIterable<string> {
   try {
-    yield* rows
+    for await (const row of rows) yield `${JSON.stringify(row)}\n`
   } catch (error) {
     brokenOff(error)
-    yield errorBody(error)
+    yield `${JSON.stringify(errorBody(error))}\n`
   }
 }
 

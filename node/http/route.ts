@@ -75,11 +75,6 @@ export type RowOf<R extends Route> = R['answers'] extends { rows: infer D extend
 
 type Loose<T> = { [K in keyof T]: object extends Pick<T, K> ? T[K] | undefined : T[K] }
 
-/** Whether a request is for a route; whatever its method. */
-export function isAt({ path }: Route, requested: string): boolean {
-  return path.endsWith('/*') ? requested.startsWith(path.slice(0, -1)) : requested === path
-}
-
 export function isRoute(value: unknown): value is Route {
   return value !== null && typeof value === 'object' && 'answers' in value && 'params' in value && 'policy' in value
 }

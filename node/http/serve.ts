@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
-import { bytes, document, ndjson } from './answer.ts'
+import { bytes, json, ndjson } from './answer.ts'
 import type { Right } from './guard.ts'
+import { Reply } from './reply.ts'
 import type { DocumentOf, ParamsOf, Route, RowOf } from './route.ts'
 
 /** One request, checked. */
@@ -8,13 +9,14 @@ export interface Call<P = Record<string, unknown>> {
   params: P
   /** Of the caller; to look, where anybody may call. */
   right: Right
+  /** @param name - in lower case */
   header(name: string): string | undefined
   /** The bytes of an upload; ends with an error when the sender stalls. */
   upload(): AsyncIterable<Uint8Array>
   /** Aborts when the client has gone or the API stops. */
   signal: AbortSignal
   /** For an answer that cannot be finished: to say so in a trailer, or to cut the connection. */
-  outgoing: Pick<ServerResponse, 'writeHead' | 'end' | 'addTrailers' | 'destroy' | 'socket'>
+  outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket'>
   /** Told why an answer that had begun could not be finished. */
   brokenOff(error: unknown): void
 }
@@ -22,18 +24,18 @@ export interface Call<P = Record<string, unknown>> {
 /** A route with what answers it on this node. */
 export interface Handler {
   route: Route
-  answer(call: Call): Promise<Response>
+  answer(call: Call): Promise<Reply>
 }
 
 /**
  * A document, or rows, or bytes, as the route declares them; bytes of a route with several types come with theirs. A
- * `Response` is sent as it is.
+ * `Reply` is sent as it is.
  */
 type Answer<R extends Route> =
   | DocumentOf<R>
   | AsyncIterable<RowOf<R>>
   | (R['answers'] extends { bytes: readonly string[] } ? AsyncIterable<Uint8Array> | TypedBytes : never)
-  | Response
+  | Reply
 
 export interface TypedBytes {
   type: string
@@ -47,14 +49,14 @@ export function serve<R extends Route>(
 ): Handler {
   return {
     route,
-    answer: async (call) => responseOf(route, call, await handle(call as unknown as Call<ParamsOf<R>>)),
+    answer: async (call) => replyOf(route, call, await handle(call as unknown as Call<ParamsOf<R>>)),
   }
 }
 
-function responseOf({ answers }: Route, call: Call, answer: unknown): Response | Promise<Response> {
-  if (answer instanceof Response) return answer
+function replyOf({ answers }: Route, call: Call, answer: unknown): Reply | Promise<Reply> {
+  if (answer instanceof Reply) return answer
   if (isTypedBytes(answer)) return bytes(call, answer.chunks, answer.type)
-  if (!isIterable(answer)) return document(call, answer)
+  if (!isIterable(answer)) return json(answer)
   const [type] = answers.bytes ?? []
   return type === undefined ? ndjson(call, answer) : bytes(call, answer as AsyncIterable<Uint8Array>, type)
 }

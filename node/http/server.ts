@@ -1,14 +1,12 @@
-import { getRequestListener } from '@hono/node-server'
 import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { isIPv6, type AddressInfo, type Socket } from 'node:net'
-import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
 import type { Service } from '../host/service.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
-import { failure } from './answer.ts'
 import { createApp, type AppInit } from './app.ts'
 import { listen } from './listen.ts'
 import { limitConnections } from './connections.ts'
@@ -51,10 +49,7 @@ export function createApi(init: ApiInit): Api {
   const stopping = new AbortController()
   const uploads = new WeakSet<Socket>()
   const expectUpload = ({ socket }: IncomingMessage) => void uploads.add(socket)
-  const app = createApp({ ...init, log, signal: stopping.signal, expectUpload })
-  const errorHandler = (error: unknown) =>
-    failure(new CodedError('E_PARAMETER', `no request that can be read: ${messageOf(error)}`))
-  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false, errorHandler })
+  const listener = createApp({ ...init, log, signal: stopping.signal, expectUpload })
   let server: Server | undefined
   let url = ''
   return {

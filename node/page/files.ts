@@ -2,7 +2,8 @@ import { readFile, stat } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
-import { noRoute } from '../http/app.ts'
+import { noRoute } from '../http/router.ts'
+import { Reply } from '../http/reply.ts'
 
 /** `npm install` makes them there, in a checkout as in the package, whose code lies in `dist` too. */
 const FOLDER = new URL(import.meta.url.endsWith('.ts') ? '../../dist/page/' : '../../page/', import.meta.url)
@@ -50,7 +51,7 @@ const FOR_ALL = { 'service-worker-allowed': '/' }
 type Header = (name: string) => string | undefined
 
 /** @throws {CodedError} E_NO_ROUTE, E_PAGE_MISSING */
-export async function pageFile(name: string, header: Header): Promise<Response> {
+export async function pageFile(name: string, header: Header): Promise<Reply> {
   const type = TYPES[extname(name)]
   if (type === undefined || !/^\w[\w.-]*$/.test(name)) throw noRoute()
   const isPacked = /\bgzip\b/.test(header('accept-encoding') ?? '')
@@ -59,9 +60,9 @@ export async function pageFile(name: string, header: Header): Promise<Response> 
     const { size, mtimeMs } = await stat(path)
     const etag = `"${size}-${Math.round(mtimeMs)}"`
     const headers = { ...headersOf(name), ...(name === WORKER ? FOR_ALL : {}), etag, 'content-type': type }
-    if (header('if-none-match') === etag) return new Response(null, { status: 304, headers })
+    if (header('if-none-match') === etag) return new Reply(304, headers)
     const body = await readFile(path)
-    return new Response(body, { headers: isPacked ? { ...headers, 'content-encoding': 'gzip' } : headers })
+    return new Reply(200, isPacked ? { ...headers, 'content-encoding': 'gzip' } : headers, body)
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
     if (name !== 'index.html') throw noRoute()

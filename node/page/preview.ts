@@ -1,5 +1,6 @@
 import type { ContentOperations } from '../content/types.ts'
 import { bytes } from '../http/answer.ts'
+import { Reply } from '../http/reply.ts'
 import type { Call } from '../http/serve.ts'
 
 /** Enough to tell a kind of file by how it begins. */
@@ -34,19 +35,17 @@ const HEADERS = {
 export async function preview(
   content: Pick<ContentOperations, 'cat' | 'stat'>,
   call: Call<{ path: string }>,
-): Promise<Response> {
+): Promise<Reply> {
   const { params, signal } = call
   const { size } = await content.stat(params.path, signal)
   const type = typeOf(await headOf(content.cat(params.path, { length: HEAD_BYTES }, signal)))
   const range = rangeOf(call.header('range'), size)
-  if (range === 'outside')
-    return new Response(null, { status: 416, headers: { ...HEADERS, 'content-range': `bytes */${size}` } })
+  if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
   const { offset, length } = range ?? { offset: 0, length: size }
   const { body, headers } = await bytes(call, content.cat(params.path, { offset, length }, signal), type)
-  for (const [name, value] of Object.entries(HEADERS)) headers.set(name, value)
-  if (range === undefined) return new Response(body, { headers })
-  headers.set('content-range', `bytes ${offset}-${offset + length - 1}/${size}`)
-  return new Response(body, { status: 206, headers })
+  if (range === undefined) return new Reply(200, { ...headers, ...HEADERS }, body)
+  const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }
+  return new Reply(206, { ...headers, ...HEADERS, ...part }, body)
 }
 
 export function typeOf(head: Uint8Array): string {

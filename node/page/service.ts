@@ -1,6 +1,7 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { noRoute } from '../http/app.ts'
+import { Reply } from '../http/reply.ts'
+import { noRoute } from '../http/router.ts'
 import { json } from '../http/answer.ts'
 import { bearerOf, type Admit } from '../http/guard.ts'
 import { serve } from '../http/serve.ts'
@@ -28,9 +29,8 @@ export function create({ membership, config, store, admit, operations }: NodeCon
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),
       serve(route.signIn, ({ right }) => {
-        const response = json({ right })
-        response.headers.set('set-cookie', sessions.cookieFor(right, isSecure))
-        return response
+        const { headers, body } = json({ right })
+        return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isSecure) }, body)
       }),
       serve(route.showSession, ({ right }) => ({ right })),
       serve(route.endSessions, async ({ outgoing }) => {

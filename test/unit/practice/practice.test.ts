@@ -12,9 +12,8 @@ describe('people who practise in the open', () => {
     Date.now = now
   })
 
-  const outgoing = { writeHead: () => undefined, end: () => undefined }
   const call = (route: { path: string }, params: object) =>
-    handlers.find((handler) => handler.route.path === route.path)!.answer({ params, outgoing } as unknown as Call)
+    handlers.find((handler) => handler.route.path === route.path)!.answer({ params } as unknown as Call)
 
   async function seen(): Promise<unknown[]> {
     const people = []
