@@ -1,4 +1,5 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { compareBytes } from '../light/bytes.ts'
 import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { applyAttestation } from './attestations.ts'
@@ -6,7 +7,7 @@ import { openAttestation } from './attestation-codec.ts'
 import { sealBlock, type OpenedBlock } from './block.ts'
 import { witnessesOf, type Witness } from './certificate.ts'
 import { timeAfter, type EpochPorts } from './check-block.ts'
-import { digestOf, hex } from './cid.ts'
+import { hex } from './cid.ts'
 import { Draft } from './draft.ts'
 import { applyEvidence } from './evidence.ts'
 import { applyCommand } from './governance.ts'
@@ -53,7 +54,7 @@ export function witnessesFor(state: MeshState, certificate: CommitCertificate | 
 }
 
 function opened(bytes: Uint8Array, { openReport }: Pick<EpochPorts, 'openReport'>): IncludedReport {
-  const report = openReport(bytes, hex(digestOf(bytes)))
+  const report = openReport(bytes, hex(sha256(bytes)))
   if (report === undefined) throw new CodedError('E_EPOCH_REPORT', 'a report that is to be included does not hold')
   return { author: report.author, epoch: report.epoch, t: report.t, bytes }
 }

@@ -7,12 +7,7 @@ export const CID_BYTES = 36
 
 /** @returns the CID of a dag-cbor block, 36 bytes; of a header, the value that its epoch was voted for under */
 export function cidOf(block: Uint8Array): Uint8Array {
-  return concatBytes(PREFIX, digestOf(block))
-}
-
-/** sha-256, 32 bytes */
-export function digestOf(bytes: Uint8Array): Uint8Array {
-  return sha256(bytes)
+  return concatBytes(PREFIX, sha256(block))
 }
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))

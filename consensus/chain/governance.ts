@@ -1,6 +1,6 @@
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { Validator } from '../../wasm/bft/types.ts'
-import { digestOf } from './cid.ts'
 import { openCommand } from './command-codec.ts'
 import { Draft, problemOf, withOperator } from './draft.ts'
 import {
@@ -28,7 +28,7 @@ export function applyCommand(draft: Draft, bytes: Uint8Array, signatures: Signat
   // Power before signature: otherwise anybody could make this node verify signatures of made-up keys.
   if (powerOf(draft.before.validators, command.by) === 0) return 'E_GOVERNANCE_STRANGER'
   if (!signatures.verify(command.by, DOMAIN.governance, body, signature)) return 'E_GOVERNANCE_SIGNATURE'
-  return command.kind === 'move' ? move(draft, command, digestOf(body), signatures) : vote(draft, command)
+  return command.kind === 'move' ? move(draft, command, sha256(body), signatures) : vote(draft, command)
 }
 
 function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: Uint8Array, signatures: Signatures) {

@@ -1,8 +1,9 @@
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { Equivocation } from '../../wasm/bft/types.ts'
 import { applyAttestation } from './attestations.ts'
 import { openAttestation } from './attestation-codec.ts'
-import { digestOf, hex } from './cid.ts'
+import { hex } from './cid.ts'
 import { openCommand } from './command-codec.ts'
 import { Draft } from './draft.ts'
 import { applyEvidence } from './evidence.ts'
@@ -70,14 +71,14 @@ export class PendingPool {
     const evidence = evidenceOf(found)
     if (evidence === undefined || this.#evidence.size >= MAX_EVIDENCE_HELD) return
     const bytes = evidenceCodec.encode(evidence)
-    const name = hex(digestOf(bytes))
+    const name = hex(sha256(bytes))
     if (!this.#noted.has(name)) this.#evidence.set(name, bytes)
   }
 
   /** After an epoch: forgets what it carried, and what cannot go into a block any more. */
   enter(state: MeshState, block: Sundry): void {
     this.#state = state
-    for (const bytes of block.evidence) this.#note(hex(digestOf(bytes)))
+    for (const bytes of block.evidence) this.#note(hex(sha256(bytes)))
     const draft = new Draft(state)
     this.#commands = this.#commands.filter(({ bytes }) => applyCommand(draft, bytes, TRUSTED) === undefined)
     for (const [cell, { bytes }] of this.#attestations) {

@@ -1,7 +1,8 @@
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { maxNames } from './certificate.ts'
 import { extensionCodec } from './certificate-codec.ts'
-import { digestOf, hex } from './cid.ts'
+import { hex } from './cid.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
 import { reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
 import type { ComplexQ30, MeshState, Reporter } from './types.ts'
@@ -48,7 +49,7 @@ export class ReportPool {
   /** After an epoch: forgets what it is too late for. */
   enter(state: MeshState, block: readonly Uint8Array[] = []): void {
     // Who only follows holds none, and hashes none.
-    const included = this.#epochs.size === 0 ? [] : block.flatMap((bytes) => this.find(hex(digestOf(bytes))) ?? [])
+    const included = this.#epochs.size === 0 ? [] : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
     this.#counted = new Map(included.map(({ author, t }) => [hex(author), t]))
     this.#state = state
     this.#reporters = reportersAfter(state)
@@ -64,7 +65,7 @@ export class ReportPool {
    */
   put(bytes: Uint8Array, checked?: OpenedReport): string | undefined {
     if (bytes.byteLength > MAX_REPORT_BYTES) return 'E_REPORT_MALFORMED'
-    const digest = digestOf(bytes)
+    const digest = sha256(bytes)
     const name = hex(digest)
     if (this.find(name) !== undefined) return 'E_REPORT_KNOWN'
     const report = checked ?? this.#open(bytes, name)

@@ -1,8 +1,9 @@
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { partsOf } from '../light/powers.ts'
 import type { Validator } from '../../wasm/bft/types.ts'
 import { maxNames, type Witness } from './certificate.ts'
-import { digestOf, hex } from './cid.ts'
+import { hex } from './cid.ts'
 import { MAX_REPORTS } from './limits.ts'
 import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter } from './types.ts'
 import { isOneHonest, totalPower } from './validators.ts'
@@ -128,7 +129,7 @@ export function checkReports(
   open: OpenReport,
 ): IncludedReport[] | string {
   const wanted = new Map(named.map(({ reporter, digest }) => [hex(digest), reporter]))
-  const digests = reports.map((bytes) => hex(digestOf(bytes)))
+  const digests = reports.map((bytes) => hex(sha256(bytes)))
   // Before any signature is checked: what nobody named costs nobody anything.
   if (!digests.every((digest) => wanted.has(digest))) return 'E_EPOCH_REPORT_EXTRA'
   if (new Set(digests).size < wanted.size) return 'E_EPOCH_REPORT_MISSING'

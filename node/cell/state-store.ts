@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { TreeBuilder, type Tree } from '../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { keyOf } from '../../protocols/shared/key-of.ts'
 import type { Database } from '../storage/database.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
 
@@ -99,7 +100,7 @@ export class StateStore {
   /** Ascending by key. @throws {CodedError} E_CELL_STATE_CORRUPT: replace all from the last snapshot */
   async *load(): AsyncGenerator<StateEntry> {
     try {
-      for await (const [key, value] of this.#current.entries()) yield [textOf(key), value]
+      for await (const [key, value] of this.#current.entries()) yield [keyOf(key), value]
     } catch (error) {
       throw explained(error)
     }
@@ -208,10 +209,6 @@ function bigEndian(value: number): Uint8Array {
 
 function numberOf(bytes: Uint8Array): number {
   return Number(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).readBigUInt64BE())
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
 }
 
 async function reading<T>(read: () => Promise<T>): Promise<T> {

@@ -4,7 +4,6 @@ import {
   MAX_REVOKED,
   MAX_REVOKED_AT_ONCE,
   MAX_VALIDATORS,
-  digestOf,
   type ComplexQ30,
   type MeshState,
   type Operator,
@@ -25,6 +24,7 @@ import {
 import { encode } from '../../protocols/shared/dag-cbor.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { peerIdFromKey, strictKeyFrom } from '../../protocols/admission/index.ts'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import type { CellState } from '../cell/types.ts'
 import type { Log } from '../telemetry/log.ts'
 import { standing } from '../cell/membership-queries.ts'
@@ -255,7 +255,7 @@ export function cellMean(
   const reporters = new Set(before.reporters.filter((one) => one.cell === cell).map(({ key }) => hex(key)))
   const said = new Map<string, ComplexQ30 | undefined>()
   for (const envelope of reports) {
-    const report = open(envelope, hex(digestOf(envelope)))
+    const report = open(envelope, hex(sha256(envelope)))
     if (report === undefined || report.epoch !== before.height) continue
     const author = hex(report.author)
     if (!members.has(author) || !reporters.has(author)) continue

@@ -1,7 +1,6 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import {
   commandBody,
-  digestOf,
   DOMAIN,
   sealCommand,
   type EpochApplication,
@@ -12,6 +11,7 @@ import {
 import { isPending } from '../../consensus/chain/governance.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { sha256 } from '../../protocols/shared/sha256.ts'
 import { sign } from '../../protocols/shared/signature.ts'
 import { ERRORS } from '../errors.ts'
 import type { Change } from '../../consensus/chain/types.ts'
@@ -52,7 +52,7 @@ export class Motions {
     const { mesh, height: at } = this.#init.record.state
     const by = this.#requireVote()
     const command = { kind: 'move', mesh, by, at, change, expires: at + expiresIn, effectiveAt } as const
-    return this.#say(command, digestOf(commandBody(command)))
+    return this.#say(command, sha256(commandBody(command)))
   }
 
   /** @throws {CodedError} as `move`; E_MOTION_UNKNOWN */

@@ -1,5 +1,6 @@
 import type { EpochStore } from '../../../consensus/chain/index.ts'
-import { certificateCodec, digestOf, hex, plain } from '../../../consensus/chain/index.ts'
+import { certificateCodec, hex, plain } from '../../../consensus/chain/index.ts'
+import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Dice } from '../dice.ts'
 
 export interface StoredEpoch {
@@ -119,7 +120,7 @@ function append(
   image.records.push(...records)
   for (const old of image.reports.keys()) if (old < height - 1) image.reports.delete(old)
   const named = image.reports.get(height) ?? new Map<string, Uint8Array>()
-  for (const bytes of reports) named.set(hex(digestOf(bytes)), bytes)
+  for (const bytes of reports) named.set(hex(sha256(bytes)), bytes)
   image.reports.set(height, named)
 }
 

@@ -3,7 +3,6 @@ import { witnessesOf } from '../../../consensus/chain/certificate.ts'
 import { timeAfter } from '../../../consensus/chain/check-block.ts'
 import {
   applyBlock,
-  digestOf,
   extensionCodec,
   headerCodec,
   hex,
@@ -15,6 +14,7 @@ import {
 } from '../../../consensus/chain/index.ts'
 import { recompute } from '../../../consensus/chain/reports.ts'
 import type { CommitCertificate, ProposedBlock } from '../../../consensus/bft/index.ts'
+import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Dice } from '../dice.ts'
 import type { Identity, Keys } from './keys.ts'
 
@@ -104,5 +104,5 @@ function timed({ header }: OpenedBlock, state: MeshState, precommits: CommitCert
 }
 
 function digestName(bytes: Uint8Array): string {
-  return hex(digestOf(bytes))
+  return hex(sha256(bytes))
 }

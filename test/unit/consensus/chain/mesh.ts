@@ -12,7 +12,6 @@ import {
   certificateCodec,
   checkBlock,
   commandBody,
-  digestOf,
   DOMAIN,
   extensionBody,
   extensionCodec,
@@ -45,6 +44,7 @@ import type { CommitCertificate } from '../../../../consensus/bft/index.ts'
 import { createEpochPorts } from '../../../../node/chain/epoch-ports.ts'
 import { createGenesis, meshIdOf, type Genesis } from '../../../../protocols/admission/index.ts'
 import { encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
+import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { reportBy, withT } from '../../protocols/phase/reports.ts'
 
 const PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex')
@@ -143,7 +143,7 @@ export class TestMesh {
     const says = { mesh: this.mesh, epoch, seq, time: CREATED, alignment: null, ...withT(t) }
     const body = encodeReport(reportBy({ publicKey: { raw: author.key } }, says))
     const envelope = envelopeCodec.encode({ b: body, s: author.sign('kairos/phase/1', body) })
-    this.#known.set(hex(digestOf(envelope)), { author: author.key, epoch, t, bytes: envelope })
+    this.#known.set(hex(sha256(envelope)), { author: author.key, epoch, t, bytes: envelope })
     return envelope
   }
 
@@ -182,7 +182,7 @@ export class TestMesh {
 
   extension(node: TestNode, { holds, clock, extension }: Step): Uint8Array {
     const pool = new ReportPool(this.state, this.ports.openReport)
-    for (const bytes of holds?.(node) ?? []) pool.put(bytes, this.#known.get(hex(digestOf(bytes))))
+    for (const bytes of holds?.(node) ?? []) pool.put(bytes, this.#known.get(hex(sha256(bytes))))
     const honest = pool.extension(clock?.(node) ?? CREATED + 1000 * (this.state.height + 1))
     return extension === undefined ? honest : extensionCodec.encode(extension(node, extensionCodec.decode(honest)))
   }

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import { maxNames } from '../../../../consensus/chain/certificate.ts'
 import {
-  digestOf,
   extensionCodec,
   PendingPool,
   reportersAfter,
@@ -10,6 +9,7 @@ import {
   type MeshState,
 } from '../../../../consensus/chain/index.ts'
 import type { Equivocation, Vote } from '../../../../consensus/bft/index.ts'
+import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { keysOf, TestMesh, TestNode } from './mesh.ts'
 
 const T: ComplexQ30 = [5, 6]
@@ -44,7 +44,7 @@ describe('epoch: the pool of reports', () => {
     forged[forged.length - 1]! ^= 1
     expect(pool.put(forged)).to.equal('E_REPORT_MALFORMED')
     expect(pool.put(new Uint8Array(513))).to.equal('E_REPORT_MALFORMED')
-    expect(pool.read(4, [digestOf(two[1]!), digestOf(forged)])).to.deep.equal([two[1]])
+    expect(pool.read(4, [sha256(two[1]!), sha256(forged)])).to.deep.equal([two[1]])
   })
 
   it('names what it holds of the epoch that is decided, and no more than there is room for', () => {
@@ -54,7 +54,7 @@ describe('epoch: the pool of reports', () => {
     const extension = extensionCodec.decode(pool.extension(7.9))
     const numbers = reportersAfter(mesh.state).map(({ key }) => key)
     expect(extension.time).to.equal(7)
-    const digests = [...reports, second].map((bytes) => Buffer.from(digestOf(bytes)).toString('hex'))
+    const digests = [...reports, second].map((bytes) => Buffer.from(sha256(bytes)).toString('hex'))
     expect(extension.reports.map(([, digest]) => Buffer.from(digest).toString('hex'))).to.have.members(digests)
     const doubled = numbers.findIndex((key) => Buffer.compare(key, node.key) === 0)
     expect(extension.reports.filter(([reporter]) => reporter === doubled)).to.have.length(2)

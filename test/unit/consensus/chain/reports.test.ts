@@ -1,5 +1,6 @@
 import { expect } from 'chai'
-import { digestOf, type ComplexQ30, type Extension } from '../../../../consensus/chain/index.ts'
+import { type ComplexQ30, type Extension } from '../../../../consensus/chain/index.ts'
+import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { CREATED, TestMesh, type TestNode } from './mesh.ts'
 
 const ONE = 2 ** 30
@@ -29,7 +30,7 @@ describe('epoch: which reports count', () => {
 
   it('cannot be kept from going on by a third of a certificate who name what nobody has', () => {
     const mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1, e: 1, f: 1, g: 1 })
-    const invented: Extension['reports'] = [[0, digestOf(Uint8Array.of(1))]]
+    const invented: Extension['reports'] = [[0, sha256(Uint8Array.of(1))]]
     const liars = mesh.validators.slice(0, 2)
     // Two of five signers are more than a third of the certificate's power, and less than a third of all.
     mesh.advance({
@@ -42,7 +43,7 @@ describe('epoch: which reports count', () => {
   it('refuses what is named and is no report of that author and epoch', () => {
     const mesh = new TestMesh({ a: 1 })
     const stale = mesh.report(mesh.nodes[0]!, NORTH, 5)
-    mesh.advance({ extension: (_, honest) => ({ ...honest, reports: [[0, digestOf(stale)]] }) })
+    mesh.advance({ extension: (_, honest) => ({ ...honest, reports: [[0, sha256(stale)]] }) })
     expect(mesh.check(mesh.build().block)).to.equal('E_EPOCH_REPORT')
   })
 
@@ -63,7 +64,7 @@ describe('epoch: which reports count', () => {
     const at = mesh.validators.indexOf(reporter)
     const named = (seqs: number[]): Extension['reports'] =>
       seqs
-        .map((seq) => digestOf(mesh.report(reporter, NORTH, 1, seq)))
+        .map((seq) => sha256(mesh.report(reporter, NORTH, 1, seq)))
         .sort(Buffer.compare)
         .map((digest) => [at, digest] as const)
     const says = new Map(mesh.validators.map((node, index) => [node, index === 0 ? named([1, 2]) : named([3])]))
