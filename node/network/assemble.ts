@@ -3,15 +3,13 @@ import type { KadDHT } from '@libp2p/kad-dht'
 import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import { ROLES } from '../host/roles.ts'
-import { mergeAddressesOnce, readAddressesOnce } from './address-cache.ts'
+import { cacheAddressBook, type AddressBook } from './address-book.ts'
 import type { AddressRanges } from './address-range.ts'
 import { DhtDatastore } from './dht-datastore.ts'
 import { dhtService } from './dht.ts'
 import { encrypterOf } from './encrypter.ts'
 import { gossipService } from './gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
-import { usePlainLocks } from './peer-locks.ts'
-import { noteProtocolsOnce } from './peer-protocols.ts'
 import { relayServer, relayTransport } from './relay.ts'
 import type { NetworkInit } from './types.ts'
 
@@ -30,7 +28,7 @@ const RELAYED = '/p2p-circuit'
 export async function assembleLibp2p(
   init: NetworkInit,
   parts: Parts,
-): Promise<{ libp2p: MeshLibp2p; datastore: DhtDatastore }> {
+): Promise<{ libp2p: MeshLibp2p; datastore: DhtDatastore; addressBook: AddressBook }> {
   const { membership, config } = init
   const role = ROLES[init.role]
   const relay = config.relay.enabled === false ? 'none' : role.relay
@@ -57,12 +55,8 @@ export async function assembleLibp2p(
     ...(init.metrics === undefined ? {} : { metrics: init.metrics }),
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
-  usePlainLocks(libp2p.peerStore)
-  noteProtocolsOnce(libp2p)
-  mergeAddressesOnce(libp2p)
-  readAddressesOnce(libp2p)
   libp2p.getPeers = () => connectedPeers(libp2p)
-  return { libp2p, datastore }
+  return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
 }
 
 /** libp2p's own `getPeers` parses each id anew from its text, and timers ask for them ten times a second. */

@@ -9,6 +9,7 @@ import { refusalFrom } from '../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { PROTOCOL_VERSION, type PeerStatus } from '../../protocols/status/index.ts'
 import type { Service } from '../host/service.ts'
+import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
@@ -68,6 +69,7 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
 interface Made {
   libp2p: MeshLibp2p
   datastore: DhtDatastore
+  addressBook: AddressBook
   ledger: PeerScores
   share: LedgerShare
   memory: PeerMemory
@@ -325,11 +327,12 @@ class MeshNetwork implements Network {
   async #stop(): Promise<void> {
     // In the middle of its start libp2p does not stop, and would go on listening.
     await this.#starting?.catch(() => undefined)
-    const { memory, replay } = this.#made
+    const { addressBook, memory, replay } = this.#made
     const steps = [
       ...this.#parts.toReversed().map((part) => () => part.stop()),
       () => this.libp2p.stop(),
       () => closeListeners(this.libp2p),
+      () => addressBook.flush(),
       () => memory.save(),
       () => this.#init.store.put(REPLAY_KEY, replay.save(), { sync: false }),
     ]

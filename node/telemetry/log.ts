@@ -144,7 +144,15 @@ function createLogger(component: string, levels: Levels, emit: Emit): Log {
     info: own('info'),
     warn: own('warn'),
     error: isOurs ? ownError : library(LIBRARY_ERROR),
+    isEnabled: enabled,
     newScope: (name: string) => createLogger(`${component}:${name}`, levels, emit),
   })
-  return Object.defineProperty(log, 'enabled', { get: () => enabled('debug') }) as Log
+  return Object.defineProperty(log, 'enabled', ENABLED) as typeof log & Log
+}
+
+/** One getter for all loggers: libp2p makes several for each stream, and a getter of its own gives each a shape of its own. */
+const ENABLED = {
+  get(this: { isEnabled(level: LogLevel): boolean }): boolean {
+    return this.isEnabled('debug')
+  },
 }

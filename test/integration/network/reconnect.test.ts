@@ -40,6 +40,22 @@ describe('network: reconnection', () => {
     await until(() => peersOf(restarted) === 1)
   })
 
+  it('dials a peer whose address it first learnt over a month ago', async () => {
+    const { now } = Date
+    const other = await mesh.start(1)
+    const config = { bootstrap: [addressOf(other)] }
+    try {
+      for (const days of [0, 29, 31]) {
+        Date.now = () => now() + days * 86_400_000
+        const node = await mesh.start(0, { config })
+        await until(() => node.status(mesh.seat(1).peerId) !== undefined, 20_000)
+        await mesh.stop(node)
+      }
+    } finally {
+      Date.now = now
+    }
+  })
+
   it('keeps dialling a bootstrap peer that is not there yet, with or without its id', async () => {
     const later = await mesh.start(1)
     const address = addressOf(later)

@@ -1,0 +1,167 @@
+import { NotFoundError } from '@libp2p/interface'
+import type { AbortOptions, Peer, PeerData, PeerId, PeerQuery, PeerStore } from '@libp2p/interface'
+import { KeyQueue } from '../../protocols/shared/key-queue.ts'
+import { MAX_ADDRESSES_PER_PEER } from './limits.ts'
+import { copyOf, emptyPeer, isSamePeer, merged, patched } from './peer-changes.ts'
+
+/** Peers kept in memory; the one unused for longest goes first. */
+export const MAX_CACHED_PEERS = 256
+/** A peer with more is read from the disk each time, until the sweep cuts them. */
+const MAX_CACHED_ADDRESSES = 2 * MAX_ADDRESSES_PER_PEER
+
+interface Update {
+  peer: Peer
+  previous: Peer | undefined
+  updated: boolean
+}
+
+/** The store under @libp2p/peer-store, which its types do not tell of. */
+interface DiskStore {
+  load(id: PeerId): Promise<Peer>
+  save(id: PeerId, data: PeerData): Promise<Update>
+  delete(id: PeerId): Promise<void>
+  all(query?: PeerQuery): AsyncIterable<Peer>
+}
+
+interface Cached {
+  id: PeerId
+  /** Undefined: the disk has none either. */
+  peer: Peer | undefined
+  isDirty: boolean
+}
+
+/** Puts a write-back cache under libp2p's peer store. Its owner flushes it once libp2p has stopped. */
+export function cacheAddressBook(peerStore: PeerStore): AddressBook {
+  const inner = peerStore as unknown as { store: DiskStore }
+  const book = new AddressBook(inner.store)
+  inner.store = book
+  return book
+}
+
+const noLock = async (_: PeerId, options?: AbortOptions): Promise<() => void> => {
+  options?.signal?.throwIfAborted()
+  return () => {}
+}
+
+/**
+ * libp2p reads or rewrites all that it knows of a peer some thirty times a connection, and for each stream. Here new
+ * addresses are written at once. Merged protocols, tags and metadata, which the next connection tells again, wait in memory.
+ */
+export class AddressBook {
+  /** The queue takes their place. */
+  readonly getReadLock = noLock
+  readonly getWriteLock = noLock
+  readonly #disk: DiskStore
+  readonly #queue = new KeyQueue()
+  readonly #cache = new Map<string, Cached>()
+
+  constructor(disk: DiskStore) {
+    this.#disk = disk
+  }
+
+  has(id: PeerId): Promise<boolean> {
+    return this.#inTurn(id, async () => (await this.#read(id)) !== undefined)
+  }
+
+  async load(id: PeerId): Promise<Peer> {
+    const peer = await this.#inTurn(id, () => this.#read(id))
+    if (peer === undefined) throw new NotFoundError()
+    return peer
+  }
+
+  save(id: PeerId, data: PeerData): Promise<Update> {
+    return this.#update(id, () => this.#write(id, data))
+  }
+
+  patch(id: PeerId, data: PeerData): Promise<Update> {
+    return this.#update(id, (before) => this.#write(id, patched(before, data)))
+  }
+
+  merge(id: PeerId, data: PeerData): Promise<Update> {
+    return this.#update(id, (before) => {
+      const peer = merged(before, data)
+      if (peer.addresses.length > before.addresses.length || !isCacheable(peer)) return this.#write(id, peer)
+      this.#keep({ id, peer, isDirty: true })
+      return peer
+    })
+  }
+
+  delete(id: PeerId): Promise<void> {
+    return this.#inTurn(id, () => {
+      this.#cache.delete(id.toString())
+      return this.#disk.delete(id)
+    })
+  }
+
+  async *all(query?: PeerQuery): AsyncGenerator<Peer> {
+    await this.flush()
+    yield* this.#disk.all(query)
+  }
+
+  /** Writes all that waits, and empties the cache. */
+  async flush(): Promise<void> {
+    await Promise.all([...this.#cache.values()].map(({ id }) => this.#evict(id)))
+  }
+
+  #update(id: PeerId, change: (before: Peer) => Peer | Promise<Peer>): Promise<Update> {
+    return this.#inTurn(id, async () => {
+      // One that cannot be read is written anew, as the library does.
+      const previous = await this.#read(id).catch(() => undefined)
+      const peer = copyOf(await change(previous ?? emptyPeer(id)))
+      return { peer, previous, updated: previous === undefined || !isSamePeer(previous, peer) }
+    })
+  }
+
+  /** Whoever fills the cache waits until there is room again. */
+  async #inTurn<T>(id: PeerId, task: () => Promise<T>): Promise<T> {
+    try {
+      return await this.#queue.run(id.toString(), task)
+    } finally {
+      while (this.#cache.size > MAX_CACHED_PEERS) await this.#evict(this.#cache.values().next().value!.id)
+    }
+  }
+
+  /** @returns a copy, which the caller may change */
+  async #read(id: PeerId): Promise<Peer | undefined> {
+    const cached = this.#cache.get(id.toString()) ?? {
+      id,
+      peer: await this.#disk.load(id).catch(unlessNotFound),
+      isDirty: false,
+    }
+    this.#keep(cached)
+    return cached.peer && copyOf(cached.peer)
+  }
+
+  /** Always by `save`: `merge` and `patch` keep the first date of an address, so one that has expired would stay so. */
+  async #write(id: PeerId, data: PeerData): Promise<Peer> {
+    const { peer } = await this.#disk.save(id, data)
+    this.#keep({ id, peer, isDirty: false })
+    return peer
+  }
+
+  #keep(cached: Cached): void {
+    const key = cached.id.toString()
+    this.#cache.delete(key)
+    if (cached.peer === undefined || isCacheable(cached.peer)) this.#cache.set(key, cached)
+  }
+
+  #evict(id: PeerId): Promise<void> {
+    const key = id.toString()
+    return this.#queue.run(key, async () => {
+      const cached = this.#cache.get(key)
+      try {
+        if (cached?.isDirty === true) await this.#disk.save(id, cached.peer!)
+      } finally {
+        this.#cache.delete(key)
+      }
+    })
+  }
+}
+
+function isCacheable({ addresses }: Peer): boolean {
+  return addresses.length <= MAX_CACHED_ADDRESSES
+}
+
+function unlessNotFound(error: unknown): undefined {
+  if (!(error instanceof Error && error.name === 'NotFoundError')) throw error
+}
