@@ -1,4 +1,4 @@
-import type { AbortOptions, Connection, PeerId, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
+import type { AbortOptions, Connection, PeerId, PeerInfo, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, Selectors, Validators } from '@libp2p/kad-dht'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { sender, type DhtNamespace } from './dht-datastore.ts'
@@ -39,7 +39,20 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     incomingMessageTimeout: 5_000,
     datastorePrefix: '/dht',
   })
-  return (components) => refreshingLater(create(withFewerPings(withSender(components))))
+  return (components) => refreshingLater(withoutHearsay(create(withFewerPings(withSender(components))), components))
+}
+
+/**
+ * kad-dht dials every peer that an answer names, to put it into its table. Here the table takes a peer once it is connected,
+ * as in Go: a lookup still dials those that it asks.
+ */
+function withoutHearsay(dht: KadDHT, { connectionManager }: KadDHTComponents): KadDHT {
+  const inner = dht as unknown as { onPeerConnect(peer: PeerInfo): Promise<void> }
+  const add = inner.onPeerConnect.bind(inner)
+  inner.onPeerConnect = async (peer) => {
+    if (connectionManager.getConnections(peer.id).length > 0) await add(peer)
+  }
+  return dht
 }
 
 /** What kad-dht's refresh of its table has, though its types do not say so. */

@@ -90,10 +90,14 @@ export class Reconnect implements Service {
 
   /** Whether peers beyond the bootstrap ones are still dialled. */
   wantsPeers(): boolean {
+    return this.#missingPeers() > 0
+  }
+
+  #missingPeers(): number {
     const { libp2p } = this.#init
     const outbound = libp2p.getConnections().filter(({ direction }) => direction === 'outbound').length
     // Two that dialled each other at once have two connections.
-    return libp2p.getPeers().length < ENOUGH_PEERS || outbound < MIN_OUTBOUND
+    return Math.max(ENOUGH_PEERS - libp2p.getPeers().length, MIN_OUTBOUND - outbound)
   }
 
   readonly #onDiscovery = ({ detail }: CustomEvent<PeerInfo>): void => {
@@ -120,12 +124,16 @@ export class Reconnect implements Service {
     const { libp2p, isBanned } = this.#init
     const connected = new Set(libp2p.getPeers().map(String))
     const now = Date.now()
-    const wantsPeers = this.wantsPeers()
-    let dialling = [...this.#targets.values()].filter((target) => target.dialling).length
+    const missing = this.#missingPeers()
+    const underWay = [...this.#targets.values()].filter((target) => target.dialling)
+    let dialling = underWay.length
+    // Half of those that are missing: as many dial this node meanwhile.
+    let hearsayRoom = missing / 2 - underWay.filter(({ kind }) => kind === 'hearsay').length
     for (const [key, target] of this.#targets) {
       if (dialling >= DIALS_AT_ONCE) return
       if (target.dialling || target.dueMs > now || connected.has(key) || isBanned(key)) continue
-      if (target.kind !== 'bootstrap' && !wantsPeers) continue
+      if (target.kind !== 'bootstrap' && missing <= 0) continue
+      if (target.kind === 'hearsay' && hearsayRoom-- <= 0) continue
       dialling += 1
       void this.#dial(key, target)
     }
