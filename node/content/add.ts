@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { Chunker } from './chunker.ts'
 import type { AddEntry, AddOptions } from './types.ts'
 import type { AddRow } from './schemas.ts'
 import type { BlockStore } from './blocks/index.ts'
@@ -17,6 +18,8 @@ type Candidate =
 export interface AddTarget {
   store: Pick<BlockStore, 'put'>
   signal: AbortSignal
+  /** The store keeps no bytes once `put` has resolved, so their buffer may take the next block. */
+  isCopying?: boolean
 }
 
 /**
@@ -32,11 +35,13 @@ export async function* addEntries(
 ): AsyncGenerator<AddRow & { root: CID }> {
   // 3 MB that an idle node does without.
   const { unixfs } = await import('@helia/unixfs')
-  const blocks = new InFlight(target.store)
+  const leaves = new Chunker()
+  const blocks = new InFlight(target.store, (bytes) => target.isCopying === true && leaves.recycle(bytes))
   const files = unixfs({ blockstore: blocks } as unknown as Parameters<typeof unixfs>[0])
   const profile = importOptions(options)
   const treeBuilder = directoriesFromBelow(files, profile)
-  const made = files.addAll(candidates(entries, options, target.signal), { ...profile, treeBuilder })
+  const chunker = (file: AsyncIterable<Uint8Array>) => leaves.cut(file)
+  const made = files.addAll(candidates(entries, options, target.signal), { ...profile, chunker, treeBuilder })
   for await (const result of blocks.rows(made)) {
     const isDirectory = result.unixfs?.isDirectory() === true
     const size = isDirectory ? 0 : Number(result.unixfs?.fileSize() ?? result.size)
@@ -51,7 +56,8 @@ function importOptions(options: AddOptions): ImportOptions {
     wrapWithDirectory: options.wrapWithDirectory,
     // The content of an entry is read to its end before the next comes: both are parts of one stream.
     fileImportConcurrency: 1,
-    blockWriteConcurrency: 4,
+    // `InFlight` writes many at once.
+    blockWriteConcurrency: 1,
   }
 }
 

@@ -1,4 +1,5 @@
 import { createClient } from '../cli/client.ts'
+import { countBuffers } from '../host/heap.ts'
 import { contentMeant } from '../pins/meant.ts'
 import { readContent } from './routes.ts'
 import { examples, sizeArgument, type Register } from '../cli/program.ts'
@@ -12,7 +13,10 @@ export const register: Register = (program, io) => {
     .action(async (path: string, range: { offset?: number; length?: number }) => {
       const client = createClient(io)
       const wanted = { path: await contentMeant(client, path), ...range }
-      for await (const chunk of client.bytes(readContent, wanted)) await io.write(chunk)
+      for await (const chunk of client.bytes(readContent, wanted)) {
+        countBuffers(chunk.byteLength)
+        await io.write(chunk)
+      }
     })
   examples(command, 'kairos cat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
 }

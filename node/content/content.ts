@@ -171,10 +171,11 @@ class ContentService implements Content {
         return cid
       },
     }
+    const target = { store, signal, isCopying: hooks.onBlock === undefined }
     let last: CID | undefined
     const made = options.car === true ? importCar : addEntries
     try {
-      for await (const { root, ...row } of coded(signal, made(entries, options, { store, signal }))) {
+      for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
         last = root
         yield row
       }

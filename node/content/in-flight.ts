@@ -1,9 +1,12 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { BlockStore } from './blocks/index.ts'
 
 /** Of blocks on their way to the disk: enough to keep it busy. */
-const MAX_BYTES = 16_777_216
+const MAX_BYTES = 33_554_432
+/** A file takes a dozen turns of the event loop to write: were large blocks hashed in a row, the disk would wait. */
+const YIELD_FROM_BYTES = 262_144
 /** Rows whose blocks are not stored yet. */
 const MAX_ROWS = 256
 
@@ -13,6 +16,7 @@ const MAX_ROWS = 256
  */
 export class InFlight {
   readonly #store: Pick<BlockStore, 'put'>
+  readonly #onStored: (bytes: Uint8Array) => void
   #bytes = 0
   #writes = 0
   /** Resolves when all until now are stored. */
@@ -20,8 +24,9 @@ export class InFlight {
   #failure: { error: unknown } | undefined
   #ended = Promise.withResolvers<void>()
 
-  constructor(store: Pick<BlockStore, 'put'>) {
+  constructor(store: Pick<BlockStore, 'put'>, onStored: (bytes: Uint8Array) => void = () => {}) {
     this.#store = store
+    this.#onStored = onStored
   }
 
   /** Resolves when there is room for the next one. @throws what an earlier one failed with */
@@ -31,6 +36,7 @@ export class InFlight {
     this.#writes += 1
     const write = this.#store
       .put(cid, bytes)
+      .then(() => this.#onStored(bytes))
       .catch((error: unknown) => {
         this.#failure ??= { error }
         throw error
@@ -45,6 +51,7 @@ export class InFlight {
     // Thrown by the next one, and with the rows.
     this.#stored.catch(() => undefined)
     while (this.#bytes > MAX_BYTES) await this.#ended.promise
+    if (bytes.byteLength >= YIELD_FROM_BYTES) await nextTurn()
     return cid
   }
 

@@ -2,6 +2,7 @@ import { createReadStream, type Stats } from 'node:fs'
 import { lstat, readdir, readlink, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { countBuffers } from '../host/heap.ts'
 import type { TarEntry } from './tar/write.ts'
 
 /** Names that are told one by one of what is left out. */
@@ -114,5 +115,12 @@ function someOf(names: readonly string[]): string {
 
 /** Opened when its turn comes; a file that grows meanwhile is read to the size that was announced. */
 async function* contentOf(path: string, size: number): AsyncIterable<Uint8Array> {
-  if (size > 0) yield* createReadStream(path, { end: size - 1, highWaterMark: 1_048_576 }) as AsyncIterable<Uint8Array>
+  if (size === 0) return
+  for await (const chunk of createReadStream(path, {
+    end: size - 1,
+    highWaterMark: 1_048_576,
+  }) as AsyncIterable<Buffer>) {
+    countBuffers(chunk.byteLength)
+    yield chunk
+  }
 }

@@ -32,9 +32,10 @@ async function sendStream(chunks: AsyncIterable<Chunk>, outgoing: ServerResponse
   else outgoing.flushHeaders()
   // Also for HEAD: a generator that was never started closes nothing.
   for await (const chunk of chunks) {
+    // Not after the write: the next chunk is made while this one leaves.
+    if (outgoing.writableNeedDrain) await drainedOrClosed(outgoing)
     if (outgoing.destroyed || outgoing.writableEnded) return
-    if (!outgoing.write(chunk)) await drainedOrClosed(outgoing)
-    if (outgoing.destroyed) return
+    outgoing.write(chunk)
   }
   outgoing.end()
 }

@@ -55,7 +55,7 @@ async function* addPinned(
     await pushes.open(others, signal)
     const onBlock = (cid: CID, bytes: Uint8Array): Promise<void> => pushes.push(cid, bytes)
     const roots = new Set<string>()
-    for await (const row of content.add(entries, options, signal, { lease, onBlock })) {
+    for await (const row of content.add(entries, options, signal, { lease, ...(others.length > 0 && { onBlock }) })) {
       if (isRoot(row, options)) roots.add(row.cid)
       yield row
     }

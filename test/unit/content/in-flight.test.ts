@@ -69,13 +69,15 @@ describe('blocks on their way to the store', () => {
     expect(await collectAll(reading)).to.deep.equal([1])
   })
 
-  it('are no more than 16 MiB and one', async () => {
+  it('are no more than 32 MiB and one', async () => {
     let put = 0
     const all = (async () => {
       for (; put < 40; put++) await blocks.put(cid, new Uint8Array(MIB))
     })()
     await turn()
-    expect([put, store.writes.length]).to.deep.equal([16, 17])
+    expect(store.writes.length, 'the event loop turns between large blocks').to.be.below(3)
+    for (let turns = 0; turns < 40; turns++) await turn()
+    expect([put, store.writes.length]).to.deep.equal([32, 33])
     while (put < 40) {
       store.writes.forEach(({ resolve }) => resolve())
       await turn()

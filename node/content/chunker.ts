@@ -1,0 +1,47 @@
+import { Uint8ArrayList } from 'uint8arraylist'
+import { countBuffers } from '../host/heap.ts'
+
+/** Of the profile unixfs-v1-2025. */
+export const LEAF_BYTES = 1_048_576
+
+/**
+ * Cuts the files of one `add` into leaves, in buffers that are used again. With a new buffer for each leaf, V8 would collect
+ * the whole heap every 32 MiB.
+ */
+export class Chunker {
+  readonly #lent = new WeakSet<Uint8Array>()
+  readonly #free: Uint8Array[] = []
+
+  /** An empty file has one empty leaf. */
+  async *cut(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const rest = new Uint8ArrayList()
+    let leaves = 0
+    for await (const piece of file) {
+      rest.append(piece)
+      for (; rest.byteLength >= LEAF_BYTES; leaves++) {
+        const leaf = this.#join([...rest.sublist(0, LEAF_BYTES)])
+        rest.consume(LEAF_BYTES)
+        yield leaf
+      }
+    }
+    if (leaves === 0 || rest.byteLength > 0) yield rest.subarray()
+  }
+
+  /** Nobody reads this block any more. One that lies in somebody else's buffer is left alone. */
+  recycle(block: Uint8Array): void {
+    if (this.#lent.delete(block)) this.#free.push(block)
+  }
+
+  #join(pieces: Uint8Array[]): Uint8Array {
+    if (pieces.length === 1) return pieces[0]!
+    const leaf = this.#free.pop() ?? new Uint8Array(LEAF_BYTES)
+    let at = 0
+    for (const piece of pieces.splice(0)) {
+      leaf.set(piece, at)
+      at += piece.byteLength
+    }
+    countBuffers(LEAF_BYTES)
+    this.#lent.add(leaf)
+    return leaf
+  }
+}
