@@ -38,8 +38,8 @@ function parsed(text: string): unknown {
 
 /** `CID`, `CID recursive`, `CID recursive name`, `CID indirect through CID`. */
 function ofKuboText(text: string): Fields | undefined {
-  const [, cid = '', type = 'recursive', name = ''] = /^\s*(\S+)(?:\s+(\w+)(?:\s+(.+?))?)?\s*$/.exec(text) ?? []
-  return isCid(cid) ? { Cid: cid, Type: type, Name: name } : undefined
+  const [, cid = '', type = 'recursive', name = ''] = /^\s*([^\s{[]\S*)(?:\s+(\w+)(?:\s+(.+?))?)?\s*$/.exec(text) ?? []
+  return cid !== '' && isCid(cid) ? { Cid: cid, Type: type, Name: name } : undefined
 }
 
 function ofKubo({ Cid: cid, Type: type, Name: name }: Fields): Fields | 'indirect' {
