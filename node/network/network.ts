@@ -101,7 +101,7 @@ class MeshNetwork implements Network {
     const { logger, membership } = init
     this.libp2p = libp2p
     this.knowsPeers = memory.all().length > 0 || init.config.bootstrap.length > 0
-    this.records = new ValueRecords(libp2p, libp2p.services.dht)
+    this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers)
     this.#init = init
     this.#made = made
     this.#status = new StatusService({

@@ -1,14 +1,20 @@
 import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
 
 const TIMEOUT_MS = 10_000
+/** How long after its start a node that knows of peers waits for the first one. */
+const FIRST_PEER_MS = 5_000
 
 /** Small values that the nodes of a mesh keep for each other, in its DHT; each kind is a namespace with its own check. */
 export class ValueRecords {
   readonly #libp2p: Libp2p
   readonly #dht: Pick<KadDHT, 'put' | 'get'>
+  /** Until then a peer is expected. */
+  readonly #aloneFrom: number
 
-  constructor(libp2p: Libp2p, dht: Pick<KadDHT, 'put' | 'get'>) {
+  constructor(libp2p: Libp2p, dht: Pick<KadDHT, 'put' | 'get'>, knowsPeers: boolean) {
+    this.#aloneFrom = knowsPeers ? performance.now() + FIRST_PEER_MS : 0
     this.#libp2p = libp2p
     this.#dht = dht
   }
@@ -28,6 +34,7 @@ export class ValueRecords {
 
   /** @returns what was found, also what is damaged or old */
   async get(key: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
+    await this.#firstPeer(signal)
     const found: Uint8Array[] = []
     await this.#each(
       signal,
@@ -38,6 +45,20 @@ export class ValueRecords {
       },
     )
     return found
+  }
+
+  async #firstPeer(signal: AbortSignal): Promise<void> {
+    const leftMs = this.#aloneFrom - performance.now()
+    if (leftMs <= 0 || this.#libp2p.getPeers().length > 0) return
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    const timer = setTimeout(resolve, leftMs)
+    this.#libp2p.addEventListener('peer:connect', resolve)
+    try {
+      await unlessAborted(promise, signal)
+    } finally {
+      clearTimeout(timer)
+      this.#libp2p.removeEventListener('peer:connect', resolve)
+    }
   }
 
   /** What was heard until a query failed or was late counts: one peer that is gone must not hide the others. */

@@ -124,6 +124,16 @@ describe('network: discovery', () => {
     expect(new Set(senders)).to.deep.equal(new Set([mesh.seat(1).peerId]))
   })
 
+  it('a node that has just started waits for its first peer before it says that there is no value', async () => {
+    mesh = await TestMesh.create(['full', 'full', 'full'])
+    const dhtNamespaces = { test: { validate: () => undefined, sequence: () => 1n } }
+    const options = { dhtNamespaces, config: { bootstrap: [addressOf(await mesh.start(0, { dhtNamespaces }))] } }
+    const [author, key] = [await mesh.start(1, options), Buffer.from('/test/x')]
+    await until(async () => (await author.records.put(key, Uint8Array.of(7), patience())) === 1)
+    const [found] = await (await mesh.start(2, options)).records.get(key, patience())
+    expect(found?.[0]).to.equal(7)
+  })
+
   it('a flood of provider records is kept to 1,000, and honest ones still get through', async () => {
     mesh = await TestMesh.create(['full', 'full', 'full'])
     const server = await mesh.start(0)
