@@ -54,6 +54,8 @@ export class AddressBook {
   readonly #disk: DiskStore
   readonly #queue = new KeyQueue()
   readonly #cache = new Map<string, Cached>()
+  /** Out of the cache, and not yet on the disk. */
+  readonly #evicted = new Map<string, Cached>()
 
   constructor(disk: DiskStore) {
     this.#disk = disk
@@ -79,28 +81,31 @@ export class AddressBook {
 
   merge(id: PeerId, data: PeerData): Promise<Update> {
     return this.#update(id, (before) => {
+      const cached = this.#cached(id)
+      const isOnDisk = cached?.peer !== undefined && !cached.isDirty
       const peer = merged(before, data)
       if (peer.addresses.length > before.addresses.length || !isCacheable(peer)) return this.#write(id, peer)
-      this.#keep({ id, peer, isDirty: true })
+      this.#keep({ id, peer, isDirty: !isOnDisk || isWorthWriting(before, peer, data) })
       return peer
     })
   }
 
   delete(id: PeerId): Promise<void> {
     return this.#inTurn(id, () => {
-      this.#cache.delete(id.toString())
+      this.#forget(id)
       return this.#disk.delete(id)
     })
   }
 
   async *all(query?: PeerQuery): AsyncGenerator<Peer> {
-    await this.flush()
+    await this.#evictTo(0)
     yield* this.#disk.all(query)
   }
 
-  /** Writes all that waits, and empties the cache. */
+  /** Waits for all calls, and writes what they have left in memory. */
   async flush(): Promise<void> {
-    await Promise.all([...this.#cache.values()].map(({ id }) => this.#evict(id)))
+    await this.#queue.idle()
+    await this.#evictTo(0)
   }
 
   #update(id: PeerId, change: (before: Peer) => Peer | Promise<Peer>): Promise<Update> {
@@ -112,18 +117,18 @@ export class AddressBook {
     })
   }
 
-  /** Whoever fills the cache waits until there is room again. */
+  /** Whoever fills the cache waits for those that it pushes out. */
   async #inTurn<T>(id: PeerId, task: () => Promise<T>): Promise<T> {
     try {
       return await this.#queue.run(id.toString(), task)
     } finally {
-      while (this.#cache.size > MAX_CACHED_PEERS) await this.#evict(this.#cache.values().next().value!.id)
+      if (this.#cache.size > MAX_CACHED_PEERS) await this.#evictTo(MAX_CACHED_PEERS)
     }
   }
 
   /** @returns a copy, which the caller may change */
   async #read(id: PeerId): Promise<Peer | undefined> {
-    const cached = this.#cache.get(id.toString()) ?? {
+    const cached = this.#cached(id) ?? {
       id,
       peer: await this.#disk.load(id).catch(unlessNotFound),
       isDirty: false,
@@ -139,23 +144,44 @@ export class AddressBook {
     return peer
   }
 
-  #keep(cached: Cached): void {
-    const key = cached.id.toString()
-    this.#cache.delete(key)
-    if (cached.peer === undefined || isCacheable(cached.peer)) this.#cache.set(key, cached)
+  #cached(id: PeerId): Cached | undefined {
+    return this.#cache.get(id.toString()) ?? this.#evicted.get(id.toString())
   }
 
-  #evict(id: PeerId): Promise<void> {
-    const key = id.toString()
-    return this.#queue.run(key, async () => {
-      const cached = this.#cache.get(key)
-      try {
-        if (cached?.isDirty === true) await this.#disk.save(id, cached.peer!)
-      } finally {
-        this.#cache.delete(key)
-      }
-    })
+  #keep(cached: Cached): void {
+    this.#forget(cached.id)
+    if (cached.peer === undefined || isCacheable(cached.peer)) this.#cache.set(cached.id.toString(), cached)
   }
+
+  #forget(id: PeerId): void {
+    this.#cache.delete(id.toString())
+    this.#evicted.delete(id.toString())
+  }
+
+  async #evictTo(size: number): Promise<void> {
+    const writes: Promise<void>[] = []
+    for (const [key, cached] of this.#cache) {
+      if (this.#cache.size <= size) break
+      this.#cache.delete(key)
+      if (!cached.isDirty) continue
+      this.#evicted.set(key, cached)
+      writes.push(this.#queue.run(key, () => this.#writeBack(cached.id)))
+    }
+    await Promise.all(writes)
+  }
+
+  /** The peer as it is by now. A failure is the database's, which stops the node. */
+  async #writeBack(id: PeerId): Promise<void> {
+    const cached = this.#cached(id)
+    if (cached?.isDirty === true) await this.#disk.save(id, cached.peer!).catch(() => undefined)
+    this.#forget(id)
+  }
+}
+
+/** A write renews the addresses of a peer. A stream to it is a reason for that, a failed dial is none. */
+function isWorthWriting(before: Peer, after: Peer, { protocols, metadata }: PeerData): boolean {
+  if (metadata !== undefined && 'last-dial-failure' in metadata) return false
+  return protocols !== undefined || !isSamePeer(before, after)
 }
 
 function isCacheable({ addresses }: Peer): boolean {

@@ -9,6 +9,8 @@ import type { GoodPeer } from './peer-memory.ts'
 
 const TICK_MS = 250
 const DIALS_AT_ONCE = 8
+/** A peer that takes longer to answer is not counted on. */
+const ANSWER_MS = 3_000
 /** With this many peers, some of our own choice, only bootstrap peers are still dialled. */
 const ENOUGH_PEERS = 12
 /** Peers that came to us may all be one owner's; these we chose. */
@@ -25,6 +27,7 @@ interface Target {
   isAddress: boolean
   addresses: Multiaddr[]
   attempt: number
+  /** Of the next dial; during one, of its answer. */
   dueMs: number
   dialling: boolean
 }
@@ -128,8 +131,8 @@ export class Reconnect implements Service {
     const underWay = [...this.#targets.values()].filter((target) => target.dialling)
     let dialling = underWay.length
     // Half of those that are missing: as many dial this node meanwhile.
-    let hearsayRoom = missing / 2 - underWay.filter(({ kind }) => kind === 'hearsay').length
-    for (const [key, target] of this.#targets) {
+    let hearsayRoom = missing / 2 - underWay.filter(({ kind, dueMs }) => kind === 'hearsay' && now < dueMs).length
+    for (const [key, target] of [...this.#targets].sort(([, a], [, b]) => failuresOf(a) - failuresOf(b))) {
       if (dialling >= DIALS_AT_ONCE) return
       if (target.dialling || target.dueMs > now || connected.has(key) || isBanned(key)) continue
       if (target.kind !== 'bootstrap' && missing <= 0) continue
@@ -141,6 +144,7 @@ export class Reconnect implements Service {
 
   async #dial(key: string, target: Target): Promise<void> {
     target.dialling = true
+    target.dueMs = Date.now() + ANSWER_MS
     try {
       const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
       const to = await this.#addressesOf(target, signal)
@@ -171,7 +175,7 @@ export class Reconnect implements Service {
   /** A bootstrap address without an id: from now on it is known by the id that answered. */
   #settleAnonymous(key: string, target: Target, peerId: PeerId): void {
     this.#targets.delete(key)
-    this.#targets.set(peerId.toString(), { ...target, peerId, dialling: false })
+    this.#targets.set(peerId.toString(), { ...target, peerId, dueMs: 0, dialling: false })
   }
 
   /** Somebody else may answer there by now: a node that was made anew has another key. The one that did may have moved. */
@@ -179,6 +183,11 @@ export class Reconnect implements Service {
     this.#targets.set(key, { ...target, kind: 'remembered', isAddress: false, dialling: false })
     this.#targets.set(String(target.addresses[0]), { ...target, peerId: undefined, dialling: false })
   }
+}
+
+/** Hearsay that has failed comes after all else: dead peers must not keep a live one waiting. */
+function failuresOf({ kind, attempt }: Target): number {
+  return kind === 'hearsay' ? attempt : 0
 }
 
 function postpone(target: Target, attempt: number): void {

@@ -4,7 +4,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { MemoryDatastore } from 'datastore-core'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { createLibp2p } from 'libp2p'
 import { cacheAddressBook, MAX_CACHED_PEERS } from '../../../node/network/address-book.ts'
 import { rounds, SEED } from '../../helpers/seeds.ts'
@@ -84,6 +84,23 @@ describe('the cached address book', () => {
     await Promise.all(ids.map((id) => store.merge(id, { protocols: ['/a'] })))
     expect(await disk.all()).to.have.length(10)
     expect(await store.all()).to.have.length(ids.length)
+  })
+
+  it('loses no change of peers that come and go in one burst', async () => {
+    const { store, disk, book } = await cachedStore()
+    const ids = await Promise.all(Array.from({ length: 2 * MAX_CACHED_PEERS }, newPeer))
+    const protocols = ['/a', '/b', '/c']
+    await Promise.all(protocols.flatMap((protocol) => ids.map((id) => store.merge(id, { protocols: [protocol] }))))
+    await book.flush()
+    expect((await disk.all()).map((peer) => peer.protocols)).to.deep.equal(ids.map(() => protocols))
+  })
+
+  it('writes nothing for a failed dial, which would renew a dead address', async () => {
+    const [{ store, disk, book }, id] = [await cachedStore(), await newPeer()]
+    await store.merge(id, { multiaddrs: [at(1)] })
+    await store.merge(id, { metadata: { 'last-dial-failure': Uint8Array.of(1) } })
+    await book.flush()
+    expect((await disk.get(id)).metadata.size).to.equal(0)
   })
 
   it('forgets a tag when its time is over, and what a caller changes in its copy', async () => {
