@@ -29,7 +29,8 @@ export async function send({ status, headers, body }: Reply, outgoing: ServerRes
 
 async function sendStream(chunks: AsyncIterable<Chunk>, outgoing: ServerResponse): Promise<void> {
   if (outgoing.req.method === 'HEAD') outgoing.end()
-  else outgoing.flushHeaders()
+  // With the first chunk, where that is there.
+  else setImmediate(() => outgoing.destroyed || outgoing.writableEnded || outgoing.flushHeaders())
   // Also for HEAD: a generator that was never started closes nothing.
   for await (const chunk of chunks) {
     // Not after the write: the next chunk is made while this one leaves.

@@ -43,9 +43,10 @@ export async function preview(
   if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
   const { offset, length } = range ?? { offset: 0, length: size }
   const { body, headers } = await bytes(call, content.cat(params.path, { offset, length }, signal), type)
-  if (range === undefined) return new Reply(200, { ...headers, ...HEADERS }, body)
+  const all = { ...headers, ...HEADERS, ...(!('trailer' in headers) && { 'content-length': String(length) }) }
+  if (range === undefined) return new Reply(200, all, body)
   const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }
-  return new Reply(206, { ...headers, ...HEADERS, ...part }, body)
+  return new Reply(206, { ...all, ...part }, body)
 }
 
 export function typeOf(head: Uint8Array): string {
