@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
+import { shellWord } from './text.ts'
 
 /** Flags that every verb takes; each also has a `KAIROS_` variable. */
 export interface GlobalFlags {
@@ -75,4 +76,11 @@ export function widthOf({ stdout, isLong }: Pick<Io, 'stdout' | 'isLong'>): numb
 export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boolean {
   const { NO_COLOR, TERM } = io.env
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
+}
+
+/** Tells what to type next, for the same node. */
+export function noteNext(io: Io, words: string): void {
+  const { path } = io.flags
+  const where = path === undefined ? '' : ` --path ${shellWord(path)}`
+  io.note(`next: kairos${where} ${words}`)
 }

@@ -7,6 +7,11 @@ export function printable(text: string): string {
   return text.replace(UNPRINTABLE, '�')
 }
 
+/** Quoted where a POSIX shell needs it. */
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", "'\\''")}'`
+}
+
 /**
  * Left-aligned columns, two spaces apart; a column whose cells are all numbers goes right.
  *

@@ -18,6 +18,8 @@ import { codeThrownBy, identity, inviteBytes, membership, mesh, NOW, redeem } fr
 describe('command line: making a node', () => {
   let directory: Awaited<ReturnType<typeof temporaryDirectory>>
   let path: string
+  /** Of the last command. */
+  let stderr: string
   beforeEach(async () => {
     directory = await temporaryDirectory()
     path = join(directory.path, 'node')
@@ -31,6 +33,7 @@ describe('command line: making a node', () => {
     const io = createIo(streams, () => globalFlags(program), new AbortController().signal)
     await (await VERBS[verb]!()).register(program, io)
     await program.parseAsync([verb, ...args, '--path', path], { from: 'user' })
+    stderr = String(streams.stderr.read() ?? '')
     return String(streams.stdout.read() ?? '')
   }
   const init = (...args: string[]) => kairos('init', '--profile', 'test', ...args)
@@ -43,6 +46,12 @@ describe('command line: making a node', () => {
   }
 
   describe('init', () => {
+    it('names the next command with its path, as a shell takes it', async () => {
+      path = join(directory.path, "Ann's node")
+      await init()
+      expect(stderr).to.include(`next: kairos --path '${directory.path}/Ann'\\''s node' run\n`)
+    })
+
     for (const [what, code, ...flags] of [
       ['a cell that no certificate takes', 'E_CONFIG_INVALID', '--cell', 'UPPER'],
       ['a name that no certificate takes', 'E_CONFIG_INVALID', '--name', 'bell\u0007'],
