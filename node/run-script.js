@@ -1,12 +1,14 @@
 // Runs the program as one script, with what V8 compiled when a node ran before. Node's own compile cache is written before
 // a module runs, so it lacks nearly every function.
-import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createRequire, getCompileCacheDir } from 'node:module'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
 
 const CHECKSUM_BYTES = 4
+/** Each place that Kairos was installed in has a cache, of 6 MB. */
+const MAX_CACHES = 8
 
 /** @param url - of what `bootstrap/bundle-script.js` has made */
 export async function runScript(url) {
@@ -63,8 +65,17 @@ class CodeCache {
     checksum.writeUInt32BE(crc32(code, this.#seed))
     try {
       writeFileSync(this.#file, Buffer.concat([code, checksum]), { mode: 0o600 })
+      removeOldest(dirname(this.#file))
     } catch {
       // A read-only or full disk only makes the next start slower.
     }
   }
+}
+
+function removeOldest(folder) {
+  const caches = readdirSync(folder)
+    .filter((name) => /^script-[\da-f]+$/.test(name))
+    .map((name) => join(folder, name))
+    .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)
+  for (const file of caches.slice(MAX_CACHES)) rmSync(file, { force: true })
 }

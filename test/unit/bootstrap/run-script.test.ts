@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { execFileSync } from 'node:child_process'
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 const RUN_SCRIPT = new URL('../../../node/run-script.js', import.meta.url)
@@ -45,6 +45,19 @@ describe('the script that a node runs from', () => {
       writeFileSync(cacheFile(), damaged)
       expect([run(), run()]).to.deep.equal(['one compiled', 'one cached'])
     }
+  })
+
+  it('keeps the caches of the last eight installations', () => {
+    run()
+    const own = cacheFile()
+    const others = Array.from({ length: 10 }, (_, age) => join(dirname(own), `script-${age}`))
+    for (const [age, file] of others.entries()) {
+      writeFileSync(file, '')
+      utimesSync(file, 100 - age, 100 - age)
+    }
+    write('two')
+    run()
+    expect(globSync(join(dirname(own), 'script-*'))).to.have.members([own, ...others.slice(0, 7)])
   })
 
   it('runs without a cache, and where none can be written', () => {
