@@ -7,6 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { addFiles, collectAll, type ContentNode } from '../helpers/content-node.ts'
 import type { TestLibp2p } from '../helpers/libp2p-pair.ts'
+import { addCommandSpeed } from './content-command.ts'
 import { syncedWriteSpeed } from './content-disk.ts'
 import { daemonFigures } from './content-daemons.ts'
 import { startPlainHelia } from './content-helia.ts'
@@ -22,6 +23,8 @@ const FILE_BYTES = 64 * MIB
 const SMALL_FILES = 2000
 const SMALL_BYTES = 4096
 const ROUNDS = 3
+/** The speed of the disk differs by two times from one round to the next. */
+const ADD_ROUNDS = 9
 
 interface Fetched {
   /** bytes/s, pinned */
@@ -44,7 +47,8 @@ export const benchContent: Bench = async (peers) => {
   const added: Added[] = []
   const fetched: Fetched[] = []
   await syncedWriteSpeed(ADDED_BYTES)
-  for (let i = 0; i < ROUNDS; i++) added.push(await add())
+  for (let i = 0; i < ADD_ROUNDS; i++) added.push(await add())
+  const typed = await addCommandSpeed(ADDED_BYTES, ROUNDS)
   for (let i = 0; i < ROUNDS; i++) fetched.push(await fetchOurs())
   const helia = await fetchByHelia()
   const ours = {
@@ -54,11 +58,18 @@ export const benchContent: Bench = async (peers) => {
   const kubo = peers.has('kubo') ? await besideKubo() : { figures: [], remarks: [] }
   const daemons = await daemonFigures(peers)
   const remarks = [
+    `"add 256 MiB" is from memory, within one process: medians of ${ADD_ROUNDS} rounds in turn with the disk. The command also starts, reads the file and sends it over HTTP.`,
     'Ours is on the disk when it is counted; Helia on blockstore-fs syncs nothing. Both over the same libp2p, from a holder that has just started from its sources.',
   ]
   return {
     figures: [
       ...addFigures(added),
+      {
+        name: `content: ${COMMAND}`,
+        value: Math.round(typed / MIB),
+        unit: 'MiB/s',
+        baseline: DISK,
+      },
       ...fetchFigures('content', ours, 'plain Helia'),
       ...fetchFigures('plain Helia', helia),
       ...kubo.figures,
@@ -70,6 +81,7 @@ export const benchContent: Bench = async (peers) => {
 
 const DISK = 'disk: 256 MiB written in order and synced'
 
+const COMMAND = 'add a file of 256 MiB, the whole command'
 const FILE = '64 MiB fetched and pinned'
 const SMALL = '2 000 blocks of 4 KiB fetched and pinned'
 
@@ -118,7 +130,7 @@ function besideKubo(): Promise<Report> {
       file: Math.max(...rounds.map(({ file }) => FILE_BYTES / file)),
       small: Math.max(...rounds.map(({ small }) => SMALL_FILES / small)),
     }
-    const add = { name: 'Kubo: add 256 MiB', value: Math.round(added / MIB), unit: 'MiB/s' }
+    const add = { name: `Kubo: ${COMMAND}`, value: Math.round(added / MIB), unit: 'MiB/s' }
     const remarks = [`Kubo ${version} cuts as ours does and syncs nothing.`]
     return { figures: [add, ...fetchFigures('Kubo', fetched)], remarks }
   })
