@@ -35,6 +35,7 @@ export async function* addEntries(
 ): AsyncGenerator<AddRow & { root: CID }> {
   // 3 MB that an idle node does without.
   const { unixfs } = await import('@helia/unixfs')
+  // With a mode or a time, the importer would read the only leaf of a file again after `put`.
   const leaves = new Chunker()
   const blocks = new InFlight(target.store, (bytes) => target.isCopying === true && leaves.recycle(bytes))
   const files = unixfs({ blockstore: blocks } as unknown as Parameters<typeof unixfs>[0])
