@@ -6,6 +6,7 @@ import type { AddRow } from './schemas.ts'
 import type { BlockStore } from './blocks/index.ts'
 import { directoriesFromBelow } from './directories.ts'
 import { InFlight } from './in-flight.ts'
+import { importLeaves } from './leaves.ts'
 import { checkName } from './path.ts'
 
 type Files = ReturnType<typeof import('@helia/unixfs').unixfs>
@@ -42,7 +43,12 @@ export async function* addEntries(
   const profile = importOptions(options)
   const treeBuilder = directoriesFromBelow(files, profile)
   const chunker = (file: AsyncIterable<Uint8Array>) => leaves.cut(file)
-  const made = files.addAll(candidates(entries, options, target.signal), { ...profile, chunker, treeBuilder })
+  const made = files.addAll(candidates(entries, options, target.signal), {
+    ...profile,
+    chunker,
+    treeBuilder,
+    bufferImporter: importLeaves,
+  })
   for await (const result of blocks.rows(made)) {
     const isDirectory = result.unixfs?.isDirectory() === true
     const size = isDirectory ? 0 : Number(result.unixfs?.fileSize() ?? result.size)

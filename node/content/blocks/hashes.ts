@@ -1,11 +1,16 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { createHash, subtle, timingSafeEqual } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sha256 } from '../../../protocols/shared/sha256.ts'
+
+export const SHA256 = 0x12
+/** A smaller block is hashed in less time than its way to the thread pool takes. */
+const POOLED_FROM_BYTES = 131_072
 
 /** Code of the multicodec table → name in OpenSSL and bytes of the digest. */
 const NATIVE: ReadonlyMap<number, readonly [name: string, bytes: number]> = new Map([
   [0x11, ['sha1', 20]],
-  [0x12, ['sha256', 32]],
+  [SHA256, ['sha256', 32]],
   [0x13, ['sha512', 64]],
   [0x14, ['sha3-512', 64]],
   [0x15, ['sha3-384', 48]],
@@ -58,9 +63,16 @@ export async function matches(cid: CID, bytes: Uint8Array): Promise<boolean> {
   const { code, digest } = cid.multihash
   if (isIdentity(cid)) return Buffer.compare(digest, bytes) === 0
   requireCheckable(cid)
+  if (code === SHA256) return timingSafeEqual(await sha256Of(bytes), digest)
   const native = NATIVE.get(code)
   const found = native === undefined ? await digestOf(cid, bytes) : createHash(native[0]).update(bytes).digest()
   return timingSafeEqual(found, digest)
+}
+
+/** A large block is hashed in the thread pool: 1 MiB would hold the event loop for 1 to 4 ms. */
+export async function sha256Of(bytes: Uint8Array): Promise<Uint8Array> {
+  if (bytes.byteLength < POOLED_FROM_BYTES) return sha256(bytes)
+  return new Uint8Array(await subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>))
 }
 
 /** @returns bytes that a digest of this hash has, `length` where any will do, undefined for an unknown hash */
