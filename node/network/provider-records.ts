@@ -1,6 +1,7 @@
 import type { ComponentLogger, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import type { CID } from 'multiformats/cid'
+import { sha256 } from 'multiformats/hashes/sha2'
 import { drained } from '../../protocols/shared/drain.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import { sendFrames } from '../../protocols/shared/frames.ts'
@@ -9,6 +10,7 @@ import type { Service } from '../host/service.ts'
 import { BUCKET_SIZE, dhtProtocol } from './dht.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
 import { providerMessage } from './provider-message.ts'
+import { ToldRoots } from './told-roots.ts'
 import type { Provider } from './types.ts'
 
 const PROVIDE_TIMEOUT_MS = 60_000
@@ -25,6 +27,9 @@ const ROOTS_AT_ONCE = 256
 const REST_PER_ROOT_MS = 4
 /** The least rest after a round: its lookup and streams cost as much for one root as for many. */
 const REST_MS = 250
+/** So many new roots during a rest are a burst: the rest is made longer by REST_MS, at most so many times. */
+const BURST_ROOTS = 16
+const MAX_BURST_RESTS = 40
 /** Roots that are looked up at once, where the mesh is too large for a stream to each peer. */
 const LOOKUPS_AT_ONCE = 4
 
@@ -46,11 +51,13 @@ export class ProviderRecords implements Service {
   readonly #records: ProviderRecordsInit['records']
   readonly #log: ReturnType<ComponentLogger['forComponent']>
   readonly #waiting = new Map<string, CID>()
+  readonly #told = new ToldRoots()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
-  #rest: NodeJS.Timeout | undefined
+  #resting: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
+  #provided = 0
 
   constructor({ libp2p, dht, meshId, records, logger }: ProviderRecordsInit) {
     this.#libp2p = libp2p
@@ -62,21 +69,25 @@ export class ProviderRecords implements Service {
 
   async start(): Promise<void> {
     this.#libp2p.addEventListener('peer:identify', this.#onPeer)
+    this.#libp2p.addEventListener('peer:disconnect', this.#onGone)
     this.#timer = setInterval(this.#next, RETRY_MS)
     void this.#resume().catch((error: unknown) => this.#log('reading the roots failed: %s', codeOf(error)))
   }
 
   async stop(): Promise<void> {
     clearInterval(this.#timer)
-    clearTimeout(this.#rest)
+    clearTimeout(this.#resting)
     this.#stopped.abort()
     this.#libp2p.removeEventListener('peer:identify', this.#onPeer)
+    this.#libp2p.removeEventListener('peer:disconnect', this.#onGone)
   }
 
   provide(root: CID): void {
+    if (!isTellable(root)) return
     // First of all: a stop or a crash before it is told must not lose it.
     this.#keep(root)
     this.#wait(root)
+    this.#provided += 1
     this.#next()
   }
 
@@ -98,7 +109,7 @@ export class ProviderRecords implements Service {
   async #resume(): Promise<void> {
     for await (const root of this.#records.untold()) {
       if (this.#waiting.size >= MAX_WAITING || this.#stopped.signal.aborted) return
-      this.#wait(root)
+      if (isTellable(root)) this.#wait(root)
     }
     this.#next()
   }
@@ -117,6 +128,10 @@ export class ProviderRecords implements Service {
     this.#next()
   }
 
+  readonly #onGone = ({ detail }: CustomEvent<PeerId>): void => {
+    this.#told.forget(detail.toString())
+  }
+
   readonly #next = (): void => {
     if (this.#isTelling || this.#waiting.size === 0 || this.#stopped.signal.aborted) return
     if (this.#isAlone || performance.now() < this.#pausedUntil) return
@@ -129,10 +144,20 @@ export class ProviderRecords implements Service {
         this.#wait(root)
       }
       if (untold.length > 0) this.#pausedUntil = performance.now() + PAUSE_MS
-      if (this.#stopped.signal.aborted) return
-      const isFilling = this.#waiting.size > MAX_WAITING / 2
-      this.#rest = setTimeout(this.#onRested, isFilling ? 0 : Math.max(REST_MS, roots.length * REST_PER_ROOT_MS))
+      this.#rest(Math.max(REST_MS, roots.length * REST_PER_ROOT_MS), MAX_BURST_RESTS)
     })
+  }
+
+  /** @param moreRests - how often it may yet be made longer */
+  #rest(ms: number, moreRests: number): void {
+    if (this.#stopped.signal.aborted) return
+    const isFilling = this.#waiting.size > MAX_WAITING / 2
+    const before = this.#provided
+    const onEnd = (): void => {
+      if (this.#provided - before >= BURST_ROOTS && moreRests > 0) this.#rest(REST_MS, moreRests - 1)
+      else this.#onRested()
+    }
+    this.#resting = isFilling ? setTimeout(this.#onRested) : setTimeout(onEnd, ms)
   }
 
   readonly #onRested = (): void => {
@@ -165,8 +190,10 @@ export class ProviderRecords implements Service {
     return peers
   }
 
-  /** @returns whether the peer took them */
-  async #tellAll(peer: PeerId, roots: readonly CID[]): Promise<boolean> {
+  /** @returns whether the peer has heard all that it can keep of them */
+  async #tellAll(peer: PeerId, all: readonly CID[]): Promise<boolean> {
+    const roots = this.#told.takeNews(peer.toString(), all)
+    if (roots.length === 0) return true
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(TELL_TIMEOUT_MS)])
     let stream: Stream | undefined
     const { peerId } = this.#libp2p
@@ -178,6 +205,7 @@ export class ProviderRecords implements Service {
       await stream.close({ signal })
       return true
     } catch (error) {
+      this.#told.forget(peer.toString())
       stream?.abort(new Error('not told in time'))
       this.#log('%p was not told of %d roots: %s', peer, roots.length, codeOf(error))
       return false
@@ -206,4 +234,9 @@ export class ProviderRecords implements Service {
     }
     return isTaken
   }
+}
+
+/** kad-dht reads a key as a CID of version 0. At any other hash it resets the stream, and the roots behind it are lost. */
+function isTellable({ multihash }: CID): boolean {
+  return multihash.code === sha256.code && multihash.size === 32
 }

@@ -22,7 +22,7 @@ export const benchPins: Bench = async (peers) => {
   const ours = await cellFigures()
   const theirs = peers.has('kubo') ? await besideCluster() : { figures: [], remarks: [] }
   const figures = [...ours, ...theirs.figures, ...(await millionFigures()), ...(await gcFigures())]
-  const remark = 'A copy counts when it is on the disk. The DHT is told of it later, some 250 roots a second.'
+  const remark = 'A copy counts when it is on the disk. The DHT is told of it after the burst.'
   return { figures, remarks: [remark, ...theirs.remarks] }
 }
 

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -66,6 +67,16 @@ describe('network: discovery', () => {
       return count
     }
     for (const at of [0, 1, 2]) await until(async () => (await told(at)) === ROOTS)
+  })
+
+  it('a root of another hash than sha2-256 holds up none of those that come with it', async () => {
+    mesh = await TestMesh.create(['full', 'full'])
+    const holder = await mesh.start(0)
+    holder.provide(CID.createV1(0x55, createDigest(0x13, createHash('sha512').update('root').digest())))
+    holder.provide(root(1))
+    await mesh.start(1, { config: { bootstrap: [addressOf(holder)] } })
+    const kept = () => Readable.from(mesh.seat(1).datastore.queryKeys({ prefix: '/dht/provider' })).toArray()
+    await until(async () => (await kept()).length === 1)
   })
 
   it('a root that nobody was told of is told after a restart, and no more when it is gone', async () => {
