@@ -37,12 +37,13 @@ export async function preview(
   call: Call<{ path: string }>,
 ): Promise<Reply> {
   const { params, signal } = call
-  const { size } = await content.stat(params.path, signal)
-  const type = typeOf(await headOf(content.cat(params.path, { length: HEAD_BYTES }, signal)))
+  // Read by its CID: a name may move on meanwhile, to a file of another length.
+  const { cid, size } = await content.stat(params.path, signal)
+  const type = typeOf(await headOf(content.cat(cid, { length: HEAD_BYTES }, signal)))
   const range = rangeOf(call.header('range'), size)
   if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
   const { offset, length } = range ?? { offset: 0, length: size }
-  const { body, headers } = await bytes(call, content.cat(params.path, { offset, length }, signal), type)
+  const { body, headers } = await bytes(call, content.cat(cid, { offset, length }, signal), type)
   const all = { ...headers, ...HEADERS, ...(!('trailer' in headers) && { 'content-length': String(length) }) }
   if (range === undefined) return new Reply(200, all, body)
   const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }

@@ -1,9 +1,10 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
 import { request } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { buildPage } from '../../../bootstrap/page.js'
 import { ROUTES } from '../../../node/routes.ts'
-import { rangeOf, typeOf } from '../../../node/page/preview.ts'
+import { preview, rangeOf, typeOf } from '../../../node/page/preview.ts'
 import type { Api } from '../../../node/http/server.ts'
 import { fakeOperations } from '../../helpers/fake-operations.ts'
 import { ask, startApi, type Answer } from '../../helpers/start-api.ts'
@@ -143,6 +144,21 @@ describe('previews', () => {
       ['application/octet-stream', bytes('\0\x01')],
     ]
     for (const [type, head] of kinds) expect(typeOf(head), type).to.equal(type)
+  })
+
+  it('are of one file, also when its name moves on meanwhile', async () => {
+    const content = {
+      stat: async () => ({ cid: 'first', type: 'file' as const, size: 10, dagSize: 10, blocks: 1 }),
+      async *cat(path: string) {
+        yield bytes(path === 'first' ? 'first file' : 'next')
+      },
+    }
+    const call = { params: { path: '@name' }, header: () => undefined }
+    const { headers, body } = await preview(content, call as unknown as Parameters<typeof preview>[1])
+    expect([headers['content-length'], await text(body as AsyncIterable<Uint8Array>)]).to.deep.equal([
+      '10',
+      'first file',
+    ])
   })
 
   it('give the part that is asked for, as RFC 9110 §14 counts', () => {
