@@ -103,6 +103,14 @@ describe('the cached address book', () => {
     expect((await disk.get(id)).metadata.size).to.equal(0)
   })
 
+  it('refuses a tag that libp2p would not store, and goes on writing that peer', async () => {
+    const [{ store, disk }, id] = [await cachedStore(), await newPeer()]
+    const refusal = await store.merge(id, { tags: { a: { value: 500 } } }).catch((error: Error) => error.name)
+    expect(refusal).to.equal('InvalidParametersError')
+    await store.merge(id, { multiaddrs: [at(1)] })
+    expect((await disk.get(id)).addresses).to.have.length(1)
+  })
+
   it('forgets a tag when its time is over, and what a caller changes in its copy', async () => {
     const [{ store }, id] = [await cachedStore(), await newPeer()]
     const peer = await store.merge(id, { tags: { over: { ttl: -1 }, lasting: { ttl: 600_000 } } })
