@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { cpus, totalmem } from 'node:os'
 import { parseArgs, promisify } from 'node:util'
+import { bundle } from '../../bootstrap/bundle.js'
 import { isMet, PEERS, type Bench, type Figure, type Peer, type Report } from './figure.ts'
 
 /** Each is loaded and measured in a process of its own, so that none warms or burdens another. */
@@ -41,6 +42,8 @@ if (unknown !== undefined) {
   const report: Report = Array.isArray(found) ? { figures: found, remarks: [] } : found
   process.stdout.write(`${JSON.stringify(report)}\n`, () => process.exit(0))
 } else {
+  // After a change of the sources nodes would start from them: slower, and with more memory.
+  await bundle()
   const measured = await measureAll(names)
   const page = resultsPage(measured)
   process.stdout.write(values.json === true ? `${JSON.stringify({ machine: machine(), measured }, null, 2)}\n` : page)
