@@ -1,7 +1,8 @@
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
-import { SHA256, sha256Of } from './blocks/hashes.ts'
+import { sha256 } from 'multiformats/hashes/sha2'
+import { sha256Of } from './blocks/hashes.ts'
 import { pipelined } from './blocks/pipelined.ts'
 
 /** Leaves of one file that are hashed at once. */
@@ -14,7 +15,7 @@ interface Leaf {
 }
 
 /**
- * The importer's `bufferImporter` for raw leaves. Its own hashes one after the other, on the event loop.
+ * The importer's `bufferImporter`, for raw leaves. The default one hashes a leaf at a time, on the event loop.
  *
  * Each leaf is put as soon as it is hashed, in the order of the file, also while the rest of the file is awaited.
  */
@@ -22,13 +23,13 @@ export async function* importLeaves(
   { content }: { content: AsyncIterable<Uint8Array> },
   store: { put(cid: CID, bytes: Uint8Array): unknown },
 ): AsyncGenerator<() => Promise<Leaf>> {
-  let before: Promise<unknown> = Promise.resolve()
-  const putAfter = async (turn: Promise<unknown>, block: Uint8Array): Promise<Leaf> => {
-    const [digest] = await Promise.all([sha256Of(block), turn])
-    const cid = CID.createV1(raw.code, Digest.create(SHA256, digest))
+  let last: Promise<Leaf> | undefined
+  const putAfter = async (before: typeof last, block: Uint8Array): Promise<Leaf> => {
+    const [digest] = await Promise.all([sha256Of(block), before])
+    const cid = CID.createV1(raw.code, Digest.create(sha256.code, digest))
     await store.put(cid, block)
     return { cid, size: BigInt(block.byteLength), block }
   }
-  for await (const leaf of pipelined(content, AHEAD, (block) => (before = putAfter(before, block)) as Promise<Leaf>))
+  for await (const leaf of pipelined(content, AHEAD, (block) => (last = putAfter(last, block))))
     yield () => Promise.resolve(leaf)
 }

@@ -69,7 +69,7 @@ function withChanges<G, T>(map: Map<string, T>, changes: Changes<G> | undefined,
   return changed
 }
 
-/** Refused here, as libp2p does: in the cache a wrong value would make every later write of its peer fail. */
+/** Checks the value as libp2p does: in the cache a wrong one would make every later write of its peer fail. */
 function tagOf({ value = 0, ttl }: TagOptions): StoredTag {
   if (!Number.isInteger(value) || value < 0 || value > 100)
     throw new InvalidParametersError('the value of a tag must be a whole number from 0 to 100')

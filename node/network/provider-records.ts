@@ -57,6 +57,7 @@ export class ProviderRecords implements Service {
   #resting: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
+  /** Roots since the start: how fast it grows tells a burst. */
   #provided = 0
 
   constructor({ libp2p, dht, meshId, records, logger }: ProviderRecordsInit) {

@@ -1,9 +1,9 @@
-import { createHash, subtle, timingSafeEqual } from 'node:crypto'
+import { createHash, timingSafeEqual } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 
-export const SHA256 = 0x12
+const SHA256 = 0x12
 /** A smaller block is hashed in less time than its way to the thread pool takes. */
 const POOLED_FROM_BYTES = 131_072
 
@@ -72,7 +72,8 @@ export async function matches(cid: CID, bytes: Uint8Array): Promise<boolean> {
 /** A large block is hashed in the thread pool: 1 MiB would hold the event loop for 1 to 4 ms. */
 export async function sha256Of(bytes: Uint8Array): Promise<Uint8Array> {
   if (bytes.byteLength < POOLED_FROM_BYTES) return sha256(bytes)
-  return new Uint8Array(await subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>))
+  // The global one is loaded at its first use; an import would load it with every node.
+  return new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>))
 }
 
 /** @returns bytes that a digest of this hash has, `length` where any will do, undefined for an unknown hash */

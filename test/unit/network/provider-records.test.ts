@@ -3,6 +3,8 @@ import { expect } from 'chai'
 import { EventEmitter } from 'node:events'
 import { mock } from 'node:test'
 import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { sha512 } from 'multiformats/hashes/sha2'
 import { cidOf } from '../../../consensus/chain/cid.ts'
 import { MAX_PROVIDER_RECORDS_PER_PEER as KEPT } from '../../../node/network/limits.ts'
 import { ProviderRecords, type ProviderRecordsInit } from '../../../node/network/provider-records.ts'
@@ -17,6 +19,8 @@ describe('network: roots that a peer is told of', () => {
   let events: EventEmitter
   let heard: number
   let isBroken: boolean
+  let untold: CID[]
+  let init: ProviderRecordsInit
   let records: ProviderRecords
 
   const provide = (some: CID[]): void => some.forEach((root) => records.provide(root))
@@ -42,6 +46,7 @@ describe('network: roots that a peer is told of', () => {
     events = new EventEmitter()
     heard = 0
     isBroken = false
+    untold = []
     const nothing = async (): Promise<void> => {}
     const connection = { status: 'open', newStream: async () => ({ send, close: nothing, abort: nothing }) }
     const libp2p = {
@@ -53,9 +58,9 @@ describe('network: roots that a peer is told of', () => {
       peerId: { toMultihash: () => ({ bytes: new Uint8Array() }) },
     }
     const dht = { getClosestPeers: () => [{ name: 'FINAL_PEER', peer: { id: 'peer' } }] }
-    const store = { tellLater: nothing, told: nothing, untold: () => [] }
-    const init = { libp2p, dht, meshId: 'mesh', records: store, logger: defaultLogger() }
-    records = new ProviderRecords(init as unknown as ProviderRecordsInit)
+    const store = { tellLater: nothing, told: nothing, untold: () => untold }
+    init = { libp2p, dht, meshId: 'mesh', records: store, logger: defaultLogger() } as unknown as ProviderRecordsInit
+    records = new ProviderRecords(init)
     await records.start()
   })
 
@@ -89,6 +94,17 @@ describe('network: roots that a peer is told of', () => {
     isBroken = false
     events.emit('peer:identify')
     await rest(1)
+    expect(heard).to.equal(1)
+  })
+
+  it('are of sha2-256 only, also those that an earlier run has left untold', async () => {
+    const other = CID.createV1(raw.code, await sha512.digest(new Uint8Array()))
+    untold.push(other, ...roots(0, 1))
+    await records.stop()
+    records = new ProviderRecords(init)
+    await records.start()
+    provide([other])
+    await rest(2)
     expect(heard).to.equal(1)
   })
 
