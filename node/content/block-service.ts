@@ -11,7 +11,7 @@ import {
 import { openStream } from '../../protocols/shared/open-stream.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { Service } from '../host/service.ts'
-import { collect, matches, type BlockStore } from './blocks/index.ts'
+import { matches, type BlockStore } from './blocks/index.ts'
 
 /** What other members may do with the blocks of this node. */
 export interface MemberPorts {
@@ -60,7 +60,7 @@ export function createBlockService(init: {
     source: {
       sizeOf: (cid) => store.sizeOf(cid),
       get: (cid) =>
-        collect(store.get(cid)).catch((error: unknown) => {
+        store.getToSend(cid).catch((error: unknown) => {
           if (!(error instanceof Error && error.name === 'NotFoundError')) log.error('cannot read %c - %e', cid, error)
           return undefined
         }),

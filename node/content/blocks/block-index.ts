@@ -25,6 +25,7 @@ interface Opened {
   database: Database
   rows: Sublevel
   packed: Sublevel
+  checksums: Sublevel
   meta: Sublevel
 }
 
@@ -41,11 +42,13 @@ export interface Change {
   before: Row | undefined
   /** The block itself, when the row says that it is packed. */
   bytes?: Uint8Array
+  /** Of the file, when it has just been written. */
+  checksum?: Uint8Array
 }
 
 /**
- * A row for every block of the store, the small blocks themselves, and their totals, which change
- * in the same batch as the rows. Keys are multihashes.
+ * A row for every block of the store, the small blocks themselves, checksums of the files, and the
+ * totals, which change in the same batch as the rows. Keys are multihashes.
  */
 export class BlockIndex {
   readonly #path: string
@@ -91,13 +94,12 @@ export class BlockIndex {
 
   /** @returns null when the database finds it damaged; the caller checks its hash */
   async packed(key: Uint8Array): Promise<Uint8Array | undefined | null> {
-    const { packed } = await this.#readable()
-    try {
-      return await packed.get(key)
-    } catch (error) {
-      if (error instanceof CodedError && error.code === 'E_STORAGE_CORRUPT') return null
-      throw error
-    }
+    return (await this.#readable()).packed.get(key).catch(nullIfDamaged)
+  }
+
+  /** @returns undefined for a file that an older release wrote, or that was found without a row; null as `packed` */
+  async checksum(key: Uint8Array): Promise<Uint8Array | undefined | null> {
+    return (await this.#readable()).checksums.get(key).catch(nullIfDamaged)
   }
 
   /** In the order of the multihashes' bytes. */
@@ -136,6 +138,7 @@ export class BlockIndex {
       await opened.database.batch([
         { sublevel: opened.rows, writes: changes.map(rowWrite) },
         { sublevel: opened.packed, writes: changes.flatMap(packedWrite) },
+        { sublevel: opened.checksums, writes: changes.flatMap(checksumWrite) },
         { sublevel: opened.meta, writes: [totalsWrite(totals)] },
       ])
       this.#durable = totals
@@ -171,7 +174,9 @@ export class BlockIndex {
     this.#totals = this.#durable
     // A block needs no checksum: it is checked by its hash, and a damaged one can be fetched again.
     const packed = database.sublevel('packed', { selfChecked: true })
-    return { database, meta, packed, rows: database.sublevel('rows') }
+    // Nor does a checksum: where it is wrong, the hash decides.
+    const checksums = database.sublevel('checksums', { selfChecked: true })
+    return { database, meta, packed, checksums, rows: database.sublevel('rows') }
   }
 
   #readable(): Promise<Opened> {
@@ -203,6 +208,11 @@ export class BlockIndex {
   }
 }
 
+function nullIfDamaged(error: unknown): null {
+  if (error instanceof CodedError && error.code === 'E_STORAGE_CORRUPT') return null
+  throw error
+}
+
 function counted({ bytes, blocks }: Totals, { row, before }: Change): Totals {
   return {
     bytes: bytes + (row?.bytes ?? 0) - (before?.bytes ?? 0),
@@ -217,6 +227,11 @@ function rowWrite({ key, row }: Change): Write {
 function packedWrite({ key, row, before, bytes }: Change): Write[] {
   if (bytes !== undefined && row?.packed === true) return [{ type: 'put', key, value: bytes }]
   return before?.packed === true && row?.packed !== true ? [{ type: 'del', key }] : []
+}
+
+function checksumWrite({ key, row, before, checksum }: Change): Write[] {
+  if (checksum !== undefined) return [{ type: 'put', key, value: checksum }]
+  return row === undefined && before?.packed === false ? [{ type: 'del', key }] : []
 }
 
 function totalsWrite(totals: Totals): Write {

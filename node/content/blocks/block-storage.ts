@@ -6,6 +6,7 @@ import { KeyQueue } from '../../../protocols/shared/key-queue.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
 import { BlockIndex, type State, type Totals } from './block-index.ts'
+import { checksumOf } from './checksum.ts'
 import { DiskRoom } from './disk-room.ts'
 import { matches } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
@@ -125,6 +126,14 @@ export class BlockStorage {
     return (await this.#sound(cid)) ?? this.#queue.run(textOf(cid.multihash), () => this.#examine(cid))
   }
 
+  /** As `get`, but a file that has its checksum is not hashed. */
+  async getToSend(cid: CID): Promise<Uint8Array> {
+    const checksum = await this.#opened().checksum(cid.multihash.bytes)
+    if (checksum == null) return this.get(cid)
+    const bytes = await this.#file(cid.multihash)
+    return bytes != null && Buffer.compare(checksumOf(bytes), checksum) === 0 ? bytes : this.get(cid)
+  }
+
   delete(cid: CID): Promise<void> {
     return this.deleteAll([cid])
   }
@@ -182,7 +191,12 @@ export class BlockStorage {
   async #keep({ multihash, code }: CID, bytes: Uint8Array, { known, release }: Keeping): Promise<void> {
     const packed = bytes.byteLength < PACKED_BELOW_BYTES
     const row = { bytes: bytes.byteLength, packed, codecs: [code] }
-    const change = { key: multihash.bytes, row, before: known, ...(packed && { bytes }) }
+    const change = {
+      key: multihash.bytes,
+      row,
+      before: known,
+      ...(packed ? { bytes } : { checksum: checksumOf(bytes) }),
+    }
     if (!packed) await this.#files.write(multihash, bytes)
     try {
       await this.#opened().commit([change], release)

@@ -119,6 +119,16 @@ export class BlockStore implements Blockstore {
     else yield await this.#shelf.get(cid)
   }
 
+  /**
+   * For a peer, which checks the hash itself: damage to a large block is found by its checksum, at a fraction of the cost.
+   *
+   * @throws as `get`
+   */
+  async getToSend(cid: CID): Promise<Uint8Array> {
+    this.reads += 1
+    return isIdentity(cid) ? cid.multihash.digest : this.#shelf.getToSend(cid)
+  }
+
   async *getMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<Pair> {
     for await (const cid of source) yield { cid, bytes: this.get(cid, options) }
   }

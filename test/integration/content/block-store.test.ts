@@ -97,7 +97,7 @@ describe('the block store on a real disk', () => {
         const files = (await readdir(join(copy, 'index'))).filter((name) =>
           /^(\d+\.(log|ldb)|MANIFEST-\d+)$/.test(name),
         )
-        await flip(join(copy, 'index', files[randomInt(files.length)]!))
+        await flip(join(copy, 'index', files[i % files.length]!))
         const store = await openBlockStore(copy).catch((error: { code: string }) => error.code)
         const said = typeof store === 'string' ? [store] : await Promise.all(put.map((block) => served(store, block)))
         for (const answer of said) answers.set(answer, (answers.get(answer) ?? 0) + 1)

@@ -233,4 +233,37 @@ describe('BlockStore', () => {
     expect(await codeThrown(() => store.put(block!.cid, block!.bytes))).to.equal('E_STORAGE_CLOSED')
     expect(await codeThrown(() => store.has(block!.cid))).to.equal('E_STORAGE_CLOSED')
   })
+
+  describe('asked for a large block to send', () => {
+    it('gives it without hashing it, also after a restart', async () => {
+      const [block, other] = await randomBlocks(2, LARGE)
+      const store = await openStore()
+      // Only the hash could tell these bytes from the right ones.
+      await store.put(block!.cid, other!.bytes)
+      await store.close()
+      expect(await (await openStore()).getToSend(block!.cid)).to.deep.equal(other!.bytes)
+    })
+
+    it('finds a changed bit of its file, and removes and reports the block', async () => {
+      const [block] = await randomBlocks(1, LARGE)
+      const store = await openStore()
+      await store.put(block!.cid, block!.bytes)
+      const [file] = await blockFiles(path)
+      await writeFile(file!, block!.bytes.with(LARGE - 1, block!.bytes.at(-1)! ^ 1))
+      expect(await codeThrown(() => store.getToSend(block!.cid))).to.equal('E_BLOCK_CORRUPT')
+      expect([await store.has(block!.cid), lost]).to.deep.equal([false, [block!.cid.toString()]])
+    })
+
+    it('hashes a file that has no checksum', async () => {
+      const [sound, damaged] = await randomBlocks(2, LARGE)
+      const store = await openStore()
+      await store.put(sound!.cid, sound!.bytes)
+      await store.put(damaged!.cid, sound!.bytes)
+      await store.close()
+      await rm(join(path, 'index'), { recursive: true })
+      const again = await openStore()
+      expect(await again.getToSend(sound!.cid)).to.deep.equal(sound!.bytes)
+      expect(await codeThrown(() => again.getToSend(damaged!.cid))).to.equal('E_BLOCK_CORRUPT')
+    })
+  })
 })
