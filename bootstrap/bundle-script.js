@@ -3,6 +3,7 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { dirname, join } from 'node:path'
+import { exportsOf } from './builtins.js'
 
 const ENTRY = `
   import { onSaveCode } from './host/code-cache'
@@ -18,7 +19,6 @@ export async function bundleScript(build, { entryPoints: [main], outdir, externa
     ...options,
     stdin: { contents: ENTRY, resolveDir: join(options.absWorkingDir, dirname(main)) },
     write: false,
-    splitting: false,
     define: { 'import.meta.url': 'scriptUrl' },
     plugins: [...plugins, required(external)],
     // As `node/run-script.js` calls it.
@@ -57,12 +57,3 @@ const required = (external) => ({
     }))
   },
 })
-
-/** Only those that are used are read: some load more of Node. */
-function exportsOf(builtin) {
-  const names = Object.keys(process.getBuiltinModule(builtin))
-  return `
-    const loaded = require('${builtin}')
-    export default loaded
-    ${names.map((name) => `export const ${name} = /* @__PURE__ */ Reflect.get(loaded, '${name}')`).join('\n')}`
-}

@@ -3,6 +3,8 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { extname, join, relative } from 'node:path'
 import { folder, freshBundle, madeOf, root } from '../node/fresh-bundle.js'
+import { lazyBuiltins } from './builtins.js'
+import { bundleCommands } from './bundle-commands.js'
 import { bundleScript } from './bundle-script.js'
 
 /** Changes with whatever npm installs. */
@@ -40,7 +42,7 @@ async function bundlePackage() {
 }
 
 async function buildBoth(build, options) {
-  await build(options)
+  await bundleCommands(build, options)
   await bundleScript(build, options)
 }
 
@@ -49,7 +51,6 @@ const program = (entry, outdir, times = {}) => ({
   entryPoints: [entry],
   outdir,
   bundle: true,
-  splitting: true,
   format: 'esm',
   platform: 'node',
   target: 'node22',
@@ -80,7 +81,7 @@ function removeOld() {
 const sources = (outdir, times) => ({
   name: 'sources',
   setup(build) {
-    build.onLoad({ filter: /\.[jt]s$/ }, ({ path }) => {
+    build.onLoad({ filter: /\.[jt]s$/, namespace: 'file' }, ({ path }) => {
       if (path.includes('node_modules')) return undefined
       times[relative(root, path)] ??= statSync(path).mtimeMs
       const here = `new URL(${JSON.stringify(relative(outdir, path))}, import.meta.url).href`
@@ -98,25 +99,5 @@ const sources = (outdir, times) => ({
     }))
   },
 })
-
-/** They take long to load, and few commands need them: each is loaded when something of it is first used. */
-const HEAVY = ['crypto', 'http', 'http2', 'https', 'readline', 'tls', 'worker_threads', 'zlib']
-
-const lazyBuiltins = {
-  name: 'lazy-builtins',
-  setup(build) {
-    build.onResolve({ filter: new RegExp(`^(node:)?(${HEAVY.join('|')})$`) }, ({ path }) => ({
-      path: path.replace('node:', ''),
-      namespace: 'lazy',
-    }))
-    build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
-      contents: `
-        let loaded
-        const load = () => (loaded ??= process.getBuiltinModule('${path}'))
-        for (const name of ${JSON.stringify(Object.keys(process.getBuiltinModule(path)))})
-          Object.defineProperty(exports, name, { enumerable: true, get: () => load()[name] })`,
-    }))
-  },
-}
 
 if (import.meta.main) await bundlePackage()

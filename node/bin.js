@@ -1,12 +1,14 @@
 #!/usr/bin/env node
 // Plain JavaScript that an old Node can read: it may be started by any Node from 18 on and goes on
 // with the one that came along as the npm package `node`.
-import { existsSync } from 'node:fs'
 import module, { createRequire } from 'node:module'
-import { constants } from 'node:os'
 import { dirname, isAbsolute, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freshBundle } from './fresh-bundle.js'
+
+const require = createRequire(import.meta.url)
+// An import would load all that it exports.
+const { existsSync } = require('node:fs')
 
 const OLDEST = [22, 19]
 const EXIT_ERROR = 1
@@ -43,7 +45,7 @@ function compileCache() {
 
 function bundledNode() {
   try {
-    const home = dirname(createRequire(import.meta.url).resolve('node/package.json'))
+    const home = dirname(require.resolve('node/package.json'))
     return ['node', 'node.exe'].map((name) => join(home, 'bin', name)).find((path) => existsSync(path))
   } catch {
     return undefined
@@ -51,7 +53,7 @@ function bundledNode() {
 }
 
 async function runUnder(bundled) {
-  const { spawn } = await import('node:child_process')
+  const [{ spawn }, { constants }] = await Promise.all([import('node:child_process'), import('node:os')])
   const args = ['--disable-warning=ExperimentalWarning', fileURLToPath(import.meta.url), ...process.argv.slice(2)]
   const child = spawn(bundled, args, { stdio: 'inherit' })
   // A terminal signals both processes; `kairos run` takes two signals at once for one.

@@ -1,7 +1,10 @@
 // The program in a few large files, as `bootstrap/bundle.js` makes it of the sources of a checkout.
-import { readFileSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+
+// An import would load all that it exports.
+const { readFileSync, statSync } = createRequire(import.meta.url)('node:fs')
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 export const folder = join(root, 'node_modules', '.cache', 'kairos')

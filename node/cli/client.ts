@@ -3,10 +3,12 @@ import { request as httpsRequest } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { createInterface } from 'node:readline'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { resolvePaths } from '../config/paths.ts'
 import { ERROR_TRAILER } from '../http/answer.ts'
 import type { ErrorBody } from '../host/errors.ts'
 import { queryOf } from '../http/query-of.ts'
 import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
+import { readApiFiles } from '../storage/api-file.ts'
 import type { Io } from './io.ts'
 
 /** The running node, as verbs see it: through its HTTP API only. */
@@ -85,10 +87,6 @@ export function createClient(io: Io): Client {
 async function findNode({ flags, env }: Io): Promise<Access> {
   const url = flags.api === undefined ? undefined : checkedUrl(flags.api)
   if (url !== undefined && flags.token !== undefined) return { url, token: flags.token, isOwn: false }
-  const [{ resolvePaths }, { readApiFiles }] = await Promise.all([
-    import('../config/paths.ts'),
-    import('../storage/api-file.ts'),
-  ])
   const own = await readApiFiles(resolvePaths({ path: flags.path, env })).catch((error: unknown) => {
     if (url === undefined || codeOf(error) !== 'E_NODE_NOT_RUNNING') throw error
     throw tokenNeeded(url)

@@ -50,7 +50,13 @@ export function createIo(streams: Streams, flags: () => GlobalFlags, signal: Abo
   }
   const line = (text: string) => write(text.endsWith('\n') || text === '' ? text : `${text}\n`)
   const io: Io = {
-    ...streams,
+    // Node makes it when it is first asked for, which few verbs do.
+    get stdin() {
+      return streams.stdin
+    },
+    stdout: streams.stdout,
+    stderr: streams.stderr,
+    env: streams.env,
     get flags() {
       return flags()
     },

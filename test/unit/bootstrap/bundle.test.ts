@@ -1,10 +1,12 @@
 import { expect } from 'chai'
+import { spawnSync } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { bundle } from '../../../bootstrap/bundle.js'
 
+const BIN = join(import.meta.dirname, '../../../node/bin.js')
 const FRESH_BUNDLE = join(import.meta.dirname, '../../../node/fresh-bundle.js')
 const SCRIPT = join(import.meta.dirname, '../../../node_modules/.cache/kairos/script.js')
 
@@ -18,6 +20,16 @@ describe('the bundle that a checkout starts', () => {
     const script = await readFile(SCRIPT, 'latin1')
     const keys = script.matchAll(/__(?:esm|commonJS)\([^"]*"([^"]*)"/g).map(([, key]) => key)
     expect([...new Set(keys)]).to.deep.equal(['module'])
+  })
+
+  it('tells a command that no node runs without the parts of Node that take long to load', async () => {
+    await bundle()
+    const listLoaded = `data:text/javascript,process.on('exit', () => console.log(process.moduleLoadList.join()))`
+    const args = ['--import', listLoaded, BIN, '--path', root, 'status']
+    const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
+    expect(stderr).to.include('E_NODE_NOT_RUNNING')
+    expect(stdout).to.include('NativeModule fs/promises')
+    expect(stdout).not.to.match(/NativeModule (child_process|crypto|worker_threads|internal\/process\/report)\b/)
   })
 
   it('is fresh until a file that it was made of is changed or gone', async () => {

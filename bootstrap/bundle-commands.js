@@ -1,0 +1,50 @@
+// The program as modules, for commands: each loads only its own. Finding and linking a module takes a millisecond or two,
+// however small it is, and that is most of a short command's time.
+import { isBuiltin } from 'node:module'
+import { dirname, extname, join } from 'node:path'
+import { exportsOf } from './builtins.js'
+
+/** What nearly every command loads, from the folder of the entry point. */
+const COMMON = ['cli/run-command', 'cli/client', 'cli/watch']
+
+/**
+ * @param build - esbuild's
+ * @param options - of `bootstrap/bundle.js`
+ */
+export async function bundleCommands(build, options) {
+  const main = join(options.absWorkingDir, options.entryPoints[0])
+  const common = COMMON.map((name) => join(dirname(main), name + extname(main)))
+  await build({ ...options, splitting: true, plugins: [...options.plugins, together(common), required] })
+}
+
+/** esbuild makes a file of the modules that the same entry points reach. So each entry point of ours gets all of these. */
+const together = (modules) => ({
+  name: 'together',
+  setup(build) {
+    build.onResolve({ filter: /^\..*\.[jt]s$/ }, ({ path, kind, resolveDir }) =>
+      kind === 'dynamic-import' && !resolveDir.includes('node_modules')
+        ? { path: join(resolveDir, path), namespace: 'entry' }
+        : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'entry' }, ({ path }) => ({
+      resolveDir: dirname(path),
+      contents: [
+        ...modules.map((file) => `import ${JSON.stringify(file)}`),
+        `export * from ${JSON.stringify(path)}`,
+      ].join('\n'),
+    }))
+  },
+})
+
+/** To import a part of Node reads all its exports, and some load more of Node. Each importer requires what it uses. */
+const required = {
+  name: 'required',
+  setup(build) {
+    build.onResolve({ filter: /^[a-z]/ }, ({ path, kind, importer }) =>
+      isBuiltin(path) && kind === 'import-statement'
+        ? { path, suffix: `?${importer}`, namespace: 'required' }
+        : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({ contents: exportsOf(path) }))
+  },
+}
