@@ -84,9 +84,12 @@ export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boole
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
 }
 
+/** The program as it is typed for the same node. */
+export function programOf({ flags: { path } }: Pick<Io, 'flags'>): string {
+  return path === undefined ? 'kairos' : `kairos --path ${shellWord(path)}`
+}
+
 /** Tells what to type next, for the same node. */
 export function noteNext(io: Io, words: string): void {
-  const { path } = io.flags
-  const where = path === undefined ? '' : ` --path ${shellWord(path)}`
-  io.note(`next: kairos${where} ${words}`)
+  io.note(`next: ${programOf(io)} ${words}`)
 }

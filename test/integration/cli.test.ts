@@ -132,9 +132,11 @@ describe('command line', () => {
 
   describe('errors for people', () => {
     it('say what happened and what to do, on stderr, without a stack', async () => {
-      const { code, stdout, stderr } = await kairosHere(['id', '--path', await directory()])
+      const path = await directory()
+      const { code, stdout, stderr } = await kairosHere(['id', '--path', path])
       expect([code, stdout]).to.deep.equal([2, ''])
-      expect(stderr).to.match(/^error E_NODE_NOT_RUNNING: .*\n {2}start one with kairos run.*\n$/)
+      expect(stderr).to.match(/^error E_NODE_NOT_RUNNING: .*\n {2}.*\n$/)
+      expect(stderr).to.include(`start one with kairos --path ${path} run`)
     })
 
     it('show the stack with --debug', async () => {
