@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises'
 import { Document, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
 import { readText } from '../storage/text-file.ts'
@@ -92,7 +92,13 @@ export class ConfigDocument {
       if (this.#yaml.getIn(section) === null) this.#yaml.setIn(section, this.#yaml.createNode({}))
     }
     this.#yaml.setIn(path, fromText(info, text))
-    this.validate()
+    try {
+      // The new value stands on no line of the file yet.
+      parseConfig(this.values(), (at) => (`${at.join('.')}.`.startsWith(`${key}.`) ? 'not set' : this.place(at)))
+    } catch (error) {
+      if (codeOf(error) !== 'E_CONFIG_INVALID') throw error
+      throw new CodedError('E_CONFIG_INVALID', messageOf(error), { hint: `${this.file} is unchanged` })
+    }
   }
 
   /** Replaces the file, through a link to where it points. */

@@ -113,7 +113,9 @@ describe('config document', () => {
         code: 'E_CONFIG_UNKNOWN_KEY',
         hint: 'did you mean api.port?',
       })
-      expect(caught(() => document.set('api.port', '70000')).code).to.equal('E_CONFIG_INVALID')
+      const refusal = caught(() => document.set('api.port', '70000'))
+      expect(refusal).to.include({ code: 'E_CONFIG_INVALID', hint: `${document.file} is unchanged` })
+      expect(refusal.message).to.match(/^not set: api\.port cannot be 70000; allowed: /)
     })
   })
 
