@@ -3,7 +3,7 @@ import type { KadDHT } from '@libp2p/kad-dht'
 import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
 
 const TIMEOUT_MS = 10_000
-/** How long after its start a node that knows of peers waits for the first one. */
+/** How long a node that knows of peers waits for the first one, from its first lookup on: its start may take longer. */
 const FIRST_PEER_MS = 5_000
 
 /** Small values that the nodes of a mesh keep for each other, in its DHT; each kind is a namespace with its own check. */
@@ -11,10 +11,10 @@ export class ValueRecords {
   readonly #libp2p: Libp2p
   readonly #dht: Pick<KadDHT, 'put' | 'get'>
   /** Until then a peer is expected. */
-  readonly #aloneFrom: number
+  #aloneFrom: number | undefined
 
   constructor(libp2p: Libp2p, dht: Pick<KadDHT, 'put' | 'get'>, knowsPeers: boolean) {
-    this.#aloneFrom = knowsPeers ? performance.now() + FIRST_PEER_MS : 0
+    this.#aloneFrom = knowsPeers ? undefined : 0
     this.#libp2p = libp2p
     this.#dht = dht
   }
@@ -48,6 +48,7 @@ export class ValueRecords {
   }
 
   async #firstPeer(signal: AbortSignal): Promise<void> {
+    this.#aloneFrom ??= performance.now() + FIRST_PEER_MS
     const leftMs = this.#aloneFrom - performance.now()
     if (leftMs <= 0 || this.#libp2p.getPeers().length > 0) return
     const { promise, resolve } = Promise.withResolvers<unknown>()
