@@ -188,6 +188,6 @@ function isCacheable({ addresses }: Peer): boolean {
   return addresses.length <= MAX_CACHED_ADDRESSES
 }
 
-function unlessNotFound(error: unknown): undefined {
+export function unlessNotFound(error: unknown): undefined {
   if (!(error instanceof Error && error.name === 'NotFoundError')) throw error
 }

@@ -22,7 +22,7 @@ import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
 import { Liveness } from './liveness.ts'
 import { PeerStoreSweep } from './peer-store-sweep.ts'
-import { listPeers } from './peers.ts'
+import { countPeers, listPeers } from './peers.ts'
 import { readAddress } from './read-address.ts'
 import { Reconnect } from './reconnect.ts'
 import { reservationsOf } from './relay.ts'
@@ -31,7 +31,7 @@ import { ProviderRecords } from './provider-records.ts'
 import { StatusService } from './status-service.ts'
 import { TwinWatch } from './twins.ts'
 import { ValueRecords } from './value-records.ts'
-import type { Network, NetworkEvents, NetworkInit, NetworkPeer, Provider } from './types.ts'
+import type { Network, NetworkEvents, NetworkInit, NetworkPeer, PeerCounts, Provider } from './types.ts'
 import { LedgerShare, Watchdog } from './watchdog.ts'
 
 const REPLAY_KEY = 'replay-windows'
@@ -264,6 +264,10 @@ class MeshNetwork implements Network {
       status: (peerId) => this.#status.latest(peerId),
       scores: () => this.#watchdog.scores(),
     })
+  }
+
+  peerCounts(): PeerCounts {
+    return countPeers({ libp2p: this.libp2p, members: () => this.#init.membership.members() })
   }
 
   status(peerId: string): PeerStatus | undefined {

@@ -1,8 +1,10 @@
 import type { Connection, Libp2p, Peer } from '@libp2p/interface'
 import type { Member } from '../../protocols/admission/index.ts'
+import { memberId } from '../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../protocols/status/index.ts'
+import { unlessNotFound } from './address-book.ts'
 import { isRelayed } from './address-range.ts'
-import type { NetworkPeer } from './types.ts'
+import type { NetworkPeer, PeerCounts } from './types.ts'
 
 export interface PeersInit {
   libp2p: Libp2p
@@ -14,21 +16,33 @@ export interface PeersInit {
 /** One row per member that is connected or known, but this node. */
 export async function listPeers(init: PeersInit): Promise<NetworkPeer[]> {
   const { libp2p } = init
-  const stored = new Map((await libp2p.peerStore.all()).map((peer) => [peer.id.toString(), peer]))
-  const self = libp2p.peerId.toString()
+  const others = othersOf(init)
+  // Not all of the address book: it holds thousands that the DHT has named, and to list it empties its cache.
+  const stored = await Promise.all(
+    others.map(({ peerId }) => libp2p.peerStore.get(memberId(peerId)).catch(unlessNotFound)),
+  )
   const score = init.scores()
   const open = Map.groupBy(libp2p.getConnections(), ({ remotePeer }) => remotePeer.toString())
-  return init
-    .members()
-    .filter(({ peerId }) => peerId !== self)
-    .map((member) =>
-      row(member, {
-        status: init.status(member.peerId),
-        score: score(member.peerId),
-        connections: open.get(member.peerId) ?? [],
-        stored: stored.get(member.peerId),
-      }),
-    )
+  return others.map((member, at) =>
+    row(member, {
+      status: init.status(member.peerId),
+      score: score(member.peerId),
+      connections: open.get(member.peerId) ?? [],
+      stored: stored[at],
+    }),
+  )
+}
+
+/** How many rows `listPeers` has, and how many of them are connected. */
+export function countPeers(init: Pick<PeersInit, 'libp2p' | 'members'>): PeerCounts {
+  const connected = new Set(init.libp2p.getPeers().map(String))
+  const others = othersOf(init)
+  return { connected: others.filter(({ peerId }) => connected.has(peerId)).length, known: others.length }
+}
+
+function othersOf({ libp2p, members }: Pick<PeersInit, 'libp2p' | 'members'>): Member[] {
+  const self = libp2p.peerId.toString()
+  return members().filter(({ peerId }) => peerId !== self)
 }
 
 interface Known {

@@ -116,6 +116,7 @@ export interface Network extends Service {
   connect(target: string, signal: AbortSignal): Promise<string>
   /** Connected and known members. */
   peers(): Promise<NetworkPeer[]>
+  peerCounts(): PeerCounts
   status(peerId: string): PeerStatus | undefined
   /** A member that is heard, and may not be connected. */
   spoke(peerId: PeerId): void
@@ -124,4 +125,10 @@ export interface Network extends Service {
   /** Tells the DHT that this node holds a content root. Never blocks on a lonely node: told when peers come. */
   provide(root: CID): void
   findProviders(root: CID, signal: AbortSignal): AsyncIterable<Provider>
+}
+
+/** Of members other than this node. */
+export interface PeerCounts {
+  connected: number
+  known: number
 }

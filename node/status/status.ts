@@ -31,7 +31,6 @@ export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<Sta
   const { network, pool } = parts
   const { ready, reasons } = readinessOf(parts)
   const chain = parts.mesh.summary()
-  const peers = await network.peers()
   const { sync, emissary, master } = parts.coherence.document()
   return {
     ...identityOf(parts),
@@ -39,7 +38,7 @@ export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<Sta
     uptimeSeconds,
     ready,
     reasons,
-    peers: { connected: peers.filter((peer) => peer.connected).length, known: peers.length },
+    peers: network.peerCounts(),
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
     coherence: sync === null ? (emissary ?? master) : valueOf(sync),
     global: pool.global(),

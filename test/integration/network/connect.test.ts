@@ -8,7 +8,7 @@ describe('network: two members', () => {
   let mesh: TestMesh
 
   before(async () => {
-    mesh = await TestMesh.create(['full', 'full', 'full', 'full'])
+    mesh = await TestMesh.create(['full', 'full', 'full', 'full', 'full', 'full'])
   })
 
   afterEach(() => mesh.stopAll())
@@ -34,6 +34,19 @@ describe('network: two members', () => {
       expect(row).to.include({ connected: true, relayed: false, direction: 'outbound', version: '0.1.0' })
       await mesh.stopAll()
     }
+  })
+
+  it('are listed and counted without a walk through the address book', async () => {
+    const [a, b] = [await mesh.start(4), await mesh.start(5)]
+    await a.connect(addressOf(b), patience())
+    a.libp2p.peerStore.all = () => expect.fail('all peers were read')
+    const rows = await a.peers()
+    const row = rows.find(({ connected }) => connected)
+    expect(row!.addresses.map((address) => `${address}/p2p/${row!.peerId}`)).to.include(addressOf(b))
+    expect(a.peerCounts()).to.deep.equal({ connected: 1, known: rows.length })
+    await mesh.stop(b)
+    await until(() => a.peerCounts().connected === 0)
+    expect(a.peerCounts().known).to.equal(rows.length)
   })
 
   it('listen no more when they are stopped in the middle of their start', async () => {
