@@ -6,8 +6,8 @@ export const VALUE = 'x'.repeat(256)
 /** One acknowledged write of 256 bytes; rejects when it was refused. */
 export type Write = (key: string) => Promise<void>
 
-/** Connections that stay open, as a client library keeps them. */
-export const agent = new Agent({ keepAlive: true, maxSockets: 256 })
+/** Connections that stay open, as a client library keeps them. An idle one is given up before a node closes it. */
+export const agent = new Agent({ keepAlive: true, maxSockets: 256, timeout: 4_000 })
 
 export function post(url: string, body: unknown, headers: Record<string, string> = {}): Promise<void> {
   const bytes = Buffer.from(JSON.stringify(body))

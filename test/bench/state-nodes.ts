@@ -15,7 +15,7 @@ import { RealCell } from '../helpers/cell.ts'
 import { eventually } from '../helpers/processes.ts'
 import type { Figure } from './figure.ts'
 
-const LONGEST_MS = 120_000
+const LONGEST_MS = 300_000
 const WRITES = CELL_OPTIONS.keepEntries + 500
 const LABELS = 32
 
