@@ -63,7 +63,7 @@ describe('a question before what cannot be undone', () => {
     const io = memoryIo()
     const stdin = Object.assign(new PassThrough(), { isTTY: true })
     stdin.end(answer)
-    return Object.assign(io, { stdin, stderr: Object.assign(io.stderr, { isTTY: true }) })
+    return { ...io, stdin, stderr: Object.assign(io.stderr, { isTTY: true }) }
   }
   const codeOf = (io: Io) =>
     confirm(io, 'This node goes.').then(
