@@ -1,4 +1,5 @@
 // Node's own modules in a bundle: no more of them is loaded than is used.
+import { isBuiltin } from 'node:module'
 
 /** They take long to load, and few commands need them: each is loaded when something of it is first used. */
 const HEAVY = ['child_process', 'crypto', 'http', 'http2', 'https', 'readline', 'tls', 'worker_threads', 'zlib']
@@ -17,6 +18,19 @@ export const lazyBuiltins = {
         for (const name of ${JSON.stringify(Object.keys(process.getBuiltinModule(path)))})
           Object.defineProperty(exports, name, { enumerable: true, get: () => load()[name] })`,
     }))
+  },
+}
+
+/** To import a part of Node reads all its exports, and some load more of Node. Each importer requires what it uses. */
+export const requiredBuiltins = {
+  name: 'required-builtins',
+  setup(build) {
+    build.onResolve({ filter: /^[a-z]/ }, ({ path, kind, importer }) =>
+      isBuiltin(path) && kind === 'import-statement'
+        ? { path, suffix: `?${importer}`, namespace: 'required' }
+        : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({ contents: exportsOf(path) }))
   },
 }
 

@@ -1,8 +1,7 @@
 // The program as modules, for commands: each loads only its own. Finding and linking a module takes a millisecond or two,
 // however small it is, and that is most of a short command's time.
-import { isBuiltin } from 'node:module'
 import { dirname, extname, join } from 'node:path'
-import { exportsOf } from './builtins.js'
+import { requiredBuiltins } from './builtins.js'
 
 /** What nearly every command loads, from the folder of the entry point. */
 const COMMON = ['cli/run-command', 'cli/client', 'cli/watch']
@@ -14,7 +13,7 @@ const COMMON = ['cli/run-command', 'cli/client', 'cli/watch']
 export async function bundleCommands(build, options) {
   const main = join(options.absWorkingDir, options.entryPoints[0])
   const common = COMMON.map((name) => join(dirname(main), name + extname(main)))
-  await build({ ...options, splitting: true, plugins: [...options.plugins, together(common), required] })
+  await build({ ...options, splitting: true, plugins: [...options.plugins, together(common), requiredBuiltins] })
 }
 
 /** esbuild makes a file of the modules that the same entry points reach. So each entry point of ours gets all of these. */
@@ -35,16 +34,3 @@ const together = (modules) => ({
     }))
   },
 })
-
-/** To import a part of Node reads all its exports, and some load more of Node. Each importer requires what it uses. */
-const required = {
-  name: 'required',
-  setup(build) {
-    build.onResolve({ filter: /^[a-z]/ }, ({ path, kind, importer }) =>
-      isBuiltin(path) && kind === 'import-statement'
-        ? { path, suffix: `?${importer}`, namespace: 'required' }
-        : undefined,
-    )
-    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({ contents: exportsOf(path) }))
-  },
-}

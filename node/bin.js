@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { freshBundle } from './fresh-bundle.js'
 
 const require = createRequire(import.meta.url)
-// An import would load all that it exports.
+// Required, not imported: an import also loads Node's file streams and watchers.
 const { existsSync } = require('node:fs')
 
 const OLDEST = [22, 19]
@@ -25,7 +25,7 @@ if (isNewEnough(process.versions.node)) {
 } else {
   const bundled = bundledNode()
   if (bundled === undefined) refuse()
-  else await runUnder(bundled)
+  else runUnder(bundled)
 }
 
 function isNewEnough(version) {
@@ -52,8 +52,8 @@ function bundledNode() {
   }
 }
 
-async function runUnder(bundled) {
-  const [{ spawn }, { constants }] = await Promise.all([import('node:child_process'), import('node:os')])
+function runUnder(bundled) {
+  const [{ spawn }, { constants }] = [require('node:child_process'), require('node:os')]
   const args = ['--disable-warning=ExperimentalWarning', fileURLToPath(import.meta.url), ...process.argv.slice(2)]
   const child = spawn(bundled, args, { stdio: 'inherit' })
   // A terminal signals both processes; `kairos run` takes two signals at once for one.

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
-// An import would load all that it exports.
+// Required, not imported: an import also loads Node's file streams and watchers.
 const { readFileSync, statSync } = createRequire(import.meta.url)('node:fs')
 
 export const root = join(dirname(fileURLToPath(import.meta.url)), '..')

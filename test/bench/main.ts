@@ -48,7 +48,8 @@ if (unknown !== undefined) {
   const measured = await measureAll(names)
   const page = resultsPage(measured)
   process.stdout.write(values.json === true ? `${JSON.stringify({ machine: machine(), measured }, null, 2)}\n` : page)
-  if (values.write === true) await writeFile(RESULTS, withGroupsOf(page, await readFile(RESULTS, 'utf8')))
+  if (values.write === true)
+    await writeFile(RESULTS, withGroupsOf(page, await readFile(RESULTS, 'utf8').catch(() => '')))
   if (Object.values(measured).some((report) => 'error' in report)) process.exitCode = 1
 }
 

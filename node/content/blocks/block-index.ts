@@ -174,7 +174,7 @@ export class BlockIndex {
     this.#totals = this.#durable
     // A block needs no checksum: it is checked by its hash, and a damaged one can be fetched again.
     const packed = database.sublevel('packed', { selfChecked: true })
-    // Nor does a checksum: where it is wrong, the hash decides.
+    // A damaged checksum of a file does no harm: the file is hashed then.
     const checksums = database.sublevel('checksums', { selfChecked: true })
     return { database, meta, packed, checksums, rows: database.sublevel('rows') }
   }

@@ -35,6 +35,8 @@ export interface BlockStoreInit {
   onDamaged?: (cid: CID) => void
 }
 
+type Check = 'hash' | 'checksum'
+
 interface Keeping {
   /** A row whose file is gone. */
   known: Row | undefined
@@ -122,16 +124,9 @@ export class BlockStorage {
     await this.#write([cid], () => this.#store(cid, bytes))
   }
 
-  async get(cid: CID): Promise<Uint8Array> {
-    return (await this.#sound(cid)) ?? this.#queue.run(textOf(cid.multihash), () => this.#examine(cid))
-  }
-
-  /** As `get`, but a file that has its checksum is not hashed. */
-  async getToSend(cid: CID): Promise<Uint8Array> {
-    const checksum = await this.#opened().checksum(cid.multihash.bytes)
-    if (checksum == null) return this.get(cid)
-    const bytes = await this.#file(cid.multihash)
-    return bytes != null && Buffer.compare(checksumOf(bytes), checksum) === 0 ? bytes : this.get(cid)
+  /** @param check - `checksum`: a file that has the one noted with it is not hashed */
+  async get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
+    return (await this.#sound(cid, check)) ?? this.#queue.run(textOf(cid.multihash), () => this.#examine(cid))
   }
 
   delete(cid: CID): Promise<void> {
@@ -228,9 +223,17 @@ export class BlockStorage {
   }
 
   /** @returns the block when it is here and undamaged */
-  async #sound(cid: CID): Promise<Uint8Array | undefined> {
-    const bytes = (await this.#opened().packed(cid.multihash.bytes)) ?? (await this.#file(cid.multihash))
-    return bytes != null && (await matches(cid, bytes)) ? bytes : undefined
+  async #sound(cid: CID, check: Check): Promise<Uint8Array | undefined> {
+    const packed = await this.#opened().packed(cid.multihash.bytes)
+    const bytes = packed ?? (await this.#file(cid.multihash))
+    if (bytes == null) return undefined
+    if (check === 'checksum' && packed == null && (await this.#hasChecksum(cid, bytes))) return bytes
+    return (await matches(cid, bytes)) ? bytes : undefined
+  }
+
+  async #hasChecksum({ multihash }: CID, bytes: Uint8Array): Promise<boolean> {
+    const noted = await this.#opened().checksum(multihash.bytes)
+    return noted != null && Buffer.compare(checksumOf(bytes), noted) === 0
   }
 
   async #file(multihash: MultihashDigest): Promise<Uint8Array | undefined | null> {
@@ -244,7 +247,7 @@ export class BlockStorage {
   async #examine(cid: CID): Promise<Uint8Array> {
     const row = await this.#row(cid.multihash)
     if (row === undefined) throw absent(cid)
-    const bytes = await this.#sound(cid)
+    const bytes = await this.#sound(cid, 'hash')
     if (bytes !== undefined) return bytes
     await this.#discard([{ multihash: cid.multihash, row }])
     this.#init.onDamaged?.(cid)

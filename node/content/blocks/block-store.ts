@@ -27,7 +27,8 @@ const PAGE = 256
 /**
  * The blocks of this node. What was put survives a power cut: large blocks are files, synced with
  * their directories, before the index has a row for them; small ones lie in the index itself. A
- * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`.
+ * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`;
+ * `getToSend` leaves that to the receiver.
  */
 export class BlockStore implements Blockstore {
   readonly #init: BlockStoreInit
@@ -126,7 +127,7 @@ export class BlockStore implements Blockstore {
    */
   async getToSend(cid: CID): Promise<Uint8Array> {
     this.reads += 1
-    return isIdentity(cid) ? cid.multihash.digest : this.#shelf.getToSend(cid)
+    return isIdentity(cid) ? cid.multihash.digest : this.#shelf.get(cid, 'checksum')
   }
 
   async *getMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<Pair> {

@@ -22,7 +22,7 @@ describe('the bundle that a checkout starts', () => {
     expect([...new Set(keys)]).to.deep.equal(['module'])
   })
 
-  it('tells a command that no node runs without the parts of Node that take long to load', async () => {
+  it('runs a small command without the parts of Node that are slow to load', async () => {
     await bundle()
     const listLoaded = `data:text/javascript,process.on('exit', () => console.log(process.moduleLoadList.join()))`
     const args = ['--import', listLoaded, BIN, '--path', root, 'status']

@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { sha512 } from 'multiformats/hashes/sha2'
+import { BlockIndex } from '../../../../node/content/blocks/block-index.ts'
 import { collect, type BlockStore, type BlockStoreInit } from '../../../../node/content/blocks/index.ts'
 import { MAX_BLOCK_BYTES } from '../../../../node/content/constants.ts'
 import { blockFiles, blockOf, LARGE, openBlockStore, randomBlocks, SMALL, type Block } from '../../../helpers/blocks.ts'
@@ -252,6 +253,18 @@ describe('BlockStore', () => {
       await writeFile(file!, block!.bytes.with(LARGE - 1, block!.bytes.at(-1)! ^ 1))
       expect(await codeThrown(() => store.getToSend(block!.cid))).to.equal('E_BLOCK_CORRUPT')
       expect([await store.has(block!.cid), lost]).to.deep.equal([false, [block!.cid.toString()]])
+    })
+
+    it('forgets the checksum of a block that is removed', async () => {
+      const [kept, removed] = await randomBlocks(2, LARGE)
+      const store = await openStore()
+      for (const { cid, bytes } of [kept!, removed!]) await store.put(cid, bytes)
+      await store.delete(removed!.cid)
+      await store.close()
+      const index = new BlockIndex(path, { onFatal: () => undefined, canReopen: async () => false })
+      const checksums = await Promise.all([kept!, removed!].map(({ cid }) => index.checksum(cid.multihash.bytes)))
+      await index.close()
+      expect(checksums.map((checksum) => checksum?.byteLength)).to.deep.equal([16, undefined])
     })
 
     it('hashes a file that has no checksum', async () => {

@@ -1,0 +1,22 @@
+import { mock } from 'node:test'
+import type { Libp2p } from '@libp2p/interface'
+import { expect } from 'chai'
+import { ValueRecords } from '../../../node/network/value-records.ts'
+
+describe('values in the DHT', () => {
+  afterEach(() => mock.restoreAll())
+
+  it('are looked up once a first peer is there, however long the start took', async () => {
+    const peers: string[] = []
+    const libp2p = Object.assign(new EventTarget(), { getPeers: () => peers })
+    const dht = { get: () => [{ name: 'VALUE', value: Uint8Array.of(7) }] }
+    const records = new ValueRecords(libp2p as unknown as Libp2p, dht as never, true)
+    const aMinuteLater = performance.now() + 60_000
+    mock.method(performance, 'now', () => aMinuteLater)
+    const found = records.get(Uint8Array.of(1), new AbortController().signal)
+    await new Promise(setImmediate)
+    peers.push('first')
+    libp2p.dispatchEvent(new Event('peer:connect'))
+    expect(await found).to.deep.equal([Uint8Array.of(7)])
+  })
+})
