@@ -1,92 +1,93 @@
-import type { ComponentLogger, Connection, IdentifyResult, Libp2p } from '@libp2p/interface'
-import type { KadDHT } from '@libp2p/kad-dht'
+import type { ComponentLogger, Connection, IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 
-/** Peers that arrive together are asked together. */
-const SETTLE_MS = 500
-const LOOKUP_TIMEOUT_MS = 10_000
-const RETRY_MS = 10_000
+/** Before each question: those of the last answer are dialled meanwhile, and peers that start together have met. */
+const PAUSE_MS = 500
+/** When all have been asked the pause doubles, up to this. */
+const LONGEST_PAUSE_MS = 60_000
+const ANSWER_TIMEOUT_MS = 5_000
 
 export interface DhtDiscoveryInit {
-  libp2p: Libp2p
-  dht: Pick<KadDHT, 'getClosestPeers'>
+  libp2p: Pick<Libp2p, 'addEventListener' | 'removeEventListener'>
   logger: ComponentLogger
+  /** Of the DHT; light nodes do not answer it. */
+  protocol: string
+  /** Asks one peer who is near this node. Those that it names go through `peer:discovery`. */
+  ask(peer: PeerId, signal: AbortSignal): Promise<void>
   /** Whether more peers are wanted at all. */
   wanted(): boolean
 }
 
 /**
- * Asks the DHT for this node's own neighbours whenever a peer has joined: kad-dht does so at its start and
- * then every five minutes, which leaves those who come together strangers until then. What it finds goes
- * through `peer:discovery`.
+ * While peers are wanted, asks one connected peer after the other whom it knows: new ones first, then all in turn.
+ *
+ * kad-dht looks for neighbours at its start and then every five minutes, which leaves those who come together strangers
+ * until then. Its lookup asks and dials twenty peers, where a node needs a dozen and one answer names twenty.
  */
 export class DhtDiscovery implements Service {
   readonly name = 'neighbourhood'
   readonly #init: DhtDiscoveryInit
   readonly #stopped = new AbortController()
-  readonly #identified = new WeakSet<Connection>()
+  /** The one to ask next comes first. */
+  #line: Connection[] = []
+  readonly #asked = new WeakSet<Connection>()
+  #pauseMs = PAUSE_MS
+  /** Undefined while a question is out. */
   #timer: NodeJS.Timeout | undefined
-  #isSettling = false
-  #isLooking = false
-  #isDue = false
 
   constructor(init: DhtDiscoveryInit) {
     this.#init = init
   }
 
   async start(): Promise<void> {
-    this.#init.libp2p.addEventListener('peer:identify', this.#soon)
+    this.#init.libp2p.addEventListener('peer:identify', this.#onPeer)
+    this.#pause(LONGEST_PAUSE_MS)
   }
 
   async stop(): Promise<void> {
-    this.#init.libp2p.removeEventListener('peer:identify', this.#soon)
+    this.#init.libp2p.removeEventListener('peer:identify', this.#onPeer)
     this.#stopped.abort()
     clearTimeout(this.#timer)
   }
 
-  readonly #soon = ({ detail: { connection } }: CustomEvent<IdentifyResult>): void => {
+  readonly #onPeer = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
     // A peer identifies itself again with each protocol or address that it gains.
-    const isNew = !this.#identified.has(connection)
-    this.#identified.add(connection)
-    if (this.#isLooking) this.#isDue ||= isNew
-    else if (isNew) this.#lookIn(SETTLE_MS)
+    if (!protocols.includes(this.#init.protocol) || this.#line.includes(connection)) return
+    this.#line = [connection, ...this.#line.filter(isOpen)]
+    if (this.#timer !== undefined && this.#pauseMs > PAUSE_MS) this.#pause(PAUSE_MS)
   }
 
-  #lookIn(ms: number): void {
-    // Those who come together are looked for together; a retry waits for nobody.
-    if (!this.#init.wanted() || this.#isSettling) return
-    this.#isSettling = ms === SETTLE_MS
+  #pause(ms: number): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => void this.#look(), ms)
+    this.#pauseMs = ms
+    this.#timer = setTimeout(() => void this.#askNext(), ms)
   }
 
-  async #look(): Promise<void> {
-    this.#isSettling = false
-    this.#isLooking = true
-    this.#isDue = false
-    const isAnswered = await this.#lookUp()
-    this.#isLooking = false
+  async #askNext(): Promise<void> {
+    this.#timer = undefined
+    this.#line = this.#line.filter(isOpen)
+    const isWanted = this.#init.wanted()
+    if (isWanted && this.#line.length > 0) await this.#ask(this.#line.shift()!)
     if (this.#stopped.signal.aborted) return
-    if (this.#isDue) this.#lookIn(SETTLE_MS)
-    else if (!isAnswered && this.#init.libp2p.getPeers().length > 0) this.#lookIn(RETRY_MS)
+    const isAnyNew = isWanted && this.#line.some((connection) => !this.#asked.has(connection))
+    this.#pause(isAnyNew ? PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS))
   }
 
-  /** @returns whether anybody answered: the DHT gives nothing where all have failed */
-  async #lookUp(): Promise<boolean> {
-    const { libp2p, dht, logger, wanted } = this.#init
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
-    let isAnswered = false
+  async #ask(connection: Connection): Promise<void> {
+    this.#line.push(connection)
+    this.#asked.add(connection)
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
     try {
-      // `libp2p.peerRouting` would then look for each of those who are known already.
-      for await (const event of dht.getClosestPeers(libp2p.peerId.toMultihash().bytes, { signal })) {
-        isAnswered ||= event.name === 'PEER_RESPONSE'
-        // It dials whomever it asks: of many nodes that start together, each would be dialled by most.
-        if (isAnswered && !wanted()) break
-      }
+      await this.#init.ask(connection.remotePeer, signal)
     } catch (error) {
-      logger.forComponent('kairos:neighbourhood')('lookup failed: %s', codeOf(error))
+      this.#init.logger.forComponent('kairos:neighbourhood')(
+        '%p named nobody: %s',
+        connection.remotePeer,
+        codeOf(error),
+      )
     }
-    return isAnswered
   }
 }
+
+const isOpen = ({ status }: Connection): boolean => status === 'open'

@@ -1,5 +1,5 @@
 import type { AbortOptions, Connection, PeerId, PeerInfo, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
-import type { KadDHT, KadDHTComponents, Selectors, Validators } from '@libp2p/kad-dht'
+import type { KadDHT, KadDHTComponents, QueryEvent, Selectors, Validators } from '@libp2p/kad-dht'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { sender, type DhtNamespace } from './dht-datastore.ts'
 
@@ -40,6 +40,19 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     datastorePrefix: '/dht',
   })
   return (components) => refreshingLater(withoutHearsay(create(withFewerPings(withSender(components))), components))
+}
+
+/** What kad-dht has, though its types do not say so. */
+interface Requests {
+  sendRequest(to: PeerId, message: object, options: AbortOptions): AsyncIterable<QueryEvent>
+}
+
+/** One step of a lookup: asks a peer who is near `self`. libp2p is told of those that it names; none is dialled. */
+export async function askForNeighbours(dht: KadDHT, self: PeerId, peer: PeerId, signal: AbortSignal): Promise<void> {
+  const { network } = dht as unknown as { network: Requests }
+  const question = { type: 'FIND_NODE', key: self.toMultihash().bytes }
+  for await (const event of network.sendRequest(peer, question, { signal }))
+    if (event.name === 'QUERY_ERROR') throw event.error
 }
 
 /**

@@ -17,6 +17,7 @@ import { createGater } from './gater.ts'
 import { INVALID_MESSAGE_WEIGHT, topicValidator } from './gossip.ts'
 import { PeerScores } from './peer-score.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
+import { askForNeighbours, dhtProtocol } from './dht.ts'
 import { DhtDiscovery } from './dht-discovery.ts'
 import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
@@ -140,8 +141,9 @@ class MeshNetwork implements Network {
     })
     const neighbourhood = new DhtDiscovery({
       libp2p,
-      dht: libp2p.services.dht,
       logger,
+      protocol: dhtProtocol(membership.meshId),
+      ask: (peer, signal) => askForNeighbours(libp2p.services.dht, libp2p.peerId, peer, signal),
       wanted: () => this.#reconnect.wantsPeers(),
     })
     const sweep = new PeerStoreSweep(libp2p, logger)

@@ -130,8 +130,8 @@ export class Reconnect implements Service {
     const missing = this.#missingPeers()
     const underWay = [...this.#targets.values()].filter((target) => target.dialling)
     let dialling = underWay.length
-    // Half of those that are missing: as many dial this node meanwhile.
-    let hearsayRoom = missing / 2 - underWay.filter(({ kind, dueMs }) => kind === 'hearsay' && now < dueMs).length
+    // A quarter of those that are missing: others dial this node meanwhile, and the DHT dials whom it asks.
+    let hearsayRoom = missing / 4 - underWay.filter(({ kind, dueMs }) => kind === 'hearsay' && now < dueMs).length
     for (const [key, target] of [...this.#targets].sort(([, a], [, b]) => failuresOf(a) - failuresOf(b))) {
       if (dialling >= DIALS_AT_ONCE) return
       if (target.dialling || target.dueMs > now || connected.has(key) || isBanned(key)) continue

@@ -4,48 +4,48 @@ import { EventEmitter } from 'node:events'
 import { mock } from 'node:test'
 import { DhtDiscovery } from '../../../node/network/dht-discovery.ts'
 
-const SETTLE_MS = 500
-const RETRY_MS = 10_000
+const PAUSE_MS = 500
+const MINUTE_MS = 60_000
+const DHT = '/kad'
 
 describe('network: neighbours from the DHT', () => {
   let events: EventEmitter
-  /** Questions to the DHT, in their order. */
-  let asked: PromiseWithResolvers<void>[]
-  /** By anybody: the DHT gives nothing where all have failed. */
-  let isAnswered: boolean
-  /** Of the three answers of a lookup, the one that it has come to. */
-  let heard: number
+  /** Peers, in the order in which they were asked. */
+  let asked: string[]
+  let answer: (signal: AbortSignal) => Promise<void>
   let isWanted: boolean
   let part: DhtDiscovery
 
-  const settled = (): Promise<void> => new Promise(setImmediate)
-  const arrive = (connection = {}): boolean => events.emit('peer:identify', { detail: { connection } })
+  const identify = (connection: object, protocols = [DHT]) =>
+    events.emit('peer:identify', { detail: { connection, protocols } })
+
+  function arrive(remotePeer: string, protocols?: string[]): { status: string } {
+    const connection = { remotePeer, status: 'open' }
+    identify(connection, protocols)
+    return connection
+  }
+
+  async function pass(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += PAUSE_MS) {
+      mock.timers.tick(PAUSE_MS)
+      await new Promise(setImmediate)
+    }
+  }
 
   beforeEach(async () => {
     mock.timers.enable({ apis: ['setTimeout'] })
     events = new EventEmitter()
     asked = []
-    isAnswered = true
+    answer = async () => {}
     isWanted = true
-    heard = 0
-    const libp2p = {
-      addEventListener: (type: string, listener: () => void) => events.on(type, listener),
-      removeEventListener: (type: string, listener: () => void) => events.off(type, listener),
-      getPeers: () => ['somebody'],
-      peerId: { toMultihash: () => ({ bytes: new Uint8Array() }) },
-    }
-    const dht = {
-      async *getClosestPeers() {
-        const question = Promise.withResolvers<void>()
-        asked.push(question)
-        await question.promise
-        for (heard = 1; heard <= 3; heard++) yield { name: isAnswered ? 'PEER_RESPONSE' : 'QUERY_ERROR' }
-      },
-    }
     part = new DhtDiscovery({
-      libp2p: libp2p as never,
-      dht: dht as never,
+      libp2p: { addEventListener: events.on.bind(events), removeEventListener: events.off.bind(events) } as never,
       logger: defaultLogger(),
+      protocol: DHT,
+      ask(peer, signal) {
+        asked.push(String(peer))
+        return answer(signal)
+      },
       wanted: () => isWanted,
     })
     await part.start()
@@ -55,88 +55,85 @@ describe('network: neighbours from the DHT', () => {
     mock.timers.reset()
   })
 
-  it('ends a lookup as soon as there are peers enough', async () => {
-    arrive()
-    mock.timers.tick(SETTLE_MS)
+  it('asks one peer at a time, the newest first', async () => {
+    for (const peer of ['a', 'b', 'c']) arrive(peer)
+    await pass(PAUSE_MS)
+    expect(asked).to.deep.equal(['c'])
+    await pass(2 * PAUSE_MS)
+    expect(asked).to.deep.equal(['c', 'b', 'a'])
+  })
+
+  it('then asks all in turn, less and less often, down to once a minute', async () => {
+    for (const peer of ['a', 'b']) arrive(peer)
+    await pass(2 * PAUSE_MS + 1000 + 2000)
+    expect(asked).to.deep.equal(['b', 'a', 'b', 'a'])
+    await pass(2 * MINUTE_MS)
+    asked = []
+    await pass(3 * MINUTE_MS)
+    expect(asked).to.have.lengthOf(3)
+  })
+
+  it('asks a new peer soon, however long the pause has become', async () => {
+    arrive('a')
+    await pass(2 * MINUTE_MS)
+    arrive('b')
+    await pass(PAUSE_MS)
+    expect(asked.at(-1)).to.equal('b')
+  })
+
+  it('asks nobody while there are peers enough, and again when some are lost', async () => {
     isWanted = false
-    asked[0]!.resolve()
-    await settled()
-    expect(heard).to.equal(1)
-  })
-
-  it('does not ask again when a peer only tells what has changed', async () => {
-    const connection = {}
-    arrive(connection)
-    mock.timers.tick(SETTLE_MS)
-    asked[0]!.resolve()
-    await settled()
-    arrive(connection)
-    mock.timers.tick(RETRY_MS)
-    expect(asked).to.have.lengthOf(1)
-  })
-
-  it('asks once for those who come together, and again for who came while it asked', async () => {
-    for (let i = 0; i < 3; i++) arrive()
-    mock.timers.tick(SETTLE_MS)
-    arrive()
-    mock.timers.tick(SETTLE_MS)
-    expect(asked).to.have.lengthOf(1)
-    asked[0]!.resolve()
-    await settled()
-    mock.timers.tick(SETTLE_MS)
-    expect(asked).to.have.lengthOf(2)
-    asked[1]!.resolve()
-    await settled()
-    mock.timers.tick(60_000)
-    expect(asked).to.have.lengthOf(2)
-  })
-
-  it('asks again after a while when nobody answered, and sooner when somebody comes', async () => {
-    arrive()
-    mock.timers.tick(SETTLE_MS)
-    asked[0]!.reject(new Error('too late'))
-    await settled()
-    mock.timers.tick(RETRY_MS - 1)
-    expect(asked).to.have.lengthOf(1)
-    mock.timers.tick(1)
-    expect(asked).to.have.lengthOf(2)
-    isAnswered = false
-    asked[1]!.resolve()
-    await settled()
-    arrive()
-    mock.timers.tick(SETTLE_MS)
-    expect(asked).to.have.lengthOf(3)
-    isAnswered = true
-    asked[2]!.resolve()
-    await settled()
-    mock.timers.tick(RETRY_MS)
-    expect(asked).to.have.lengthOf(3)
-  })
-
-  it('does not put off whom it is to look for while more and more come', () => {
-    for (let i = 0; i < 5; i++) {
-      arrive()
-      mock.timers.tick(SETTLE_MS / 5)
-    }
-    expect(asked).to.have.lengthOf(1)
-  })
-
-  it('asks nobody when it has stopped before', async () => {
-    arrive()
-    await part.stop()
-    mock.timers.tick(60_000)
+    arrive('a')
+    await pass(2 * MINUTE_MS)
     expect(asked).to.deep.equal([])
+    isWanted = true
+    await pass(MINUTE_MS)
+    expect(asked).to.deep.equal(['a'])
   })
 
-  it('asks no more when it has stopped while it asked, nor after', async () => {
-    arrive()
-    mock.timers.tick(SETTLE_MS)
-    arrive()
+  it('asks a peer once it answers the DHT, and not anew when it tells what else has changed', async () => {
+    const connection = arrive('a', [])
+    await pass(MINUTE_MS)
+    expect(asked).to.deep.equal([])
+    for (let times = 0; times < 2; times++) {
+      identify(connection)
+      await pass(PAUSE_MS)
+    }
+    expect(asked).to.deep.equal(['a'])
+  })
+
+  it('asks nobody who has left, for that would dial it', async () => {
+    arrive('a')
+    arrive('b').status = 'closed'
+    await pass(MINUTE_MS)
+    expect(new Set(asked)).to.deep.equal(new Set(['a']))
+  })
+
+  it('goes on when a peer does not answer', async () => {
+    answer = () => Promise.reject(new Error('reset'))
+    for (const peer of ['a', 'b']) arrive(peer)
+    await pass(2 * PAUSE_MS)
+    expect(asked).to.deep.equal(['b', 'a'])
+  })
+
+  it('does not put off its question while more and more peers come', () => {
+    for (const peer of 'abcde') {
+      arrive(peer)
+      mock.timers.tick(PAUSE_MS / 5)
+    }
+    expect(asked).to.deep.equal(['e'])
+  })
+
+  it('takes its question back when it stops, and asks no more', async () => {
+    const signals: AbortSignal[] = []
+    const { promise, resolve } = Promise.withResolvers<void>()
+    answer = (signal) => (signals.push(signal), promise)
+    for (const peer of ['a', 'b']) arrive(peer)
+    await pass(PAUSE_MS)
     await part.stop()
-    asked[0]!.reject(new Error('stopped'))
-    await settled()
-    arrive()
-    mock.timers.tick(60_000)
-    expect(asked).to.have.lengthOf(1)
+    resolve()
+    arrive('c')
+    await pass(2 * MINUTE_MS)
+    expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true])
   })
 })
