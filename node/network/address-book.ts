@@ -45,7 +45,7 @@ const noLock = async (_: PeerId, options?: AbortOptions): Promise<() => void> =>
 
 /**
  * libp2p reads or rewrites all that it knows of a peer some thirty times a connection, and for each stream. Here new
- * addresses are written at once. Merged protocols, tags and metadata, which the next connection tells again, wait in memory.
+ * addresses are written at once. Protocols and merged tags and metadata, which the next connection tells again, wait in memory.
  */
 export class AddressBook {
   /** The queue takes their place. */
@@ -76,7 +76,15 @@ export class AddressBook {
   }
 
   patch(id: PeerId, data: PeerData): Promise<Update> {
-    return this.#update(id, (before) => this.#write(id, patched(before, data)))
+    const { protocols, ...others } = data
+    return this.#update(id, (before) => {
+      const isOfProtocols = protocols !== undefined && Object.keys(others).length === 0
+      if (!isOfProtocols || !isCacheable(before)) return this.#write(id, patched(before, data))
+      // So a service gives up its protocol. Were that to fail on a full disk, it would not stop.
+      const peer = { ...before, protocols: [...new Set(protocols)] }
+      this.#keep({ id, peer, isDirty: true })
+      return peer
+    })
   }
 
   merge(id: PeerId, data: PeerData): Promise<Update> {

@@ -71,16 +71,18 @@ describe('network: two members', () => {
     expect(isHeld).to.equal(true)
   })
 
-  it('listen no more after a stop on a full disk', async () => {
+  it('listen no more after a stop on a full disk, and leave no service running', async () => {
     const datastore = new MemoryDatastore()
     const port = await freePort()
     const node = await mesh.make(0, { datastore, config: { listen: [`/ip4/127.0.0.1/tcp/${port}`] } })
     await node.start()
     const full = new Error('the disk is full')
     datastore.put = () => Promise.reject(full)
+    mesh.seat(0).store.put = () => Promise.reject(full)
     datastore.batch = () => ({ put: () => undefined, delete: () => undefined, commit: () => Promise.reject(full) })
     const failure = await node.stop().catch((error: unknown) => error)
     expect(failure, 'it says so').to.equal(full)
+    expect(node.libp2p.status).to.equal('stopped')
     const { isHeld, release } = await holdPort(port)
     await release()
     expect(isHeld).to.equal(true)

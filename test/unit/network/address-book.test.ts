@@ -78,6 +78,15 @@ describe('the cached address book', () => {
     expect((await store.all()).map(({ protocols }) => protocols)).to.deep.equal([['/a']])
   })
 
+  it('takes a protocol off a peer without a write, which a full disk would refuse', async () => {
+    const [{ store, disk, book }, id] = [await cachedStore(), await newPeer()]
+    await store.save(id, { protocols: ['/a', '/b'] })
+    expect((await store.patch(id, { protocols: ['/b'] })).protocols).to.deep.equal(['/b'])
+    expect((await disk.get(id)).protocols).to.deep.equal(['/a', '/b'])
+    await book.flush()
+    expect((await disk.get(id)).protocols).to.deep.equal(['/b'])
+  })
+
   it('keeps a bounded number of peers in memory, and writes those that go', async () => {
     const { store, disk } = await cachedStore()
     const ids = await Promise.all(Array.from({ length: MAX_CACHED_PEERS + 10 }, newPeer))
