@@ -2,7 +2,7 @@ import type { RunningNode } from '../node.ts'
 import { saveCode } from '../host/code-cache.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { collectGarbage, tuneHeap } from '../host/heap.ts'
-import type { Io } from '../cli/io.ts'
+import { advise, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 
 /** A terminal, npm and this program's own launcher may all pass on the same Ctrl-C. */
@@ -57,7 +57,7 @@ async function announce(io: Io, { operations, api }: RunningNode): Promise<void>
   const node = operations.id()
   if (io.flags.json) await io.row({ ready: true, api, ...node }, () => '')
   io.note(`ready: ${node.name}, ${node.role} of cell ${node.cell}, ${node.peerId}, API ${api}`)
-  io.note(`page: ${api}/, which \`kairos ui\` opens signed in`)
+  advise(io, `page: ${api}/, which \`kairos ui\` opens signed in`)
 }
 
 /** Resolves at the first signal, or when the process that started this one has gone; the second signal exits. */

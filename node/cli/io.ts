@@ -84,12 +84,15 @@ export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boole
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
 }
 
-/** The program as it is typed for the same node. */
-export function programOf({ flags: { path } }: Pick<Io, 'flags'>): string {
-  return path === undefined ? 'kairos' : `kairos --path ${shellWord(path)}`
+/** The program's name where a verb follows. Advice that names these verbs is for another node, or for none. */
+const OWN_COMMAND = /(?<=^|[ `(])kairos(?= [a-z])(?! (genesis|help|id|init --founder|invite)\b)/g
+
+/** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
+export function forThisNode({ flags: { path } }: Pick<Io, 'flags'>, advice: string): string {
+  return path === undefined ? advice : advice.replace(OWN_COMMAND, () => `kairos --path ${shellWord(path)}`)
 }
 
-/** Tells what to type next, for the same node. */
-export function noteNext(io: Io, words: string): void {
-  io.note(`next: ${programOf(io)} ${words}`)
+/** A note that names a command for the same node. */
+export function advise(io: Io, advice: string): void {
+  io.note(forThisNode(io, advice))
 }

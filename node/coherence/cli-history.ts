@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
-import type { Io } from '../cli/io.ts'
+import { advise, type Io } from '../cli/io.ts'
 import { countArgument, durationArgument, examples } from '../cli/program.ts'
 import { printable, table } from '../cli/text.ts'
 import { journalHistory, timeArgument, type HistoryRow } from '../journal/index.ts'
@@ -60,7 +60,8 @@ async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void
     await io.row(row, () => rangeText(row))
     count += 1
   }
-  if (count === 0) io.note('no coherence was noted in that time; `kairos journal head` tells when the journal begins')
+  if (count === 0)
+    advise(io, 'no coherence was noted in that time; `kairos journal head` tells when the journal begins')
 }
 
 function rangeText({ from, count, mean, min, max, collapsed }: HistoryRow): string {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
-import type { Io } from '../cli/io.ts'
+import { advise, type Io } from '../cli/io.ts'
 import { clipped } from '../cli/narrow.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
@@ -63,7 +63,7 @@ function registerList(journal: Command, io: Io): void {
         await io.row(row, (width) => rowText(row, width))
         count += 1
       }
-      if (count === 0) io.note('no such entry; `kairos journal head` tells when the journal begins')
+      if (count === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
     })
   examples(command, 'kairos journal ls --from 2026-03-01 --to 2026-03-02', 'kairos journal ls --kind call --json')
 }

@@ -11,7 +11,7 @@ import {
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
 import { writeMembership } from './files.ts'
-import { noteNext, type Io } from '../cli/io.ts'
+import { advise, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
 import { atWorkplace, ensureKey, planConfig, requireFree, requireNone, writeConfig, type Workplace } from './setup.ts'
@@ -90,5 +90,5 @@ async function announce(io: Io, { paths }: Workplace, made: Founder & { mesh: Ge
       ['config', paths.config],
     ]),
   )
-  noteNext(io, meshId === null ? 'join TICKET' : 'run')
+  advise(io, `next: kairos ${meshId === null ? 'join TICKET' : 'run'}`)
 }

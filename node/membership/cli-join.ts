@@ -1,4 +1,4 @@
-import { noteNext, type Io } from '../cli/io.ts'
+import { advise, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
 import { list } from '../cli/text.ts'
@@ -57,6 +57,6 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
         ['peer', peerId],
       ]),
     )
-    noteNext(io, 'run')
+    advise(io, 'next: kairos run')
   })
 }

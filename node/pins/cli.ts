@@ -24,7 +24,7 @@ import type {
   PinStatus,
 } from './schemas.ts'
 import { createClient, type Client } from '../cli/client.ts'
-import { widthOf, type Io } from '../cli/io.ts'
+import { advise, widthOf, type Io } from '../cli/io.ts'
 import { pinText, pinsText, statusText, planText } from './text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
@@ -170,7 +170,7 @@ async function each(io: Io, texts: string[], act: (text: string, show: Show) => 
 
 async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
   if (io.flags.quiet === undefined && io.flags.json === undefined)
-    io.note('agreed; `kairos pin status` tells when it is held')
+    advise(io, 'agreed; `kairos pin status` tells when it is held')
   await show(pin, (width) => (io.flags.quiet === undefined ? pinText(pin, width) : pin.cid))
 }
 

@@ -1,5 +1,6 @@
 import { EXIT } from '../host/error-kinds.ts'
 import type { Finding } from '../host/findings.ts'
+import { forThisNode, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { folded, printable } from '../cli/text.ts'
 
@@ -23,14 +24,14 @@ export const register: Register = (program, io) => {
       }
       const healthy = findings.every(({ ok }) => ok)
       io.exitCode = healthy ? EXIT.ok : EXIT.unhealthy
-      await io.document({ healthy, findings }, (width) => findings.map((finding) => describe(finding, width)).join(''))
+      await io.document({ healthy, findings }, (width) => findings.map((one) => describe(io, one, width)).join(''))
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
 }
 
-function describe({ check, ok, message, remedy }: Finding, width = Infinity): string {
+function describe(io: Io, { check, ok, message, remedy }: Finding, width = Infinity): string {
   const verdict = ok ? (remedy === undefined ? 'ok  ' : 'WARN') : 'BAD '
-  const lines = [`${check}: ${message}`, ...(remedy === undefined ? [] : [remedy])].flatMap((text) =>
+  const lines = [`${check}: ${message}`, ...(remedy === undefined ? [] : [forThisNode(io, remedy)])].flatMap((text) =>
     folded(printable(text), width - INDENT),
   )
   return lines.map((line, index) => `${(index === 0 ? verdict : '').padEnd(INDENT)}${line}\n`).join('')

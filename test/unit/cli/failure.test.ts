@@ -30,6 +30,24 @@ describe('a word that is none of those that a verb takes', () => {
   })
 })
 
+describe('advice on a node that was named by --path', () => {
+  const advice = (hint: string) => told(new CodedError('E_PIN_UNKNOWN', 'no', { hint }), { path: '/my $&' }).stderr
+
+  it('names it in each command', () => {
+    expect(advice('kairos init makes one; see `kairos pin ls` (kairos peers)')).to.include(
+      "kairos --path '/my $&' init makes one; see `kairos --path '/my $&' pin ls` (kairos --path '/my $&' peers)",
+    )
+  })
+
+  for (const hint of [
+    'ask a member for a ticket (`kairos invite`)',
+    'a founder prints it with `kairos init --founder`',
+    'Run `kairos help pin`.',
+    'remove /var/lib/kairos and begin anew',
+  ])
+    it(`leaves alone: ${hint}`, () => expect(advice(hint)).to.include(hint))
+})
+
 describe('several faults at once', () => {
   it('are on a line each where they are of a configuration, and never where a peer may have written them', () => {
     expect(told(new CodedError('E_CONFIG_INVALID', 'a\nb')).stderr).to.equal('error E_CONFIG_INVALID: a\n  b\n')
