@@ -84,8 +84,10 @@ export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boole
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
 }
 
-/** The program's name where a verb follows. Advice that names these verbs is for another node, or for none. */
-const OWN_COMMAND = /(?<=^|[ `(])kairos(?= [a-z])(?! (genesis|help|id|init --founder|invite)\b)/g
+/** Advice that names these is for no node, or for somebody else's: who invites, founds or proves. */
+const OF_OTHERS = 'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|journal) export|(journal|name) prove'
+/** The program's name where any other verb follows. */
+const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
 
 /** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
 export function forThisNode({ flags: { path } }: Pick<Io, 'flags'>, advice: string): string {

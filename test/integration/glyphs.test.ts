@@ -40,7 +40,7 @@ describe('glyphs on a node', () => {
       .and.match(/^breath: +4-7-8: in 4 s, hold 7 s, out 8 s; 3\.2 a minute$/m)
     expect(text).to.include('\n4. Hold to seven.\n')
     const { code, stderr } = await kairos('show', 'nobody')
-    expect([code, stderr.includes('kairos glyph ls')]).to.deep.equal([3, true])
+    expect([code, stderr.includes(`kairos --path ${stage.path('node')} glyph ls`)]).to.deep.equal([3, true])
     await stage.did('node', ['name', 'set', 'evening', (await shown('sigh')).cid])
     expect((await shown('@evening')).glyph.name).to.equal('Sigh')
   })
