@@ -80,7 +80,7 @@ export class AddressBook {
     return this.#update(id, (before) => {
       const isOfProtocols = protocols !== undefined && Object.keys(others).length === 0
       if (!isOfProtocols || !isCacheable(before)) return this.#write(id, patched(before, data))
-      // So a service gives up its protocol. Were that to fail on a full disk, it would not stop.
+      // Each service of libp2p does this as it stops, and would run on if a full disk refused the write.
       const peer = { ...before, protocols: [...new Set(protocols)] }
       this.#keep({ id, peer, isDirty: true })
       return peer
