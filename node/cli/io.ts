@@ -90,8 +90,9 @@ const OF_OTHERS = 'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|jour
 const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
 
 /** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
-export function forThisNode({ flags: { path } }: Pick<Io, 'flags'>, advice: string): string {
-  return path === undefined ? advice : advice.replace(OWN_COMMAND, () => `kairos --path ${shellWord(path)}`)
+export function forThisNode({ flags: { path }, env }: Pick<Io, 'flags' | 'env'>, advice: string): string {
+  if (path === undefined || path === env['KAIROS_PATH']) return advice
+  return advice.replace(OWN_COMMAND, () => `kairos --path ${shellWord(path)}`)
 }
 
 /** A note that names a command for the same node. */

@@ -8,9 +8,9 @@ import { report, usageError } from '../../../node/cli/failure.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../../node/cli/io.ts'
 
-const told = (error: unknown, flags: object = {}) => {
+const told = (error: unknown, flags: object = {}, env: object = {}) => {
   let stderr = ''
-  const io = { flags, env: {}, stderr: { write: (text: string) => (stderr += text) } } as unknown as Io
+  const io = { flags, env, stderr: { write: (text: string) => (stderr += text) } } as unknown as Io
   return { exit: report(io, error), stderr }
 }
 
@@ -37,6 +37,11 @@ describe('advice on a node that was named by --path', () => {
     expect(advice('kairos init makes one; see `kairos pin ls` (kairos peers)')).to.include(
       "kairos --path '/my $&' init makes one; see `kairos --path '/my $&' pin ls` (kairos --path '/my $&' peers)",
     )
+  })
+
+  it('does not repeat what KAIROS_PATH says', () => {
+    const error = new CodedError('E_PIN_UNKNOWN', 'no', { hint: 'see `kairos pin ls`' })
+    expect(told(error, { path: '/my' }, { KAIROS_PATH: '/my' }).stderr).to.include('`kairos pin ls`')
   })
 
   for (const hint of [
