@@ -2,7 +2,7 @@ import type { ComponentLogger, Connection, IdentifyResult, Libp2p, PeerId } from
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 
-/** Before each question: those of the last answer are dialled meanwhile, and peers that start together have met. */
+/** Before each question: time to dial the peers that the last answer named. */
 const PAUSE_MS = 500
 /** When all have been asked the pause doubles, up to this. */
 const LONGEST_PAUSE_MS = 60_000
@@ -29,9 +29,9 @@ export class DhtDiscovery implements Service {
   readonly name = 'neighbourhood'
   readonly #init: DhtDiscoveryInit
   readonly #stopped = new AbortController()
-  /** The one to ask next comes first. */
-  #line: Connection[] = []
-  readonly #asked = new WeakSet<Connection>()
+  /** Both in the order in which they are to be asked: a peer that connects again and again overtakes no other new one. */
+  readonly #unasked = new Set<Connection>()
+  readonly #asked = new Set<Connection>()
   #pauseMs = PAUSE_MS
   /** Undefined while a question is out. */
   #timer: NodeJS.Timeout | undefined
@@ -53,8 +53,9 @@ export class DhtDiscovery implements Service {
 
   readonly #onPeer = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
     // A peer identifies itself again with each protocol or address that it gains.
-    if (!protocols.includes(this.#init.protocol) || this.#line.includes(connection)) return
-    this.#line = [connection, ...this.#line.filter(isOpen)]
+    if (!protocols.includes(this.#init.protocol) || this.#asked.has(connection)) return
+    this.#dropClosed()
+    this.#unasked.add(connection)
     if (this.#timer !== undefined && this.#pauseMs > PAUSE_MS) this.#pause(PAUSE_MS)
   }
 
@@ -66,28 +67,33 @@ export class DhtDiscovery implements Service {
 
   async #askNext(): Promise<void> {
     this.#timer = undefined
-    this.#line = this.#line.filter(isOpen)
+    this.#dropClosed()
     const isWanted = this.#init.wanted()
-    if (isWanted && this.#line.length > 0) await this.#ask(this.#line.shift()!)
+    const [next] = this.#unasked.size > 0 ? this.#unasked : this.#asked
+    if (isWanted && next !== undefined) await this.#ask(next)
     if (this.#stopped.signal.aborted) return
-    const isAnyNew = isWanted && this.#line.some((connection) => !this.#asked.has(connection))
+    const isAnyNew = isWanted && this.#unasked.size > 0
     this.#pause(isAnyNew ? PAUSE_MS : Math.min(2 * this.#pauseMs, LONGEST_PAUSE_MS))
   }
 
   async #ask(connection: Connection): Promise<void> {
-    this.#line.push(connection)
+    this.#unasked.delete(connection)
+    this.#asked.delete(connection)
     this.#asked.add(connection)
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)])
     try {
       await this.#init.ask(connection.remotePeer, signal)
     } catch (error) {
       this.#init.logger.forComponent('kairos:neighbourhood')(
-        '%p named nobody: %s',
+        '%p did not say whom it knows: %s',
         connection.remotePeer,
         codeOf(error),
       )
     }
   }
-}
 
-const isOpen = ({ status }: Connection): boolean => status === 'open'
+  #dropClosed(): void {
+    for (const connections of [this.#unasked, this.#asked])
+      for (const connection of connections) if (connection.status !== 'open') connections.delete(connection)
+  }
+}

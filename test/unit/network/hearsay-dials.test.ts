@@ -10,13 +10,13 @@ import { Reconnect } from '../../../node/network/reconnect.ts'
 const newPeers = (length: number): Promise<PeerId[]> =>
   Promise.all(Array.from({ length }, async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519'))))
 
-describe('a node that lacks two peers and hears of six', () => {
+describe('a node that lacks peers and hears of six', () => {
   beforeEach(() => mock.timers.enable({ apis: ['setInterval', 'Date'] }))
   afterEach(() => mock.timers.reset())
 
   /** @returns who was dialled in so many ms, by the order in which they were heard of */
-  async function dialled(ms: number, outcome: () => Promise<never>): Promise<number[]> {
-    const [connected, heard, order] = [await newPeers(10), await newPeers(6), [] as number[]]
+  async function dialled(ms: number, outcome: () => Promise<never>, lacking = 2): Promise<number[]> {
+    const [connected, heard, order] = [await newPeers(12 - lacking), await newPeers(6), [] as number[]]
     const libp2p = Object.assign(new EventTarget(), {
       getPeers: () => connected,
       getConnections: () => connected.map(() => ({ direction: 'outbound' })),
@@ -44,6 +44,10 @@ describe('a node that lacks two peers and hears of six', () => {
 
   it('dials one, and the next when that has not answered for 3 s', async () => {
     expect(await dialled(4_000, () => new Promise(() => {}))).to.deep.equal([0, 1])
+  })
+
+  it('dials a quarter of those that it lacks at once', async () => {
+    expect(await dialled(1_000, () => new Promise(() => {}), 8)).to.deep.equal([0, 1])
   })
 
   it('tries each before it tries any again', async () => {

@@ -55,18 +55,18 @@ describe('network: neighbours from the DHT', () => {
     mock.timers.reset()
   })
 
-  it('asks one peer at a time, the newest first', async () => {
+  it('asks one peer at a time, in the order in which they came', async () => {
     for (const peer of ['a', 'b', 'c']) arrive(peer)
     await pass(PAUSE_MS)
-    expect(asked).to.deep.equal(['c'])
+    expect(asked).to.deep.equal(['a'])
     await pass(2 * PAUSE_MS)
-    expect(asked).to.deep.equal(['c', 'b', 'a'])
+    expect(asked).to.deep.equal(['a', 'b', 'c'])
   })
 
   it('then asks all in turn, less and less often, down to once a minute', async () => {
     for (const peer of ['a', 'b']) arrive(peer)
     await pass(2 * PAUSE_MS + 1000 + 2000)
-    expect(asked).to.deep.equal(['b', 'a', 'b', 'a'])
+    expect(asked).to.deep.equal(['a', 'b', 'a', 'b'])
     await pass(2 * MINUTE_MS)
     asked = []
     await pass(3 * MINUTE_MS)
@@ -109,11 +109,21 @@ describe('network: neighbours from the DHT', () => {
     expect(new Set(asked)).to.deep.equal(new Set(['a']))
   })
 
+  it('asks a new peer while another one connects again and again', async () => {
+    arrive('honest')
+    for (let times = 0; times < 3; times++) {
+      const connection = arrive('restless')
+      await pass(PAUSE_MS)
+      connection.status = 'closed'
+    }
+    expect(asked).to.include('honest')
+  })
+
   it('goes on when a peer does not answer', async () => {
     answer = () => Promise.reject(new Error('reset'))
     for (const peer of ['a', 'b']) arrive(peer)
     await pass(2 * PAUSE_MS)
-    expect(asked).to.deep.equal(['b', 'a'])
+    expect(asked).to.deep.equal(['a', 'b'])
   })
 
   it('does not put off its question while more and more peers come', () => {
@@ -121,7 +131,7 @@ describe('network: neighbours from the DHT', () => {
       arrive(peer)
       mock.timers.tick(PAUSE_MS / 5)
     }
-    expect(asked).to.deep.equal(['e'])
+    expect(asked).to.deep.equal(['a'])
   })
 
   it('takes its question back when it stops, and asks no more', async () => {
