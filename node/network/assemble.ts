@@ -10,12 +10,14 @@ import { dhtService } from './dht.ts'
 import { encrypterOf } from './encrypter.ts'
 import { gossipService } from './gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
+import type { OwnAddresses } from './own-addresses.ts'
 import { relayServer, relayTransport } from './relay.ts'
 import type { NetworkInit } from './types.ts'
 
 export interface Parts {
   gater: ConnectionGater
   trusted: AddressRanges
+  own: OwnAddresses
   /** From the ledger. */
   score(peerId: string): number
 }
@@ -40,6 +42,7 @@ export async function assembleLibp2p(
   await datastore.load()
   const options = {
     ...base,
+    addresses: { listen, announceFilter: () => parts.own.all() },
     privateKey: init.privateKey,
     datastore,
     logger: init.logger,
@@ -55,6 +58,7 @@ export async function assembleLibp2p(
     ...(init.metrics === undefined ? {} : { metrics: init.metrics }),
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  parts.own.attach(libp2p)
   libp2p.getPeers = () => connectedPeers(libp2p)
   return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
 }

@@ -10,7 +10,8 @@ import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { PROTOCOL_VERSION, type PeerStatus } from '../../protocols/status/index.ts'
 import type { Service } from '../host/service.ts'
 import type { AddressBook } from './address-book.ts'
-import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
+import { AddressRanges, hostOf, isRelayed, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
+import { scopeOf } from './address-scope.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
 import { createGater } from './gater.ts'
@@ -19,6 +20,7 @@ import { PeerScores } from './peer-score.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
 import { askForNeighbours, dhtProtocol } from './dht.ts'
 import { DhtDiscovery } from './dht-discovery.ts'
+import { OwnAddresses } from './own-addresses.ts'
 import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
 import { Liveness } from './liveness.ts'
@@ -32,7 +34,16 @@ import { ProviderRecords } from './provider-records.ts'
 import { StatusService } from './status-service.ts'
 import { TwinWatch } from './twins.ts'
 import { ValueRecords } from './value-records.ts'
-import type { Network, NetworkEvents, NetworkInit, NetworkPeer, PeerCounts, Provider } from './types.ts'
+import type {
+  Link,
+  Reachability,
+  Network,
+  NetworkEvents,
+  NetworkInit,
+  NetworkPeer,
+  PeerCounts,
+  Provider,
+} from './types.ts'
 import { LedgerShare, Watchdog } from './watchdog.ts'
 
 const REPLAY_KEY = 'replay-windows'
@@ -62,7 +73,8 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
     connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
     reservations: () => reservationsOf(libp2p?.services['relay' as 'pubsub']),
   })
-  const assembled = await assembleLibp2p(init, { gater, trusted, score: (peerId) => share.tell(peerId) })
+  const own = new OwnAddresses(init.config)
+  const assembled = await assembleLibp2p(init, { gater, trusted, own, score: (peerId) => share.tell(peerId) })
   libp2p = assembled.libp2p
   return new MeshNetwork(init, { ...assembled, ledger, share, memory, replay })
 }
@@ -157,6 +169,23 @@ class MeshNetwork implements Network {
 
   get pubsub(): GossipSub {
     return this.libp2p.services.pubsub
+  }
+
+  get reachability(): Reachability {
+    const addresses = this.libp2p.getMultiaddrs().filter((address) => !isRelayed(address))
+    if (addresses.length === 0) return 'hidden'
+    return addresses.some((address) => scopeOf(address) === 'internet') ? 'unknown' : 'local'
+  }
+
+  addresses(): string[] {
+    return this.libp2p.getMultiaddrs().map(String)
+  }
+
+  link(peerId: string): Link | undefined {
+    const connections = this.libp2p.getConnections(peerIdFromString(peerId))
+    const best = connections.find(({ direct }) => direct) ?? connections[0]
+    if (best === undefined) return undefined
+    return { kind: best.direct ? 'direct' : 'relayed', roundTripMs: best.rtt ?? null, reachability: 'unknown' }
   }
 
   async start(): Promise<void> {

@@ -81,6 +81,26 @@ export interface NetworkInit {
 
 export type NetworkPeer = Omit<PeerRow, 'reportAgeSeconds'>
 
+/**
+ * - `public`: a member has dialled the node at a public address.
+ * - `hidden`: members cannot dial the node, so they reach it through a relay.
+ * - `local`: the node has only addresses of its machine or its LAN, and no member has failed to dial it there.
+ * - `unknown`: no member has tried yet.
+ */
+export type Reachability = 'public' | 'hidden' | 'local' | 'unknown'
+
+/** A `punched` link is a direct one that two hidden nodes opened through their routers. */
+export type LinkKind = 'direct' | 'punched' | 'relayed'
+
+/** The best connection to a peer. */
+export interface Link {
+  kind: LinkKind
+  /** Null until the first ping is answered. */
+  roundTripMs: number | null
+  /** What the peer says of itself. */
+  reachability: Reachability
+}
+
 export interface NetworkEvents {
   connected: [peer: { peerId: string }]
   disconnected: [peer: { peerId: string }]
@@ -106,6 +126,12 @@ export interface Network extends Service {
   readonly records: Pick<ValueRecords, 'put' | 'get'>
   /** Peer ids that two machines were seen to use at once. */
   readonly twins: string[]
+  /** Whether members can dial this node. */
+  readonly reachability: Reachability
+  /** The addresses that others should dial, best first, circuit addresses included. Each ends in this node's peer id. */
+  addresses(): string[]
+  /** @returns undefined while the peer is not connected */
+  link(peerId: string): Link | undefined
   /** @throws {CodedError} E_GOSSIP_TOPIC for a topic that is not in `topics` */
   publish(topic: string, data: Uint8Array): Promise<void>
   /**
