@@ -1,0 +1,5 @@
+export type { Host } from './host.ts'
+export { Internet, withInternet } from './internet.ts'
+export { found, hasQuorum, join, leaderOf, linkOf, peerIdOf, untilVoters } from './mesh.ts'
+export { missingRequirements } from './requirements.ts'
+export type { Router } from './router.ts'
