@@ -13,7 +13,11 @@ const COMMON = ['cli/run-command', 'cli/client', 'cli/watch']
 export async function bundleCommands(build, options) {
   const main = join(options.absWorkingDir, options.entryPoints[0])
   const common = COMMON.map((name) => join(dirname(main), name + extname(main)))
-  await build({ ...options, splitting: true, plugins: [...options.plugins, together(common), requiredBuiltins] })
+  await build({
+    ...options,
+    splitting: true,
+    plugins: [...options.plugins, together(common), namedExports, requiredBuiltins],
+  })
 }
 
 /** esbuild makes a file of the modules that the same entry points reach. So each entry point of ours gets all of these. */
@@ -34,3 +38,21 @@ const together = (modules) => ({
     }))
   },
 })
+
+/**
+ * When esbuild splits a bundle, `await import('a-commonjs-package')` has only a default export, where Node also gives the
+ * named ones. A static import has them all. So such an import gets a module that imports the package statically, and whose
+ * `then` makes the promise resolve to the package.
+ */
+const namedExports = {
+  name: 'named-exports',
+  setup(build) {
+    build.onResolve({ filter: /^[@a-z]/ }, ({ path, kind, resolveDir }) =>
+      kind === 'dynamic-import' && !resolveDir.includes('node_modules') ? { path, namespace: 'package' } : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'package' }, ({ path }) => ({
+      resolveDir: build.initialOptions.absWorkingDir,
+      contents: `import * as all from ${JSON.stringify(path)}\nexport const then = (resolve) => resolve(all)`,
+    }))
+  },
+}
