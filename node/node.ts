@@ -276,6 +276,7 @@ class Core {
     const chain = this.#chain
     return {
       ...announcedHeads(COMMANDS),
+      ...this.#cell?.heads(),
       ...(chain === undefined ? {} : { mesh: `${chain.state.height}:${cidText(chain.head)}` }),
     }
   }

@@ -5,6 +5,9 @@ import { certifiedName, standing } from './membership-queries.ts'
 
 /** Among the heads of a node's status. */
 const HEAD = 'commands'
+const MEMBERS_HEAD = 'member-commands'
+/** The limit of the status protocol. */
+const MAX_HEAD_CHARS = 128
 /** The version that a member knows which announces none. */
 const UNANNOUNCED = 2
 
@@ -22,23 +25,51 @@ export interface CommandVersionsInit {
   self: string
 }
 
-/** Which commands the members of the cell know, as each of them announced it last. */
+/**
+ * Which commands the members of the cell know, as each of them announced it last. Members pass this on to each other, so
+ * that a node also knows it of a member that it has never met.
+ */
 export class CommandVersions {
   readonly #init: CommandVersionsInit
+  readonly #known = new Map<string, number>()
 
   constructor(init: CommandVersionsInit) {
     this.#init = init
   }
 
-  /** To be called with each status of a member: what it says is kept. */
-  async of(peerId: string): Promise<number> {
+  /**
+   * Call this with each status of a full node of the cell, also before it is a member: it may be gone by then.
+   *
+   * @returns the version that the peer knows; undefined if neither this node nor a connected member has heard it
+   */
+  async of(peerId: string): Promise<number | undefined> {
     const { store, headsOf } = this.#init
     const key = `${HEAD}/${peerId}`
-    const kept = versionOf(await store.get(key).then((bytes) => bytes && Buffer.from(bytes).toString()))
+    // Read before any `await`: the peer may disconnect meanwhile.
     const heads = headsOf(peerId)
-    const version = heads === undefined ? kept : versionOf(heads[HEAD])
-    if (version !== kept) await store.put(key, Buffer.from(String(version)))
+    if (heads !== undefined) this.#known.set(peerId, versionOf(heads[HEAD]))
+    const kept = await store.get(key).then((bytes) => bytes && versionOf(Buffer.from(bytes).toString()))
+    const version = this.#known.get(peerId) ?? kept ?? this.#passedOn(peerId)
+    if (version === undefined) return undefined
+    this.#known.set(peerId, version)
+    if (version !== (kept ?? UNANNOUNCED)) await store.put(key, Buffer.from(String(version)))
     return version
+  }
+
+  /** Brings the versions of all members up to date. */
+  async refresh(): Promise<void> {
+    await Promise.all(this.#others().map(({ peerId }) => this.of(peerId)))
+  }
+
+  /** What this node's status says of the other members, as `RAFT_ID:VERSION,…`. */
+  heads(): Record<string, string> {
+    let text = ''
+    for (const { id, peerId } of this.#others()) {
+      const version = this.#known.get(peerId) ?? UNANNOUNCED
+      const longer = `${text}${text === '' ? '' : ','}${id}:${version}`
+      if (version > UNANNOUNCED && longer.length <= MAX_HEAD_CHARS) text = longer
+    }
+    return text === '' ? {} : { [MEMBERS_HEAD]: text }
   }
 
   /**
@@ -48,18 +79,48 @@ export class CommandVersions {
    */
   async require(version: number, type: string): Promise<void> {
     if (version <= UNANNOUNCED) return
-    const { tree, self } = this.#init
-    for (const { peerId } of standing(tree())) {
-      const known = peerId === self ? version : await this.of(peerId)
-      if (known >= version) continue
-      const name = certifiedName(tree(), peerId) || peerId
-      throw new CodedError(
-        'E_MEMBER_OUTDATED',
-        `${name} does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`,
-        { hint: `install this release on ${name} and start it, or remove it: \`kairos members rm ${name}\`` },
-      )
+    for (const { peerId } of this.#others()) {
+      const known = await this.of(peerId)
+      if (known === undefined || known < version) throw this.#outdated(peerId, { type, version, known })
     }
   }
+
+  #others(): { id: number; peerId: string }[] {
+    return standing(this.#init.tree()).filter(({ peerId }) => peerId !== this.#init.self)
+  }
+
+  /** The lowest version that the connected members report for this one. */
+  #passedOn(peerId: string): number | undefined {
+    const others = this.#others()
+    const prefix = `${others.find((member) => member.peerId === peerId)?.id}:`
+    const reported = others
+      .flatMap((member) => this.#init.headsOf(member.peerId)?.[MEMBERS_HEAD]?.split(',') ?? [])
+      .filter((entry) => entry.startsWith(prefix))
+      .map((entry) => versionOf(entry.slice(prefix.length)))
+    return reported.length === 0 ? undefined : Math.min(...reported)
+  }
+
+  #outdated(peerId: string, { type, version, known }: Lack): CodedError {
+    const name = certifiedName(this.#init.tree(), peerId) || peerId
+    const remove = `or remove it: \`kairos members rm ${name}\``
+    if (known === undefined)
+      return new CodedError(
+        'E_MEMBER_OUTDATED',
+        `${name} may not know the command ${type}: it has not told this node which version of the cell's commands it knows`,
+        { hint: `start ${name} with this release and try again, ${remove}` },
+      )
+    return new CodedError(
+      'E_MEMBER_OUTDATED',
+      `${name} does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`,
+      { hint: `install this release on ${name} and start it, ${remove}` },
+    )
+  }
+}
+
+interface Lack {
+  type: string
+  version: number
+  known: number | undefined
 }
 
 function versionOf(announced: string | undefined): number {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type EngineStatus } from '../../consensus/raft/index.ts'
 import type { MeshState } from '../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID, revocations } from '../../consensus/cell-state/index.ts'
@@ -128,6 +129,7 @@ export class NodeCell implements CellService {
     await this.#transport.start()
     this.#transport.members(this.#peers.byId())
     this.#init.libp2p.addEventListener('peer:connect', this.#onConnect)
+    this.#keepVersions()
     await this.#acquaintance.start()
     const raftId = await this.#beginning.known()
     if (raftId === undefined) this.#joining = this.#join()
@@ -141,12 +143,24 @@ export class NodeCell implements CellService {
 
   /** Told of each status of a peer: what a member announces is kept for when it is away. @param time - by its clock */
   heard(peerId: string, time: number): void {
+    if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
     const member = standing(this.#machine.tree).find((one) => one.peerId === peerId)
     if (member === undefined) return
     this.#clocks.heard(member.id, time - Date.now(), performance.now())
     this.#checkClock()
+  }
+
+  /** What this node's status tells its peers about the cell. */
+  heads(): Record<string, string> {
+    return this.#versions.heads()
+  }
+
+  #keepVersions(...peerIds: string[]): void {
+    if (this.#abort.signal.aborted) return
     // A store that cannot be written stops the node by itself.
-    this.#versions.of(peerId).catch(() => undefined)
+    Promise.all([...peerIds.map((peerId) => this.#versions.of(peerId)), this.#versions.refresh()]).catch(
+      () => undefined,
+    )
   }
 
   async stop(): Promise<void> {
@@ -330,6 +344,7 @@ export class NodeCell implements CellService {
 
   #membersChanged(): void {
     this.#peers.changed()
+    this.#keepVersions()
     this.#duties?.membersChanged()
     this.#transport.members(this.#peers.byId())
     this.observe.onChange?.()

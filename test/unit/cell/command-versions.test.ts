@@ -78,4 +78,32 @@ describe('cell: commands of a later version', () => {
     expect(await versions.of(OTHER)).to.equal(2)
     expect(kept.size).to.equal(0)
   })
+
+  it('are proposed when a member announced them before it joined, and went away at once', async () => {
+    const { commands, versions, other, proposed } = member()
+    other.heads = announcedHeads(table)
+    const heard = versions.of(OTHER)
+    other.heads = undefined
+    await heard
+    await commands.submit(requestOf(greet, { name: 'you' }))
+    expect(proposed).to.have.lengthOf(1)
+  })
+
+  it('are proposed by a node that never met the absent member, once another member vouches for it', async () => {
+    const replica = new Replica()
+    const LOST = peer('C')
+    for (const peerId of [SELF, OTHER, LOST]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
+    const store = { get: async () => undefined, put: async () => undefined }
+    const at = (self: string, heads: Record<string, Record<string, string>>) =>
+      new CommandVersions({ store, headsOf: (peerId) => heads[peerId], tree: () => replica.tree, self })
+    const older = at(OTHER, { [LOST]: announcedHeads(table) })
+    await older.refresh()
+    const heard = { [OTHER]: announcedHeads(table) }
+    const newcomer = at(SELF, heard)
+    const refused = await newcomer.require(3, 'greet').catch((error) => error)
+    expect(refused.message).to.include('has not told this node')
+    Object.assign(heard[OTHER], older.heads())
+    await newcomer.require(3, 'greet')
+    expect(await newcomer.require(4, 'later').catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
+  })
 })
