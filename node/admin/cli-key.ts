@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { Io } from '../cli/io.ts'
+import { isStdout, STDOUT, writeOutput } from '../cli/output.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { list } from '../cli/text.ts'
 
@@ -34,12 +35,11 @@ function registerExport(key: Command, io: Io): void {
     .command('export')
     .description('the secret key itself, for a backup: whoever reads it is this node')
     .option('-o, --output <file>', 'write a new file (0600) in place of stdout')
-    .action(async ({ output }: { output?: string }) => {
+    .action(async ({ output = STDOUT }: { output?: string }) => {
       const { formatNodeKey } = await import('../storage/key-file.ts')
       const text = formatNodeKey((await ownKey(io)).key)
-      if (output === undefined) return io.document({ key: text }, () => text)
-      const { writeFile } = await import('node:fs/promises')
-      await writeFile(output, text, { mode: 0o600, flag: 'wx' })
+      if (isStdout(output)) return io.document({ key: text }, () => text)
+      await writeOutput(io, output, [Buffer.from(text)], { mode: 0o600 })
       io.note(`wrote ${output}: keep it secret`)
     })
   examples(command, 'kairos key export -o node-key.backup')

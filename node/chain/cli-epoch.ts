@@ -5,7 +5,7 @@ import { exportEpoch, listEpochs, showEpoch } from './routes.ts'
 import type { EpochRow } from './schemas.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { epochsText, epochText } from './text.ts'
-import { createWhole, writeNew } from '../content/extract.ts'
+import { STDOUT, writeOutput } from '../cli/output.ts'
 import { usualCid } from '../content/path.ts'
 import { widthOf, type Io } from '../cli/io.ts'
 import { countArgument, defaultVerb, examples, longFlag, type Register } from '../cli/program.ts'
@@ -64,17 +64,11 @@ function registerExport(epoch: Command, io: Io): void {
     .description('an epoch as a file that a stranger can verify, with all that this needs')
     .option('--from <height>', 'begin the way at this epoch, for who has a checkpoint of it', countArgument(1))
     .option('-o, --output <file>', 'where; stdout unless told, when that is no terminal')
-    .action(async (epoch: number | string, { from, output }: { from?: number; output?: string }) => {
+    .action(async (epoch: number | string, { from, output = STDOUT }: { from?: number; output?: string }) => {
       const client = createClient(io)
       const height = (await heightOf(client, epoch)) ?? 'latest'
       const chunks = client.bytes(exportEpoch, { height, from })
-      if (output !== undefined) {
-        await createWhole(output, (place) => writeNew(place, chunks))
-        return io.document({ height, output }, () => `saved to ${output}`)
-      }
-      if (io.stdout.isTTY === true)
-        throw new CodedError('E_USAGE', 'an epoch is no text for a terminal', { hint: 'name a file with -o FILE' })
-      for await (const chunk of chunks) await io.write(chunk)
+      if (await writeOutput(io, output, chunks)) await io.document({ height, output }, () => `saved to ${output}`)
     })
   examples(command, 'kairos epoch export 7 -o epoch-7.kairos', 'kairos epoch export latest | wc -c')
 }

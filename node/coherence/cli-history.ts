@@ -1,9 +1,9 @@
-import { writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { countArgument, durationArgument, examples } from '../cli/program.ts'
+import { writeOutput } from '../cli/output.ts'
 import { printable, table } from '../cli/text.ts'
 import { journalHistory, timeArgument, type HistoryRow } from '../journal/index.ts'
 import { showId } from '../status/routes.ts'
@@ -80,7 +80,8 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
     })
   const name = range.peer ?? (await client.ask(showId)).name
   const { historyPicture } = await import('./history-picture.ts')
-  await writeFile(file, historyPicture(rows, { name, from: range.from, to, points }))
+  const picture = Buffer.from(historyPicture(rows, { name, from: range.from, to, points }))
+  if (!(await writeOutput(io, file, [picture], { isText: true, replaces: true }))) return
   await io.document({ file, points: rows.length }, () => `saved to ${printable(file)}\n`)
 }
 

@@ -1,7 +1,9 @@
-import { createClient } from '../cli/client.ts'
+import { codeOf } from '../../protocols/shared/errors.ts'
+import { createClient, type Client } from '../cli/client.ts'
 import { contentMeant } from '../pins/meant.ts'
-import { getContent } from './routes.ts'
-import { createWhole, extractTar, writeNew } from './extract.ts'
+import { getContent, readContent } from './routes.ts'
+import { extractTar } from './extract.ts'
+import { createWhole, isStdout, writeOutput } from '../cli/output.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { createProgress } from '../cli/progress.ts'
 
@@ -9,20 +11,31 @@ export const register: Register = (program, io) => {
   const command = program
     .command('get <cid>')
     .description('write a file or a directory to disk; CID or CID/path')
-    .option('-o, --output <path>', 'where; by default its name, here')
+    .option('-o, --output <path>', 'where; by default its name, here; - is stdout, where a directory comes as tar')
     .option('--car', 'as one CAR file, with every block')
     .action(async (text: string, { output, car }: { output?: string; car?: true }) => {
       const client = createClient(io)
       const path = await contentMeant(client, text)
       const target = output ?? nameOf(path, car)
       const progress = createProgress(io, 'received')
-      const chunks = progress.count(client.bytes(getContent, { path, car }))
-      await createWhole(target, (place) => (car === undefined ? extractTar(chunks, place) : writeNew(place, chunks)))
+      const archive = () => progress.count(client.bytes(getContent, { path, car }))
+      if (car !== undefined) await writeOutput(io, target, archive())
+      else if (isStdout(target)) await writeOutput(io, target, progress.count(fileOrTar(client, path)))
+      else await createWhole(target, (place) => extractTar(archive(), place))
       progress.clear()
-      await io.document({ path, output: target }, () => `saved to ${target}`)
+      if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${target}`)
     })
   const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
   examples(command, `kairos get ${cid} -o docs`, `kairos get ${cid} --car -o docs.car`)
+}
+
+async function* fileOrTar(client: Client, path: string): AsyncIterable<Uint8Array> {
+  try {
+    yield* client.bytes(readContent, { path })
+  } catch (error) {
+    if (codeOf(error) !== 'E_IS_DIRECTORY') throw error
+    yield* client.bytes(getContent, { path })
+  }
 }
 
 function nameOf(path: string, car: true | undefined): string {
@@ -32,5 +45,6 @@ function nameOf(path: string, car: true | undefined): string {
       .replace(/^@|\/+$/g, '')
       .split('/')
       .at(-1) || path
-  return car === undefined ? name : `${name}.car`
+  if (car !== undefined) return `${name}.car`
+  return isStdout(name) ? `./${name}` : name
 }

@@ -5,7 +5,7 @@ import { createClient, type Client } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'
 import { printable } from '../cli/text.ts'
-import { createWhole, writeNew } from '../content/extract.ts'
+import { isStdout, STDOUT, writeOutput } from '../cli/output.ts'
 import { fixedBy, proveEntry, showMemory } from './routes.ts'
 import { timeArgument } from './time-argument.ts'
 
@@ -24,16 +24,20 @@ export function registerProve(journal: Command, io: Io): void {
       '--epoch <file>',
       'writes also the epoch that fixes it: more than two thirds of the validators stand for it',
     )
-    .action(async (entry: Entry, { output, epoch }: Flags) => {
+    .action(async (entry: Entry, { output = STDOUT, epoch }: Flags) => {
+      if (epoch !== undefined && isStdout(epoch) && isStdout(output))
+        throw new CodedError('E_USAGE', 'the proof and the epoch cannot both go to standard output', {
+          hint: 'name a file with -o or --epoch',
+        })
       const client = createClient(io)
       const index = 'index' in entry ? entry.index : (await client.ask(showMemory, entry)).index
       const fixed = epoch === undefined ? undefined : await fixedAt(client, index)
       const proof = await wholeOf(client.bytes(proveEntry, { index, size: fixed?.size }))
       if (epoch !== undefined && fixed !== undefined)
-        await saved(epoch, client.bytes(exportEpoch, { height: fixed.height }))
-      if (output === undefined) return io.write(proof)
-      await saved(output, [proof])
+        await writeOutput(io, epoch, client.bytes(exportEpoch, { height: fixed.height }))
+      await writeOutput(io, output, [proof], { isText: true })
       const files = [output, ...(epoch === undefined ? [] : [epoch])]
+      if (files.some(isStdout)) return
       await io.document({ index, file: output, epoch: epoch ?? null, height: fixed?.height ?? null }, () =>
         files.map((file) => `${printable(file)}\n`).join(''),
       )
@@ -58,10 +62,6 @@ type Entry = { index: number } | { time: number }
 function entryArgument(text: string): Entry {
   const index = /^\d{1,15}$/.test(text) ? Number(text) : undefined
   return index === undefined ? { time: timeArgument(text) } : { index }
-}
-
-function saved(file: string, chunks: Parameters<typeof writeNew>[1]): Promise<void> {
-  return createWhole(file, (place) => writeNew(place, chunks))
 }
 
 async function wholeOf(chunks: ReturnType<Client['bytes']>): Promise<Uint8Array> {

@@ -73,10 +73,7 @@ export function registerExport(journal: Command, io: Io): void {
     .option('--peer <peer>', 'of another node, by name or peer id: the copy that this node has')
     .description('a whole journal as files, which anybody can verify (C2SP tlog-tiles)')
     .action(async (directory: string, { peer }: { peer?: string }) => {
-      const [{ writeLog }, { createWhole }] = await Promise.all([
-        import('./log-files.ts'),
-        import('../content/extract.ts'),
-      ])
+      const [{ writeLog }, { createWhole }] = await Promise.all([import('./log-files.ts'), import('../cli/output.ts')])
       const client = createClient(io)
       const read = filesOfNode(client, peer ?? (await client.ask(journalStatus)).origin.split('/')[2]!)
       let size = 0

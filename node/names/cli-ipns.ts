@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { writeFile } from 'node:fs/promises'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { readBounded } from '../chain/cli-epoch.ts'
 import { createClient } from '../cli/client.ts'
@@ -7,7 +6,7 @@ import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { contentPath } from '../content/path.ts'
-import { createWhole, writeNew } from '../content/extract.ts'
+import { writeOutput } from '../cli/output.ts'
 import { MAX_RECORD_BYTES } from './ipns/record.ts'
 import { importName, publishName, readNameKey, readNameRecord, unpublishName } from './routes.ts'
 import { plainName } from './schemas.ts'
@@ -62,10 +61,10 @@ function registerRecord(name: Command, io: Io): void {
   const command = name
     .command('record <name>')
     .description('write the record of a published name, or of /ipns/…, as a file that Kubo takes (`ipfs routing put`)')
-    .requiredOption('-o, --output <file>', 'where')
+    .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {
       const chunks = createClient(io).bytes(readNameRecord, { name: plainName(asked) })
-      await createWhole(output, (place) => writeNew(place, chunks))
+      if (!(await writeOutput(io, output, chunks))) return
       await io.document({ name: asked, output }, () => `saved to ${output}`)
     })
   examples(command, 'kairos name record site -o site.ipns-record')
@@ -77,11 +76,10 @@ function registerKey(name: Command, io: Io): void {
     .description(
       'write the secret key of a published name, for a backup or for Kubo: who has it can publish in its place',
     )
-    .requiredOption('-o, --output <file>', 'a new file (0600)')
+    .requiredOption('-o, --output <file>', 'a new file (0600), or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {
-      const chunks: Uint8Array[] = []
-      for await (const chunk of createClient(io).bytes(readNameKey, { name: plainName(asked) })) chunks.push(chunk)
-      await createWhole(output, (place) => writeFile(place, Buffer.concat(chunks), { mode: 0o600 }))
+      const chunks = createClient(io).bytes(readNameKey, { name: plainName(asked) })
+      if (!(await writeOutput(io, output, chunks, { mode: 0o600 }))) return
       await io.document({ name: asked, output }, () => `saved to ${output}: keep it secret`)
     })
   examples(command, 'kairos name key site -o site.key')

@@ -5,7 +5,7 @@ import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'
 import { list } from '../cli/text.ts'
-import { createWhole, writeNew } from '../content/extract.ts'
+import { writeOutput } from '../cli/output.ts'
 import { proveName } from './routes.ts'
 
 /** Adds `prove` and `verify` to the verb `name`. */
@@ -13,10 +13,10 @@ export function registerProofs(name: Command, io: Io): void {
   const prove = name
     .command('prove <name>')
     .description('write what a name of any cell stands for as a file that proves it to a stranger')
-    .requiredOption('-o, --output <file>', 'where')
+    .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {
       const chunks = createClient(io).bytes(proveName, { name: asked })
-      await createWhole(output, (place) => writeNew(place, chunks))
+      if (!(await writeOutput(io, output, chunks))) return
       await io.document({ name: asked, output }, () => `saved to ${output}`)
     })
   examples(prove, 'kairos name prove site -o site.proof')

@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises'
 import { EXIT } from '../host/error-kinds.ts'
 import type { PinImportRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
-import { createWhole, writeNew } from '../content/extract.ts'
+import { STDOUT, writeOutput } from '../cli/output.ts'
 import type { Io } from '../cli/io.ts'
 import { exportedNames, NameImport } from '../names/state-file.ts'
 import { replicationFlags } from './cli-flags.ts'
@@ -24,16 +24,11 @@ function registerExport(state: Command, io: Io): void {
     .command('export')
     .description('every pin, oldest first, then every name, one per line')
     .option('-o, --output <file>', 'where; stdout unless told')
-    .action(async ({ output }: { output?: string }) => {
+    .action(async ({ output = STDOUT }: { output?: string }) => {
       const client = createClient(io)
       const lines = { pins: client.rows(exportPins), names: exportedNames(client) }
-      if (output === undefined) {
-        for (const rows of Object.values(lines))
-          for await (const row of rows) await io.write(`${JSON.stringify(row)}\n`)
-        return
-      }
       const counted = { pins: 0, names: 0 }
-      await createWhole(output, (place) => writeNew(place, encoded(lines, counted)))
+      if (!(await writeOutput(io, output, encoded(lines, counted), { isText: true }))) return
       const { pins, names } = counted
       const named = names === 0 ? {} : { names }
       const text = `saved ${pins} pins${names === 0 ? '' : ` and ${namesText(names)}`} to ${output}`

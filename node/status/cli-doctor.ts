@@ -18,12 +18,12 @@ export const register: Register = (program, io) => {
         import('./doctor/bundle.ts'),
       ])
       const findings = await examine(io)
-      if (bundle !== undefined) {
-        await writeBundle(io, bundle, findings)
-        io.note(`wrote ${bundle}`)
-      }
       const healthy = findings.every(({ ok }) => ok)
       io.exitCode = healthy ? EXIT.ok : EXIT.unhealthy
+      if (bundle !== undefined) {
+        if (!(await writeBundle(io, bundle, findings))) return
+        io.note(`wrote ${bundle}`)
+      }
       await io.document({ healthy, findings }, (width) => findings.map((one) => describe(io, one, width)).join(''))
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')

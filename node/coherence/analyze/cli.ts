@@ -1,4 +1,3 @@
-import { writeFile } from 'node:fs/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
 import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
@@ -6,6 +5,7 @@ import { matrixText } from './matrix-text.ts'
 import { need } from './options.ts'
 import { colours, type Io } from '../../cli/io.ts'
 import { svgPlot, terminalPlot } from './plot.ts'
+import { writeOutput } from '../../cli/output.ts'
 import { countArgument, examples, listArgument } from '../../cli/program.ts'
 import { list, printable, table } from '../../cli/text.ts'
 
@@ -82,7 +82,10 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
       const result = await analyze(options, { signal: io.signal, stdin: io.stdin })
       for (const warning of result.warnings) io.note(`warning: ${warning}`)
-      if (svg !== undefined) await writeFile(svg, svgPlot(curve(result), { ...result, title: titleOf(result) }))
+      if (svg !== undefined) {
+        const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
+        if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return
+      }
       await io.document(result, () => describe(result, io))
     })
   const recording = 'bootstrap/recording/seattle-weather-hourly-normals.csv'

@@ -1,4 +1,3 @@
-import { writeFile } from 'node:fs/promises'
 import { showLog } from '../../admin/routes.ts'
 import { showValidators } from '../../chain/routes.ts'
 import { showCoherence } from '../../coherence/routes.ts'
@@ -11,15 +10,17 @@ import { redact } from '../../http/redact.ts'
 import type { Finding } from '../../host/findings.ts'
 import { version } from '../../host/version.ts'
 import { createClient } from '../../cli/client.ts'
+import { writeOutput } from '../../cli/output.ts'
 import type { Io } from '../../cli/io.ts'
 
 /**
  * A report for whoever helps: what the node says of itself, with everything named like a secret
  * hidden. It reads no key file. A part that cannot be had is there as its error.
  *
- * @throws {CodedError} E_IO when the file exists or cannot be written
+ * @returns whether standard output is still free
+ * @throws {CodedError} E_EXISTS, E_IO
  */
-export async function writeBundle(io: Io, file: string, findings: Finding[]): Promise<void> {
+export async function writeBundle(io: Io, file: string, findings: Finding[]): Promise<boolean> {
   const client = createClient(io)
   const { config: path } = resolvePaths({ path: io.flags.path, env: io.env })
   const parts = {
@@ -35,7 +36,7 @@ export async function writeBundle(io: Io, file: string, findings: Finding[]): Pr
   for (const [name, read] of Object.entries(parts)) {
     bundle[name] = await read().then(redact, (error: unknown) => ({ error: messageOf(error) }))
   }
-  await writeFile(file, `${JSON.stringify(bundle, null, 2)}\n`, { mode: 0o600, flag: 'wx' })
+  return writeOutput(io, file, [Buffer.from(`${JSON.stringify(bundle, null, 2)}\n`)], { mode: 0o600, isText: true })
 }
 
 async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
