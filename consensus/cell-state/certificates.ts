@@ -89,7 +89,7 @@ function forgetTickets(draft: Draft): void {
 }
 
 /** For good: the key of a revoked node is never certified again. With it go its name, its labels and its vote. */
-const certificateRevoke = defineCommand({
+export const certificateRevoke = defineCommand({
   type: 'certificate-revoke',
   since: 1,
   schema: { peerId: peerIdSchema, by: peerIdSchema, reason: reasonSchema },

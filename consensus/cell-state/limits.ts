@@ -17,6 +17,8 @@ export const MAX_FEATURE_KEYS = 131_072
 export const MAX_FEATURE_BYTES = 33_554_432
 /** Members of one cell at a time: each is a voter or on the way to be one. */
 export const MAX_MEMBERS = 64
+/** Nodes that one cell has ever granted the right `issue`. */
+export const MAX_GRANTS = 1000
 /** Labels of one member. */
 export const MAX_LABELS = 64
 /** As in the admission exchange. */

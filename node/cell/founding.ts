@@ -48,8 +48,8 @@ export async function isFounder(
 ): Promise<boolean> {
   if (!isFirst) return false
   if (log.raftId === 0 && (await store.get(FOUNDED)) === undefined) await log.setRaftId(FOUNDER_RAFT_ID)
-  if (log.raftId !== FOUNDER_RAFT_ID) return false
+  if (log.raftId === 0) return false
   // After the id, and at every start: a crash between both must not leave a founder that never found its cell.
   await store.put(FOUNDED, new Uint8Array([1]))
-  return true
+  return log.raftId === FOUNDER_RAFT_ID
 }

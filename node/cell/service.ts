@@ -14,6 +14,8 @@ import { clock } from './clock.ts'
 import { MemberClocks, refuseAhead } from './clocks.ts'
 import { CommandVersions } from './command-versions.ts'
 import { Commands } from './commands.ts'
+import { finishSwap } from './directory-swap.ts'
+import { refuseSuperseded } from './superseded.ts'
 import { cellDocument } from './documents.ts'
 import { LeaderTasks } from './leader-tasks.ts'
 import { noteDivergence } from './divergence.ts'
@@ -83,6 +85,8 @@ export class NodeCell implements CellService {
   async start(): Promise<void> {
     const { directory, membership, onFatal } = this.#init
     const { meshId, self } = membership
+    await finishSwap(directory)
+    await refuseSuperseded(directory)
     this.#stores = await openCellStores({
       directory,
       meshId,

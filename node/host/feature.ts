@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { AnyDefinition } from '../../consensus/cell-state/index.ts'
+import type { AnyDefinition, Generation } from '../../consensus/cell-state/index.ts'
 import type { Role } from '../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { Handler } from '../http/serve.ts'
@@ -43,6 +43,12 @@ export interface RunningFeature {
   start?(): Promise<void>
   /** Owns every timer and stream that `start` began; idempotent. */
   stop?(): Promise<void>
+  /**
+   * The cell was recovered or restored, so its agreed state may have gone back: a counter may be lower than one that
+   * was already handed out. Each full node calls this once for each generation, before `start` if it knows the
+   * generation by then, and again later if the call throws. `generation.by` is the node that started the generation.
+   */
+  onRewind?(generation: Generation): Promise<void>
   /** What answers its routes. */
   handlers?: readonly Handler[]
   /** Documents that members of the mesh may ask for, by the topic of `kairos query`. */

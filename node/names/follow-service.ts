@@ -14,7 +14,7 @@ import * as route from './routes.ts'
 export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
-): Required<Omit<RunningFeature, 'answers' | 'checks'>> {
+): Required<Pick<RunningFeature, 'start' | 'stop' | 'handlers'>> {
   const { cellState, membership, operations } = node
   const { pins } = operations
   const cell = () => {

@@ -44,6 +44,7 @@ export function create(node: NodeContext): RunningFeature {
       await following.stop()
       end()
     },
+    onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: () => ipns.checks?.() ?? [],
     answers: {
       async *names({ name, root, limit, after }) {

@@ -1,6 +1,6 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { requestOf, type Generation } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../cell/types.ts'
 import type { Log } from '../../telemetry/log.ts'
@@ -15,6 +15,8 @@ import { signRecord, type IpnsRecord } from './record.ts'
 const RENEW_MS = 4 * 3_600_000
 /** When no other node took it. */
 const AGAIN_MS = 30_000
+/** Sequence numbers that are skipped after a recovery, beside one for each millisecond that was lost. */
+const SKIPPED_SEQUENCES = 1_000_000
 
 export interface Published extends Publication {
   readonly record: IpnsRecord
@@ -57,6 +59,16 @@ export class IpnsPublisher {
         this.#due.set(name, { sequence: publication.sequence, isTaken: false, at: performance.now() + AGAIN_MS })
         this.#log.debug('a name is not published yet', { name, code: codeOf(error), reason: messageOf(error) })
       }
+    }
+  }
+
+  /** After a recovery: moves every sequence number past those that the lost part of the state may have used. */
+  async skipLostSequences({ time, previous }: Generation): Promise<void> {
+    const skipped = SKIPPED_SEQUENCES + Math.max(0, time - previous.time)
+    for (const [name, { sequence, address, key }] of publications.entries(this.#cell.tree)) {
+      const above = sequence + skipped
+      if (this.#cidOf(name) === undefined || above >= Number.MAX_SAFE_INTEGER) continue
+      await this.#cell.submit(requestOf(namePublish, { name, address, above, ...(key !== undefined && { key }) }))
     }
   }
 

@@ -22,7 +22,7 @@ import { readRecord } from './record.ts'
 
 const EVERY_MS = 2_000
 
-export interface Ipns extends Pick<RunningFeature, 'start' | 'stop' | 'checks'> {
+export interface Ipns extends Pick<RunningFeature, 'start' | 'stop' | 'checks' | 'onRewind'> {
   readonly resolver: IpnsResolver
   readonly handlers: Handler[]
   /** Of a name of the cell: under which IPNS name it is published, and which it follows. */
@@ -61,6 +61,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     resolver,
     start: async () => tasks.start(),
     stop: () => tasks.stop(),
+    onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
     checks: () => checkIpns(cell.tree, publisher.untaken, Date.now()),
     handlers: [...publishing(node, own, cell, keys, publisher), ...importing(own, cell, resolver, importer)],
     about: (name) => aboutIn(cell, name),

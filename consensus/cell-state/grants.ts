@@ -1,0 +1,42 @@
+import { z } from 'zod'
+import { defineCodec } from '../../protocols/shared/codec.ts'
+import { defineCommand } from './command-table.ts'
+import type { Draft } from './draft.ts'
+import { peerIdSchema, whole } from './fields.ts'
+import { MAX_GRANTS, MAX_VALUE_BYTES } from './limits.ts'
+import { KEY, memberRecord, type Result } from './records.ts'
+import { entries, get, type Tree } from './tree.ts'
+
+const PREFIX = 'grant/'
+const grantRecord = defineCodec('state grant', MAX_VALUE_BYTES, z.strictObject({ by: peerIdSchema, time: whole }))
+
+/** Gives a member the right `issue`. The command has no field for a right, so it can never give `found`. */
+const memberGrant = defineCommand({
+  type: 'member-grant-issue',
+  since: 5,
+  schema: { peerId: peerIdSchema, by: peerIdSchema },
+  grows: 1,
+  apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by),
+})
+
+export const GRANT_COMMANDS = [memberGrant] as const
+
+/** The record outlives the membership, because the certificates that the member signed still start from it. */
+export function grantIssue(draft: Draft, peerId: string, by: string): Result {
+  const member = draft.get(KEY.member(peerId), memberRecord)
+  if (member === undefined || member.status === 'removed') return { ok: false, code: 'E_MEMBER_UNKNOWN' }
+  if (isGranted(draft.tree, peerId)) return { ok: true }
+  if (grantees(draft.tree).length >= MAX_GRANTS) return { ok: false, code: 'E_GRANTS_FULL' }
+  draft.set(PREFIX + peerId, grantRecord, { by, time: draft.time })
+  return { ok: true }
+}
+
+/** Whether the cell has ever granted this node the right `issue`. */
+export function isGranted(tree: Tree, peerId: string): boolean {
+  return get(tree, PREFIX + peerId) !== undefined
+}
+
+/** @returns the peer ids of all nodes that the cell has ever granted the right `issue` */
+export function grantees(tree: Tree): string[] {
+  return [...entries(tree, { prefix: PREFIX })].map(([key]) => key.slice(PREFIX.length))
+}
