@@ -64,11 +64,15 @@ for (const release of RELEASES) {
       }
     })
 
-    it('agree on nothing that the old one does not know', async () => {
+    it('agree on a name only if the old one knows the command', async () => {
       const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
       const { code, stderr } = await stage.kairos('new', ['name', 'set', 'site', cid])
-      expect(code).to.equal(4)
-      expect(stderr).to.match(/E_MEMBER_OUTDATED: .+ does not know the command name-set yet/)
+      if (release === '6a3f853') {
+        expect(code).to.equal(4)
+        expect(stderr).to.match(/E_MEMBER_OUTDATED: .+ does not know the command name-set yet/)
+      } else {
+        expect(await did('old', 'name', 'get', 'site')).to.include(cid)
+      }
     })
 
     it('have the same epochs, and answer each other', async () => {

@@ -55,6 +55,7 @@ function missing(schema: z.ZodType, shape: Shape): string[] {
     }
     if (Array.isArray(shape)) {
       const items = found.items ?? found.prefixItems?.[0]
+      if (isOpen(found) && items === undefined) return []
       return items === undefined ? [`${path}: list`] : shape.flatMap((item) => walk(items, item, `${path}[]`))
     }
     return Object.entries(shape).flatMap(([name, inner]) => {
