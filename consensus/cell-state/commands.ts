@@ -2,7 +2,6 @@ import { CERTIFICATE_COMMANDS } from './certificates.ts'
 import { createCommandTable, defineCommand, type CommandOf as CommandOfDefinition } from './command-table.ts'
 import { EPOCH_COMMANDS } from './epochs.ts'
 import { rootSchema, whole } from './fields.ts'
-import { GRANT_COMMANDS } from './grants.ts'
 import { LABEL_COMMANDS } from './labels.ts'
 import { MEMBER_COMMANDS } from './members.ts'
 import { PIN_COMMANDS } from './pins.ts'
@@ -27,7 +26,6 @@ export const CORE_COMMANDS = [
   checkpoint,
   ...MEMBER_COMMANDS,
   ...CERTIFICATE_COMMANDS,
-  ...GRANT_COMMANDS,
   ...LABEL_COMMANDS,
   ...PIN_COMMANDS,
   ...EPOCH_COMMANDS,

@@ -11,15 +11,13 @@ const PREFIX = 'grant/'
 const grantRecord = defineCodec('state grant', MAX_VALUE_BYTES, z.strictObject({ by: peerIdSchema, time: whole }))
 
 /** Gives a member the right `issue`. The command has no field for a right, so it can never give `found`. */
-const memberGrant = defineCommand({
+export const memberGrant = defineCommand({
   type: 'member-grant-issue',
   since: 5,
   schema: { peerId: peerIdSchema, by: peerIdSchema },
   grows: 1,
   apply: (draft, { peerId, by }) => grantIssue(draft, peerId, by),
 })
-
-export const GRANT_COMMANDS = [memberGrant] as const
 
 /** The record outlives the membership, because the certificates that the member signed still start from it. */
 export function grantIssue(draft: Draft, peerId: string, by: string): Result {

@@ -23,5 +23,6 @@ export const cell = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  commands: () => import('./agreed.ts'),
   service: () => import('./faces.ts'),
 })

@@ -58,7 +58,7 @@ describe('commands that a feature brings', () => {
     expect(cell.notes).to.deep.equal({ a: 'one', b: 'two' })
     expect(notes.get(stateOf(cell.state.tree).tree, 'b')).to.equal('two')
     expect([...notes.entries(cell.state.tree, 'a')]).to.deep.equal([['b', 'two']])
-    expect([table.version, table.versionOf('notes-set'), table.versionOf('label-set')]).to.deep.equal([5, 3, 1])
+    expect([table.version, table.versionOf('notes-set'), table.versionOf('label-set')]).to.deep.equal([3, 3, 1])
   })
 
   it('that took back all that they had agreed on leave the root as if they had never been', () => {
