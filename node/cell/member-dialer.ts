@@ -4,8 +4,10 @@ import type { Service } from '../host/service.ts'
 
 const LOOK_EVERY_MS = 500
 const DIAL_TIMEOUT_MS = 10_000
-/** Between two attempts at one member; one that is off is dialled by the network too, once it was connected. */
+/** The time between two attempts at a member that has just gone, and at one that has been missing for RECENT_MS. */
+const RETRY_SOON_MS = 1_000
 const RETRY_AFTER_MS = 5_000
+const RECENT_MS = 15_000
 
 export interface MemberDialerInit {
   libp2p: Pick<Libp2p, 'getPeers' | 'dial'>
@@ -19,17 +21,18 @@ export interface MemberDialerInit {
  */
 export function createMemberDialer({ libp2p, members }: MemberDialerInit): Service {
   const abort = new AbortController()
-  const triedAt = new Map<string, number>()
+  const absences = new Map<string, { since: number; triedAt: number }>()
   let timer: NodeJS.Timeout | undefined
 
   function look(): void {
     const now = performance.now()
     const connected = new Set(libp2p.getPeers().map(String))
     const missing = members().filter((peerId) => !connected.has(peerId))
-    for (const peerId of triedAt.keys()) if (!missing.includes(peerId)) triedAt.delete(peerId)
+    for (const peerId of absences.keys()) if (!missing.includes(peerId)) absences.delete(peerId)
     for (const peerId of missing) {
-      if (now - (triedAt.get(peerId) ?? -Infinity) < RETRY_AFTER_MS) continue
-      triedAt.set(peerId, now)
+      const { since, triedAt } = absences.get(peerId) ?? { since: now, triedAt: -Infinity }
+      if (now - triedAt < (now - since < RECENT_MS ? RETRY_SOON_MS : RETRY_AFTER_MS)) continue
+      absences.set(peerId, { since, triedAt: now })
       const signal = AbortSignal.any([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
       libp2p.dial(peerIdFromString(peerId), { signal }).catch(() => undefined)
     }

@@ -1,4 +1,5 @@
 import type { GossipSub } from '@libp2p/gossipsub'
+import type { Identify } from '@libp2p/identify'
 import type { KadDHT } from '@libp2p/kad-dht'
 import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
@@ -22,7 +23,7 @@ export interface Parts {
   score(peerId: string): number
 }
 
-export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT }>
+export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT; identify: Identify }>
 
 const RELAYED = '/p2p-circuit'
 

@@ -28,9 +28,9 @@ export const OUTBOUND_NEGOTIATION_TIMEOUT_MS = 5_000
 export const DIAL_TIMEOUT_MS = 15_000
 export const ADDRESS_DIAL_TIMEOUT_MS = 10_000
 
-/** Between two pings, and the time for each; a peer that has missed so many is gone. */
+/** Every connection is pinged this often. It is ended when nothing at all arrives for DEAD_AFTER_MS after a ping. */
 export const PING_INTERVAL_MS = 10_000
-export const MAX_MISSED_PINGS = 2
+export const DEAD_AFTER_MS = 20_000
 
 export const WATCHDOG_INTERVAL_MS = 200
 export const BAN_MS = 30 * 60_000
@@ -59,5 +59,5 @@ export const MAX_CIRCUITS_PER_SOURCE = 16
  */
 export const ADDRESS_AGE_MS = 30 * 86_400_000
 
-/** What a peer may send on one stream before it is read, and so the longest yamux frame. */
+/** What a peer may send on one stream before it is read. Only streams of blocks grow beyond it (yamux-window.ts). */
 export const MAX_STREAM_WINDOW_BYTES = 1_048_576

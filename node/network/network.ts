@@ -23,11 +23,11 @@ import { DhtDiscovery } from './dht-discovery.ts'
 import { OwnAddresses } from './own-addresses.ts'
 import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
-import { Liveness } from './liveness.ts'
 import { PeerStoreSweep } from './peer-store-sweep.ts'
 import { countPeers, listPeers } from './peers.ts'
 import { readAddress } from './read-address.ts'
 import { Reconnect } from './reconnect.ts'
+import { recoveryServices } from './recovery.ts'
 import { reservationsOf } from './relay.ts'
 import { ReplayWindow } from './replay-window.ts'
 import { ProviderRecords } from './provider-records.ts'
@@ -159,8 +159,8 @@ class MeshNetwork implements Network {
       wanted: () => this.#reconnect.wantsPeers(),
     })
     const sweep = new PeerStoreSweep(libp2p, logger)
-    const liveness = new Liveness(libp2p, logger)
-    this.#parts = [this.#status, liveness, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
+    const recovery = recoveryServices({ libp2p, logger, membership, reconnect: this.#reconnect })
+    this.#parts = [this.#status, ...recovery, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
   }
 
   get twins(): string[] {

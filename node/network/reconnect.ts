@@ -91,6 +91,11 @@ export class Reconnect implements Service {
     if (this.#targets.size < MAX_HEARSAY && !this.#targets.has(peerId.toString())) this.#add('remembered', peerId, [])
   }
 
+  /** The machine is on another network or has woken, so earlier failures say nothing about the next dial. */
+  hurry(): void {
+    for (const target of this.#targets.values()) if (target.kind !== 'hearsay') postpone(target, 0)
+  }
+
   /** Whether peers beyond the bootstrap ones are still dialled. */
   wantsPeers(): boolean {
     return this.#missingPeers() > 0
