@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineRoute } from '../http/route.ts'
-import { lineOfText, nothing, peer } from '../http/shapes.ts'
+import { lineOfText, nothing, peer, staleMark } from '../http/shapes.ts'
 import {
   cellDocument,
   cellMemberRow,
@@ -26,7 +26,7 @@ export const listMembers = defineRoute({
   params: z.strictObject({
     stale: z.boolean().default(false).describe('As this node has them, which also works without a quorum'),
   }),
-  answers: { document: z.object({ members: z.array(cellMemberRow) }) },
+  answers: { document: z.object({ members: z.array(cellMemberRow), stale: staleMark }) },
 })
 
 export const removeMember = defineRoute({

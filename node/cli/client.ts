@@ -37,7 +37,8 @@ interface Access {
 /** Where the node listens: flag, variable, or the files of the node's own directory. */
 export function createClient(io: Io): Client {
   let known: Promise<Access> | undefined
-  const open = async (route: Endpoint, params: object = {}): Promise<IncomingMessage> => {
+  const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
+    const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
     known ??= findNode(io)
     const takesJson = route.accepts.includes(JSON_TYPE)
     const target = takesJson ? route.path : targetOf(route, params)
@@ -81,6 +82,10 @@ export function createClient(io: Io): Client {
       }
     },
   }
+}
+
+function takesStale(route: Endpoint | Route): boolean {
+  return 'params' in route && 'stale' in route.params.shape
 }
 
 /** @throws {CodedError} E_TOKEN_NEEDED: the token of this path's node is for its own address only */

@@ -31,6 +31,8 @@ export interface Io extends Streams {
   exitCode: number
   /** Set by `-l`: nothing is cut to the width of the terminal. */
   isLong: boolean
+  /** Set by `--stale`: agreed state is read without a quorum, and JSON output is marked with `stale`. */
+  isStale: boolean
   /** Prints one document: JSON under `--json`, else the text. */
   document(value: unknown, text: Text): Promise<void>
   /** Prints one item of a stream: an NDJSON line under `--json`, else the text. */
@@ -49,6 +51,7 @@ export function createIo(streams: Streams, flags: () => GlobalFlags, signal: Abo
     if (!streams.stdout.write(data)) await once(streams.stdout, 'drain', { signal })
   }
   const line = (text: string) => write(text.endsWith('\n') || text === '' ? text : `${text}\n`)
+  const marked = (value: unknown): unknown => (io.isStale ? { ...(value as object), stale: true } : value)
   const io: Io = {
     // Node makes it when it is first asked for, which few verbs do.
     get stdin() {
@@ -63,9 +66,10 @@ export function createIo(streams: Streams, flags: () => GlobalFlags, signal: Abo
     signal,
     exitCode: 0,
     isLong: false,
+    isStale: false,
     write,
-    document: (value, text) => line(flags().json ? JSON.stringify(value, null, 2) : text(widthOf(io))),
-    row: (value, text) => line(flags().json ? JSON.stringify(value) : text(widthOf(io))),
+    document: (value, text) => line(flags().json ? JSON.stringify(marked(value), null, 2) : text(widthOf(io))),
+    row: (value, text) => line(flags().json ? JSON.stringify(marked(value)) : text(widthOf(io))),
     note(text) {
       if (!flags().quiet) streams.stderr.write(`${text}\n`)
     },

@@ -6,6 +6,7 @@ import type { DocumentOf, GivenParams, Route, RowOf } from '../http/route.ts'
 import { createClient, type Client } from './client.ts'
 import type { Io } from './io.ts'
 import { countArgument, defaultVerb, examples, listArgument, longFlag, pairArgument } from './program.ts'
+import { staleFlag } from './stale.ts'
 
 /** How parameters are typed; those that are not named here are flags by their own name. */
 interface Typed<R extends Route> {
@@ -36,6 +37,7 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
   const { name, description, isDefault, text } = verb
   const command = isDefault === true ? defaultVerb(parent, name) : parent.command(name)
   const paramsOf = routeFlags(command.description(description), route, verb)
+  if ('stale' in route.params.shape) staleFlag(command, io)
   if (verb.isTable === true) longFlag(command, io)
   command.action(async (...given: unknown[]) => {
     const client = createClient(io)
@@ -69,7 +71,7 @@ export function routeFlags<R extends Route>(
     const argument = new Argument(isOptional(schema) ? `[${label}]` : `<${label}>`, describe(schema))
     command.addArgument(limited(argument, schema))
   }
-  const named = Object.keys(shape).filter((name) => !places.includes(name))
+  const named = Object.keys(shape).filter((name) => !places.includes(name) && name !== 'stale')
   for (const name of named) command.addOption(optionOf(name, shape[name]!, flags[name]))
   return (given) => {
     const byPlace = places.map((name, index) => [name, given[index]])

@@ -5,6 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { widthOf, type Io } from '../cli/io.ts'
 import { examples, longFlag, type Register } from '../cli/program.ts'
+import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 import { createWhole, writeNew } from '../cli/output.ts'
 import { contentPath, isNamed } from '../content/path.ts'
@@ -84,7 +85,7 @@ function addedText({ flags }: Io, { cid, glyph: { name } }: GlyphDocument): stri
 }
 
 function registerLs(glyph: Command, io: Io): void {
-  const command = longFlag(glyph.command('ls [words...]'), io)
+  const command = staleFlag(longFlag(glyph.command('ls [words...]'), io), io)
     .description('the glyphs that are pinned, or those that hold all of these words')
     .option('--name <text>', 'those with this in their name')
     .option('--harmony <harmony>', 'those of this harmony')
@@ -124,8 +125,7 @@ async function glyphMeant(client: Client, text: string): Promise<string> {
 }
 
 function registerShow(glyph: Command, io: Io): void {
-  const command = glyph
-    .command('show <glyph>')
+  const command = staleFlag(glyph.command('show <glyph>'), io)
     .description('one of them, by name or CID, after its signature was checked')
     .action(async (text: string) => {
       const client = createClient(io)
@@ -152,8 +152,7 @@ function registerUpdate(glyph: Command, io: Io): void {
 }
 
 function registerExport(glyph: Command, io: Io): void {
-  const command = glyph
-    .command('export <glyph>')
+  const command = staleFlag(glyph.command('export <glyph>'), io)
     .description(`write it and its media to a new folder, which \`glyph add\` takes back unchanged`)
     .option('-o, --output <path>', 'where; by default its name, here')
     .action(async (text: string, { output }: { output?: string }) => {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { stale } from '../http/shapes.ts'
 import { defineRoute } from '../http/route.ts'
 import { cidPath as path } from '../pins/schemas.ts'
 import { glyph, glyphDraft } from './schema.ts'
@@ -37,6 +38,7 @@ export const listGlyphs = defineRoute({
     text: search.describe('Words that are all in it, in its guidance too'),
     name: search.describe('Part of its name'),
     harmony: search.describe('Its whole harmony'),
+    stale,
   }),
   answers: { rows: glyphRow },
 })

@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { readsOf } from '../pins/types.ts'
 import { serve } from '../http/serve.ts'
 import type { PinDocument } from '../pins/schemas.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
@@ -18,7 +19,7 @@ const READ_PAGE = 100
 /** A search does not wait long for a glyph that nobody has. */
 const READ_TIMEOUT_MS = 5000
 
-type Search = { text?: string; name?: string; harmony?: string }
+type Search = { text?: string; name?: string; harmony?: string; stale?: boolean }
 
 export function create(node: NodeContext): RunningFeature {
   const glyphs = new Glyphs(node)
@@ -82,13 +83,13 @@ class Glyphs {
     })
   }
 
-  async *find({ text = '', name = '', harmony }: Search, signal: AbortSignal): AsyncGenerator<GlyphRow> {
+  async *find({ text = '', name = '', harmony, stale }: Search, signal: AbortSignal): AsyncGenerator<GlyphRow> {
     const filter = { metadata: harmony === undefined ? TYPE : { harmony: harmonyKey(harmony), ...TYPE } }
     const words = wordsOf(text)
     const limit = words.length === 0 ? PAGE : READ_PAGE
     let after: string | undefined
     do {
-      const { pins, next } = await this.#node.operations.pins.list(
+      const { pins, next } = await readsOf(this.#node.operations.pins, stale).list(
         filter,
         { limit, ...(after !== undefined && { after }) },
         signal,

@@ -56,7 +56,7 @@ export function serve<R extends Route>(
 function replyOf({ answers }: Route, call: Call, answer: unknown): Reply | Promise<Reply> {
   if (answer instanceof Reply) return answer
   if (isTypedBytes(answer)) return bytes(call, answer.chunks, answer.type)
-  if (!isIterable(answer)) return json(answer)
+  if (!isIterable(answer)) return json(call.params['stale'] === true ? { ...(answer as object), stale: true } : answer)
   const [type] = answers.bytes ?? []
   return type === undefined ? ndjson(call, answer) : bytes(call, answer as AsyncIterable<Uint8Array>, type)
 }

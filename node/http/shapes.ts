@@ -34,3 +34,11 @@ export const complex = z.tuple([z.number(), z.number()]).describe('[re, im]')
 export const names = z.record(z.string(), z.string()).describe('Names of the peers in this document, by peer id')
 export const count = z.number().int().min(0)
 export const isoTime = z.string().describe('ISO 8601')
+
+/** The parameter of every route that reads agreed state. */
+export const stale = z
+  .boolean()
+  .exactOptional()
+  .describe('Read this node’s own copy, which works without a quorum but may be out of date')
+/** The field that `serve` adds to the document of such a read. */
+export const staleMark = z.literal(true).exactOptional().describe('Present if the answer was read without a quorum')

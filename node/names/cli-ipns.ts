@@ -6,6 +6,7 @@ import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { contentPath } from '../content/path.ts'
+import { staleFlag } from '../cli/stale.ts'
 import { writeOutput } from '../cli/output.ts'
 import { MAX_RECORD_BYTES } from './ipns/record.ts'
 import { importName, publishName, readNameKey, readNameRecord, unpublishName } from './routes.ts'
@@ -82,7 +83,7 @@ function registerKey(name: Command, io: Io): void {
       if (!(await writeOutput(io, output, chunks, { mode: 0o600 }))) return
       await io.document({ name: asked, output }, () => `saved to ${output}: keep it secret`)
     })
-  examples(command, 'kairos name key site -o site.key')
+  examples(staleFlag(command, io), 'kairos name key site -o site.key')
 }
 
 interface Kind {

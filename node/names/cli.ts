@@ -4,6 +4,7 @@ import { widthOf, type Io } from '../cli/io.ts'
 import { narrowTable } from '../cli/narrow.ts'
 import { countArgument, examples, longFlag, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
+import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 import { contentMeant } from '../pins/meant.ts'
 import { registerIpns } from './cli-ipns.ts'
@@ -89,7 +90,7 @@ interface LsFlags {
 }
 
 function registerLs(name: Command, io: Io): void {
-  const command = longFlag(name.command('ls [start]'), io)
+  const command = staleFlag(longFlag(name.command('ls [start]'), io), io)
     .description('list the names of the cell, or those that begin so')
     .option('--limit <n>', 'how many, up to 1000; 100 unless told', countArgument(1, LARGEST_PAGE))
     .option('--after <name>', 'go on behind this name')

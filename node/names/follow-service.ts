@@ -34,8 +34,8 @@ export function createFollowing(
     start: async () => follower?.start(),
     stop: async () => follower?.stop(),
     handlers: [
-      serve(route.listFollowed, async function* () {
-        await cell().read()
+      serve(route.listFollowed, async function* ({ params }) {
+        if (params.stale !== true) await cell().read()
         for (const [name, { held, next }] of follows.entries(cell().tree)) yield { name: typedName(name), held, next }
       }),
       serve(route.followName, async ({ params: { name: asked, pin: options }, signal }) => {

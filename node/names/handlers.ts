@@ -39,23 +39,23 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
         names: namesOf(authors, nameOf),
       }
     }),
-    serve(route.getName, async ({ params: { name }, signal }) => {
-      const [newest] = await resolver.read(name, signal)
+    serve(route.getName, async ({ params: { name, stale }, signal }) => {
+      const [newest] = await resolver.read(name, signal, stale)
       return {
         ...rowOf(plainName(name), newest),
         ...ipns.about(resolver.called(name)),
         names: namesOf([newest[1]], nameOf),
       }
     }),
-    serve(route.showNameHistory, async ({ params: { name }, signal }) => {
-      const versions = await resolver.read(name, signal)
+    serve(route.showNameHistory, async ({ params: { name, stale }, signal }) => {
+      const versions = await resolver.read(name, signal, stale)
       const rows = versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) }))
       return { name: plainName(name), versions: rows, names: namesOf(new Set(rows.map(({ by }) => by)), nameOf) }
     }),
     serve(route.proveName, async function* ({ params: { name }, signal }) {
       yield await proofs.file(...resolver.parts(name), signal)
     }),
-    serve(route.exportNames, () => own().export()),
+    serve(route.exportNames, ({ params }) => own().export(params.stale)),
   ]
 }
 

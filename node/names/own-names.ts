@@ -42,14 +42,14 @@ export class OwnNames {
     return names.get(this.#cell.tree, name) as Versions | undefined
   }
 
-  /** After all that was agreed before. @throws {CodedError} E_NAME_UNKNOWN, E_NO_QUORUM */
-  async read(name: string): Promise<Versions> {
-    await this.#cell.read()
+  /** After all that was agreed before, unless `stale`. @throws {CodedError} E_NAME_UNKNOWN, E_NO_QUORUM */
+  async read(name: string, stale = false): Promise<Versions> {
+    if (!stale) await this.#cell.read()
     return this.get(name) ?? this.refuse(name)
   }
 
-  async page({ start, after, limit }: { start?: string; after?: string; limit: number }) {
-    await this.#cell.read()
+  async page({ start, after, limit, stale }: { start?: string; after?: string; limit: number; stale?: boolean }) {
+    if (stale !== true) await this.#cell.read()
     const found = [...this.#rows(after, start).take(limit + 1)]
     return found.length > limit ? { found: found.slice(0, limit), next: found[limit - 1]![0] } : { found, next: null }
   }
@@ -86,8 +86,8 @@ export class OwnNames {
     return newest
   }
 
-  async *export(): AsyncGenerator<NameExportRow> {
-    await this.#cell.read()
+  async *export(stale = false): AsyncGenerator<NameExportRow> {
+    if (!stale) await this.#cell.read()
     for (const [name, versions] of names.entries(this.#cell.tree))
       yield { type: 'name', name, versions: versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) })) }
   }

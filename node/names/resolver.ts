@@ -44,12 +44,12 @@ export class Resolver {
   }
 
   /** After all that was agreed in the own cell before. @throws {CodedError} E_NAME_UNKNOWN, E_CELL_UNKNOWN, E_NAME_UNPROVEN */
-  async read(text: string, signal: AbortSignal): Promise<Versions> {
+  async read(text: string, signal: AbortSignal, stale = false): Promise<Versions> {
     const [key] = ipnsPath(text) ?? []
     if (key !== undefined)
       return [[await this.#ipns.cid(text, signal, { isFresh: true }), keyIn(key).toString(), Date.now()]]
     const [cell, name] = this.parts(text)
-    if (cell === this.#cell && this.#own !== undefined) return this.#own.read(name)
+    if (cell === this.#cell && this.#own !== undefined) return this.#own.read(name, stale)
     return (await this.#proofs.find(cell, name, signal)) ?? refuseUnknown(cell, name)
   }
 

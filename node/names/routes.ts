@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
-import { nothing } from '../http/shapes.ts'
+import { stale } from '../http/shapes.ts'
 import { cidPath, pinDocument, pinOptions, replicationOrder } from '../pins/schemas.ts'
 import {
   askedName,
@@ -34,6 +34,7 @@ export const listNames = defineRoute({
     start: z.string().max(64).exactOptional().describe('Those that begin with this'),
     limit: z.number().int().min(1).max(1000).default(100).describe('How many, up to 1000'),
     after: z.string().min(1).max(64).exactOptional().describe('Go on behind this name'),
+    stale,
   }),
   answers: { document: nameListDocument },
 })
@@ -43,7 +44,7 @@ export const getName = defineRoute({
   path: '/api/v1/names/get',
   policy: 'read',
   summary: 'What a name stands for.',
-  params: z.strictObject({ name: askedName }),
+  params: z.strictObject({ name: askedName, stale }),
   answers: { document: nameDocument },
 })
 
@@ -52,7 +53,7 @@ export const showNameHistory = defineRoute({
   path: '/api/v1/names/history',
   policy: 'read',
   summary: 'What a name has stood for, the newest first.',
-  params: z.strictObject({ name: askedName }),
+  params: z.strictObject({ name: askedName, stale }),
   answers: { document: nameHistoryDocument },
 })
 
@@ -83,7 +84,7 @@ export const listFollowed = defineRoute({
   path: '/api/v1/names/followed',
   policy: 'read',
   summary: 'The names that pins follow.',
-  params: nothing,
+  params: z.strictObject({ stale }),
   answers: { rows: followRow },
 })
 
@@ -150,7 +151,7 @@ export const readNameKey = defineRoute({
   path: '/api/v1/names/key',
   policy: 'admin',
   summary: 'The secret key of a published name, as `ipfs key import` takes it.',
-  params: z.strictObject({ name: givenName }),
+  params: z.strictObject({ name: givenName, stale }),
   answers: { bytes: [BYTES_TYPE] },
 })
 
@@ -181,7 +182,7 @@ export const exportNames = defineRoute({
   path: '/api/v1/names/export',
   policy: 'read',
   summary: 'Every name with its versions, as `import` takes them.',
-  params: nothing,
+  params: z.strictObject({ stale }),
   answers: { rows: nameExportRow },
 })
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, isoTime, names } from '../http/shapes.ts'
+import { count, isoTime, names, staleMark } from '../http/shapes.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
 /** `@NAME` is how a name stands among CIDs. */
@@ -32,7 +32,7 @@ export const nameRow = z
   })
   .meta({ id: 'NameRow' })
 
-export const nameDocument = nameRow.extend({ names }).meta({ id: 'NameDocument' })
+export const nameDocument = nameRow.extend({ names, stale: staleMark }).meta({ id: 'NameDocument' })
 export type NameDocument = z.output<typeof nameDocument>
 
 export const nameListDocument = z
@@ -40,6 +40,7 @@ export const nameListDocument = z
     entries: z.array(nameRow),
     next: z.string().nullable().describe('To give as `after`; null at the end'),
     names,
+    stale: staleMark,
   })
   .meta({ id: 'NameListDocument' })
 export type NameListDocument = z.output<typeof nameListDocument>
@@ -69,7 +70,7 @@ export const importedDocument = z
   .meta({ id: 'ImportedDocument' })
 
 export const nameHistoryDocument = z
-  .object({ name: z.string(), versions: z.array(version).describe('The newest first'), names })
+  .object({ name: z.string(), versions: z.array(version).describe('The newest first'), names, stale: staleMark })
   .meta({ id: 'NameHistoryDocument' })
 
 export const followRow = z

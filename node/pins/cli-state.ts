@@ -10,6 +10,7 @@ import { exportedNames, NameImport } from '../names/state-file.ts'
 import { replicationFlags } from './cli-flags.ts'
 import { examples, listArgument, type Register } from '../cli/program.ts'
 import { createStatusLine, rate } from '../cli/progress.ts'
+import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {
@@ -20,8 +21,7 @@ export const register: Register = (program, io) => {
 }
 
 function registerExport(state: Command, io: Io): void {
-  const command = state
-    .command('export')
+  const command = staleFlag(state.command('export'), io)
     .description('every pin, oldest first, then every name, one per line')
     .option('-o, --output <file>', 'where; stdout unless told')
     .action(async ({ output = STDOUT }: { output?: string }) => {

@@ -32,6 +32,7 @@ import { isNamed } from '../content/path.ts'
 import { followName, unfollowName } from '../names/routes.ts'
 import { contentMeant } from './meant.ts'
 import type { DocumentOf, GivenParams } from '../http/route.ts'
+import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
 import { showVerify } from '../content/repo-rows.ts'
@@ -191,7 +192,7 @@ interface LookFlags {
 }
 
 function lookFlags(command: Command, io: Io): Command {
-  return longFlag(command, io)
+  return staleFlag(longFlag(command, io), io)
     .option('--name <start>', 'those whose name begins with this')
     .addOption(metadataOption('those that have this; may be given again'))
     .addOption(new Option('--mode <mode>', 'those of this mode').choices(['recursive', 'direct']))
@@ -341,7 +342,7 @@ function registerVerify(pin: Command, io: Io): void {
 }
 
 function registerPlan(pin: Command, io: Io): void {
-  const command = longFlag(pin.command('plan'), io)
+  const command = staleFlag(longFlag(pin.command('plan'), io), io)
     .description('what repair and rebalance would move now, and why; nothing is changed')
     .action(async () => {
       const document = await createClient(io).ask(planRepairs)

@@ -7,32 +7,35 @@ import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
 import { readPinLines } from './import-lines.ts'
 import type { PinImportRow } from './schemas.ts'
-import type { PinOperations } from './types.ts'
+import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 /** What a node answers about its pins, which are started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { pins } = node.operations
   if (node.pins !== undefined)
     observePins(node.metrics, { pins: node.pins, content: node.content, cell: node.cellState })
+  const reads = (stale: boolean | undefined): PinReads => readsOf(pins, stale)
   return {
     handlers: [
-      serve(route.listPins, ({ params: { limit, after, order, local, ...filter }, signal }) =>
-        pins.list(local ? { ...filter, local } : filter, pageOf({ limit, after, order }), signal),
+      serve(route.listPins, ({ params: { limit, after, order, local, stale, ...filter }, signal }) =>
+        reads(stale).list(local ? { ...filter, local } : filter, pageOf({ limit, after, order }), signal),
       ),
-      serve(route.getPin, ({ params, signal }) => pins.get(params.path, signal)),
+      serve(route.getPin, ({ params, signal }) => reads(params.stale).get(params.path, signal)),
       serve(route.addPin, ({ params: { path, wait, ...options }, signal }) =>
         wait === undefined ? pins.add(path, options, signal) : pins.addAndWait(path, options, wait, signal),
       ),
       serve(route.removePin, ({ params, signal }) => pins.remove(params.path, signal)),
       serve(route.updatePin, ({ params: { from, to, keep }, signal }) => pins.update(from, to, { keep }, signal)),
-      serve(route.showPinStatus, ({ params: { path, local }, signal }) => pins.status(path, { local }, signal)),
-      serve(route.listPinStatuses, ({ params: { limit, after, order, local, ...filter }, signal }) =>
-        pins.statuses(filter, { ...pageOf({ limit, after, order }), local }, signal),
+      serve(route.showPinStatus, ({ params: { path, local, stale }, signal }) =>
+        reads(stale).status(path, { local }, signal),
+      ),
+      serve(route.listPinStatuses, ({ params: { limit, after, order, local, stale, ...filter }, signal }) =>
+        reads(stale).statuses(filter, { ...pageOf({ limit, after, order }), local }, signal),
       ),
       serve(route.recoverPins, ({ params: { path, local }, signal }) => pins.recover(path, { local }, signal)),
       serve(route.verifyPin, ({ params: { path, repair }, signal }) => pins.verify(path, { repair }, signal)),
-      serve(route.planRepairs, () => pins.plan()),
-      serve(route.exportPins, ({ signal }) => pins.export(signal)),
+      serve(route.planRepairs, ({ params }) => reads(params.stale).plan()),
+      serve(route.exportPins, ({ params, signal }) => reads(params.stale).export(signal)),
       serve(route.importPins, (call) => importOf(pins, call)),
     ],
     checks: () => checkPins(node),

@@ -10,7 +10,7 @@ import type {
   PinWait,
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
-import type { PinOperations } from './types.ts'
+import type { PinOperations, PinReads } from './types.ts'
 import { untilPinned } from './wait.ts'
 
 /** Of one page that is asked of a full node. */
@@ -102,6 +102,11 @@ export class GuestPins implements PinOperations {
 
   verify(path: string, options: { repair: boolean }, signal: AbortSignal) {
     return this.#init.own.verify(path, options, signal)
+  }
+
+  stale(): PinReads {
+    const { own, ask } = this.#init
+    return new GuestPins({ own, ask: (op, args, signal) => ask('stale', [op, args], signal) })
   }
 
   async plan(): Promise<never> {

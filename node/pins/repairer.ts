@@ -92,11 +92,10 @@ export class Repairer {
     return made
   }
 
-  /** What `step` would do on all pages now, without a limit to its pace. */
+  /** What `step` would do on all pages of the state as it is applied here, without a limit to its pace. */
   async plan(signal: AbortSignal): Promise<RepairPlanDocument> {
     const document: RepairPlanDocument = { moves: [], short: [], more: 0 }
     const { cell } = this.#init
-    await cell.read()
     this.watch()
     for (let after: string | undefined; ;) {
       const page = take(pins(cell.tree, after), PAGE)

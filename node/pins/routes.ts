@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineRoute, NDJSON_TYPE } from '../http/route.ts'
-import { nothing, peer } from '../http/shapes.ts'
+import { peer, stale } from '../http/shapes.ts'
 import { verifyRow } from '../content/schemas.ts'
 import {
   cidPath as path,
@@ -54,7 +54,7 @@ export const listPins = defineRoute({
   path: '/api/v1/pins',
   policy: 'read',
   summary: 'One page of the pins that were agreed on.',
-  params: z.strictObject({ ...pinFilter, local: local.describe('What this node keeps itself'), ...page }),
+  params: z.strictObject({ ...pinFilter, local: local.describe('What this node keeps itself'), ...page, stale }),
   answers: { document: pinListDocument },
 })
 
@@ -63,7 +63,7 @@ export const getPin = defineRoute({
   path: '/api/v1/pins/get',
   policy: 'read',
   summary: 'One pin, as it was agreed on.',
-  params: z.strictObject({ path }),
+  params: z.strictObject({ path, stale }),
   answers: { document: pinDocument },
 })
 
@@ -99,7 +99,7 @@ export const showPinStatus = defineRoute({
   path: '/api/v1/pins/status',
   policy: 'read',
   summary: 'What is observed of one pin at every node that is to hold it.',
-  params: z.strictObject({ path, local }),
+  params: z.strictObject({ path, local, stale }),
   answers: { document: pinStatusDocument },
 })
 
@@ -113,6 +113,7 @@ export const listPinStatuses = defineRoute({
     statuses: z.array(pinStatus).exactOptional().describe('With a copy in one of these'),
     local,
     ...page,
+    stale,
   }),
   answers: { document: pinStatusListDocument },
 })
@@ -140,7 +141,7 @@ export const planRepairs = defineRoute({
   path: '/api/v1/pins/plan',
   policy: 'read',
   summary: 'What repair and rebalance would move now; nothing is changed.',
-  params: nothing,
+  params: z.strictObject({ stale }),
   answers: { document: repairPlanDocument },
 })
 
@@ -149,7 +150,7 @@ export const exportPins = defineRoute({
   path: '/api/v1/state/export',
   policy: 'read',
   summary: 'Every pin, oldest first, one per line.',
-  params: nothing,
+  params: z.strictObject({ stale }),
   answers: { rows: pinExportRow },
 })
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, isoTime, lineOfText, names, peer } from '../http/shapes.ts'
+import { count, isoTime, lineOfText, names, peer, staleMark } from '../http/shapes.ts'
 
 /** Bounds of what a caller may send; what the state takes of it is for the cell to say. */
 export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')
@@ -97,12 +97,15 @@ export const pinDocument = z
     priority: z.number(),
     created: isoTime,
     names,
+    stale: staleMark,
   })
   .meta({ id: 'PinDocument' })
 export type PinDocument = z.output<typeof pinDocument>
 
 const next = z.string().nullable().describe('To give as `after`; null at the end')
-export const pinListDocument = z.object({ pins: z.array(pinDocument), next }).meta({ id: 'PinListDocument' })
+export const pinListDocument = z
+  .object({ pins: z.array(pinDocument), next, stale: staleMark })
+  .meta({ id: 'PinListDocument' })
 export type PinListDocument = z.output<typeof pinListDocument>
 
 export const pinSummary = z
@@ -188,11 +191,12 @@ export const pinStatusDocument = z
     replicationMax: z.number(),
     pinned: count.describe('Copies that are pinned, counting a failure domain once'),
     copies: z.array(pinCopy),
+    stale: staleMark,
   })
   .meta({ id: 'PinStatusDocument' })
 export type PinStatusDocument = z.output<typeof pinStatusDocument>
 export const pinStatusListDocument = z
-  .object({ statuses: z.array(pinStatusDocument), next })
+  .object({ statuses: z.array(pinStatusDocument), next, stale: staleMark })
   .meta({ id: 'PinStatusListDocument' })
 export type PinStatusListDocument = z.output<typeof pinStatusListDocument>
 
@@ -214,7 +218,7 @@ const repairPlan = z.object({
   more: count.describe('Moves beyond those shown'),
 })
 export type RepairPlanDocument = z.output<typeof repairPlan>
-export const repairPlanDocument = repairPlan.extend({ names }).meta({ id: 'RepairPlanDocument' })
+export const repairPlanDocument = repairPlan.extend({ names, stale: staleMark }).meta({ id: 'RepairPlanDocument' })
 
 /** Of one line of `state export`. */
 export const pinExportRow = z

@@ -3,7 +3,7 @@ import type { PinOp } from '../../protocols/pins/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath, pinOptions, pinStatus, replicationOrder } from './schemas.ts'
-import type { PinOperations } from './types.ts'
+import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
 
@@ -22,20 +22,29 @@ const ARGS = {
   status: z.tuple([cidPath]),
   statuses: z.tuple([seen, page]),
   recover: z.tuple([cidPath.nullable(), z.strictObject({ local: z.boolean() })]),
+  stale: z.tuple([z.enum(['list', 'get', 'status', 'statuses']), z.array(z.unknown())]),
 } as const satisfies Record<PinOp, z.ZodType>
 
-type Serve = (args: readonly unknown[], pins: PinOperations, signal: AbortSignal) => Promise<unknown>
+type Serve<Pins> = (args: readonly unknown[], pins: Pins, signal: AbortSignal) => Promise<unknown>
 
-const SERVE: Readonly<Record<PinOp, Serve>> = {
-  add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
-  remove: (args, pins, signal) => pins.remove(...ARGS.remove.parse(args), signal),
-  update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
+const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinReads>>> = {
   list: (args, pins, signal) => pins.list(...ARGS.list.parse(args), signal),
   get: (args, pins, signal) => pins.get(...ARGS.get.parse(args), signal),
   status: (args, pins, signal) => pins.status(...ARGS.status.parse(args), { local: false }, signal),
   statuses(args, pins, signal) {
     const [given, where] = ARGS.statuses.parse(args)
     return pins.statuses(given, { ...where, local: false }, signal)
+  },
+}
+
+const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
+  ...READS,
+  add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
+  remove: (args, pins, signal) => pins.remove(...ARGS.remove.parse(args), signal),
+  update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
+  stale(args, pins, signal) {
+    const [op, given] = ARGS.stale.parse(args)
+    return READS[op](given, readsOf(pins, true), signal)
   },
   recover(args, pins, signal) {
     const [path, options] = ARGS.recover.parse(args)

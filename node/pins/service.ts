@@ -12,7 +12,7 @@ import {
 import { messageOf } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import type { PinFilter, PinPage } from './routes.ts'
-import type { PinImportLine, PinOperations } from './types.ts'
+import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type { PinOptions, PinRewrite, PinStatusDocument, PinSummary, PinWait } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
@@ -69,6 +69,7 @@ export class NodePins implements PinOperations, Service {
   readonly #init: NodePinsInit
   readonly #tracker: Tracker
   readonly #agreed: AgreedPins
+  readonly #applied: AgreedPins
   readonly #observer: Observer
   readonly #pages: StatusPages
   readonly #recovery: Recovery
@@ -91,7 +92,7 @@ export class NodePins implements PinOperations, Service {
       onChange: (cid) => this.#trackerChanged(cid),
     })
     const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex }))
-    const applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex })
+    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex }))
     this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, proofs })
     this.#reconciler = new Reconciler({
       cell,
@@ -192,9 +193,25 @@ export class NodePins implements PinOperations, Service {
     return this.#agreed.update(from, to, keep, signal)
   }
 
-  list({ local, ...filter }: PinFilter, page: PinPage) {
-    const here = local === true ? { allocatedTo: this.#init.mesh.self } : {}
-    return this.#agreed.list({ ...filter, ...here }, page)
+  list(filter: PinFilter, page: PinPage) {
+    return this.#agreed.list(this.#filterOf(filter), page)
+  }
+
+  #filterOf({ local, ...filter }: PinFilter): PinFilter {
+    return local === true ? { ...filter, allocatedTo: this.#init.mesh.self } : filter
+  }
+
+  stale(): PinReads {
+    const applied = this.#applied
+    const pages = new StatusPages({ mesh: this.#init.mesh, agreed: applied, applied, observer: this.#observer })
+    return {
+      list: (filter, page) => applied.list(this.#filterOf(filter), page),
+      get: (path, signal) => applied.get(path, signal),
+      status: (path, options, signal) => pages.status(path, options, signal),
+      statuses: (filter, page, signal) => pages.statuses(filter, page, signal),
+      plan: () => this.#plan(),
+      export: () => applied.export(),
+    }
   }
 
   get(path: string, signal: AbortSignal) {
@@ -228,6 +245,11 @@ export class NodePins implements PinOperations, Service {
   }
 
   async plan() {
+    await this.#init.cell.read()
+    return this.#plan()
+  }
+
+  async #plan() {
     const plan = await this.#repairer.plan(this.#stopped.signal)
     const peers = plan.moves.flatMap(({ add, drop }) => [...add, ...drop])
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }

@@ -67,6 +67,14 @@ export interface PinOperations {
    * @returns rows that were refused, and the total at the end
    */
   import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, signal: AbortSignal): AsyncIterable<PinImportRow>
+  /** The same reads without a quorum. Absent where no read needs one. */
+  stale?(): PinReads
+}
+
+export type PinReads = Pick<PinOperations, 'list' | 'get' | 'status' | 'statuses' | 'plan' | 'export'>
+
+export function readsOf(pins: PinOperations, stale: boolean | undefined): PinReads {
+  return (stale === true ? pins.stale?.() : undefined) ?? pins
 }
 
 /** Names of the peers that a document speaks of, by peer id; one that is not known is its own name. */

@@ -1,7 +1,7 @@
 export const PINS_PROTOCOL = '/kairos/pins/1.0.0'
 
 /** What a guest of a cell may ask of its pinset. */
-export const PIN_OPS = ['add', 'remove', 'update', 'list', 'get', 'status', 'statuses', 'recover'] as const
+export const PIN_OPS = ['add', 'remove', 'update', 'list', 'get', 'status', 'statuses', 'recover', 'stale'] as const
 
 export const MAX_REQUEST_BYTES = 65_536
 /** A page of 100 pins with all the metadata that a pin may have is under half of it. */

@@ -115,8 +115,8 @@ function publishing(
       events.publish('name', { change: 'unpublished', name, ipns, by })
       return { name, ipns }
     }),
-    serve(route.readNameKey, async function* ({ params: { name } }) {
-      await cell.read()
+    serve(route.readNameKey, async function* ({ params: { name, stale } }) {
+      if (stale !== true) await cell.read()
       if (aboutIn(cell, name).ipns === null) throw unpublished(name)
       yield privateKeyToProtobuf(await keys.of(name))
     }),
