@@ -31,6 +31,7 @@ import type { CellRecord } from './membership/cell-record.ts'
 import { openIdentity } from './membership/identity.ts'
 import type { Membership } from './membership/membership.ts'
 import { isOfCell } from './membership/of-cell.ts'
+import { mendMembershipFiles } from './membership/spare-files.ts'
 import { createAuthorLookup, type AuthorLookup } from './network/author-lookup.ts'
 import { ipnsRecords } from './names/ipns/record.ts'
 import { cacheKeys } from './network/key-cache.ts'
@@ -49,6 +50,7 @@ import { createToken, removeApiFiles, writeApiFiles } from './storage/api-file.t
 import { openDatabase, type Database } from './storage/database.ts'
 import { LevelDatastore } from './storage/datastore.ts'
 import { acquireLock } from './storage/lock.ts'
+import { mainDatabaseRemedy } from './storage/storage-error.ts'
 import type { NodeLog } from './telemetry/log.ts'
 import { createMetrics, type Metrics } from './telemetry/metrics.ts'
 
@@ -176,7 +178,12 @@ class Core {
     )
     this.#database = await life.hold(
       'database',
-      () => openDatabase(paths.data, { onFatal: this.#fatal, configKey: 'storage.path' }),
+      () =>
+        openDatabase(paths.data, {
+          onFatal: this.#fatal,
+          configKey: 'storage.path',
+          remedy: mainDatabaseRemedy(paths.data),
+        }),
       (open) => open.close(),
     )
   }
@@ -186,7 +193,11 @@ class Core {
     const store = this.#database.sublevel('admission')
     const { privateKey, membership } = await this.life.hold(
       'identity',
-      () => openIdentity({ paths, config, store, cell: this.#cellRecord.promise, fatal: this.#fatal }),
+      async () => {
+        for (const file of await mendMembershipFiles(paths, this.#database.sublevel('spare-files')))
+          this.main.warn('a file was missing or damaged and is written again from its copy in the database', { file })
+        return openIdentity({ paths, config, store, cell: this.#cellRecord.promise, fatal: this.#fatal })
+      },
       async () => undefined,
     )
     cacheKeys(privateKey)

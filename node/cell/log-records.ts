@@ -94,8 +94,9 @@ export function indexOfKey(key: Uint8Array): number {
 
 /** The one way on from a damaged log: a node that forgot a vote or an entry may not vote under its old id. */
 export const REJOIN_HINT =
-  'nothing was changed and this node does not vote; do not restore the directory from a backup, which would vote twice: ' +
-  'move it away and start again, and the node joins its cell under a new id'
+  'nothing was changed, and this node does not vote. If the cell has a quorum without this node, move cell away (a ' +
+  'directory of this node) and start again: the node then joins its cell under a new id. Otherwise, as when it is the only voter, ' +
+  'run `kairos cell recover`. Do not put an older log back, because the node could vote twice'
 
 export function corruptLog(what: string, cause?: unknown): CodedError {
   return new CodedError('E_CELL_LOG_CORRUPT', `the Raft log is damaged: ${what}`, { hint: REJOIN_HINT, cause })

@@ -6,8 +6,9 @@ import { storageError } from '../storage/storage-error.ts'
 import { SnapshotBlocks } from './block-store.ts'
 import { refuseDiverged } from './divergence.ts'
 import { DurableLog, type LogInit, type LogOwner } from './log.ts'
+import { openStateBeside } from './log-behind.ts'
 import { corruptLog } from './log-records.ts'
-import { StateStore } from './state-store.ts'
+import type { StateStore } from './state-store.ts'
 
 export interface CellStoresInit extends LogOwner {
   /** `<store>/cell`; three databases in it, so that damage of one is not damage of all */
@@ -54,13 +55,7 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
       await blocks.snapshots()
       return blocks
     })
-    const state = await mirror('state', async (database) => {
-      const state = await StateStore.open(database, log.incarnation)
-      if (log.raftId > 0 && state.applied > log.lastIndex) throw aheadOfLog(state.applied, log.lastIndex)
-      // All of it is read here, where damage of any of it begins an empty one.
-      await state.prove()
-      return state
-    })
+    const state = await mirror('state', (database) => openStateBeside(log, database, init.peerId))
     listening = true
     const finish = async () => {
       // Refused when the disk has failed or all is closed: then there is nothing to finish.
@@ -127,12 +122,6 @@ async function putAside(directory: string): Promise<void> {
   } catch (error) {
     throw storageError(error, directory)
   }
-}
-
-/** Nothing is applied that the log has not: this directory was copied file by file while its node ran. */
-function aheadOfLog(applied: number, last: number): CodedError {
-  const what = `the stored state of the cell is at entry ${applied}, its log ends at ${last}: they are copies of two moments`
-  return new CodedError('E_CELL_STATE_CORRUPT', what)
 }
 
 const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_CELL_STATE_CORRUPT', 'E_CELL_BLOCK_CORRUPT', 'E_FRAME_MALFORMED'])

@@ -73,6 +73,12 @@ export class StateStore {
     return store
   }
 
+  /** @returns that of the log which the stored state belongs to; undefined for an empty store */
+  static async incarnationIn(database: Database): Promise<Uint8Array | undefined> {
+    const record = await reading(() => database.sublevel('cell-state').get(STAMP_KEY))
+    return record && decodeStamp(record).incarnation
+  }
+
   get applied(): number {
     return this.#stamp.applied
   }

@@ -36,7 +36,8 @@ export function damagedChain(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_STORE_DAMAGED', `the store of epochs is damaged: ${what}`, {
     hint:
       'nothing was changed: move mesh/chain in the directory of this node away and start again, and it takes the epochs ' +
-      'from other nodes; leave mesh/wal where it is, which keeps this node from voting twice',
+      'from other nodes; leave mesh/wal where it is, which keeps this node from voting twice. If no other node has the ' +
+      'epochs, use `kairos restore`, or move mesh away as a whole, and the chain begins again at its genesis',
     cause,
   })
 }

@@ -70,6 +70,10 @@ class ContentService implements Content {
         init.log.forComponent('kairos:content').error('block %c was damaged and is removed', cid)
         this.local.damaged(cid)
       },
+      onIndexDamaged: (error) =>
+        init.log
+          .forComponent('kairos:content')
+          .error('the index of the block store is damaged and is rebuilt - %e', error),
       ...(init.onFatal !== undefined && { onFatal: init.onFatal }),
     })
     this.local = createLocalPins({
@@ -94,6 +98,11 @@ class ContentService implements Content {
     const { libp2p, datastore, log } = this.#init
     await this.#store.open()
     await this.local.open()
+    await this.#store.checkIfNew(async () => {
+      const broken = await this.local.recheck()
+      if (broken > 0)
+        log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
+    })
     const findProviders = this.#init.findProviders ?? routedProviders.bind(undefined, libp2p.contentRouting)
     const exchange = await createBlockExchange({
       libp2p,

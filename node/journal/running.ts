@@ -85,6 +85,7 @@ export class RunningJournal {
     this.#database = await openDatabase(paths.memory, {
       onFatal: fatal,
       configKey: 'memory.storage.path',
+      remedy: `move ${paths.memory} away and start again. The node begins a new journal, and its witnesses keep the old one`,
       level: LEVEL,
     })
     this.#isStarted = true

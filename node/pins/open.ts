@@ -146,6 +146,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, handle
       if (placed.length === 1 && placed[0] !== membership.self.peerId) await audit.precompute(root, signal)
     },
     async start() {
+      content.local.guardGc(() => pins.caughtUp())
       await audit.start()
       await pins.start()
       await handler.start()

@@ -80,6 +80,7 @@ export class NodePins implements PinOperations, Service {
   #unsubscribe = (): void => {}
   #comparing: Promise<void> = Promise.resolve()
   #isCompared = false
+  #hasRead = false
   /** changed, and could not be compared with what is held here */
   readonly #unlooked = new Set<string>()
 
@@ -242,6 +243,19 @@ export class NodePins implements PinOperations, Service {
     await this.#comparing
     await this.#reconciler.settled()
     await this.#tracker.unpinned()
+  }
+
+  /**
+   * A node that has just started may have an old or empty state, and may have lost its record of what it holds. Once it
+   * has caught up with its cell, it may collect garbage also without a quorum.
+   *
+   * @throws {CodedError} E_NO_QUORUM
+   */
+  async caughtUp(): Promise<void> {
+    if (!this.#hasRead) await this.#init.cell.read()
+    this.#hasRead = true
+    await this.#comparing
+    await this.#reconciler.settled()
   }
 
   async plan() {

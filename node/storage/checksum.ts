@@ -23,9 +23,7 @@ export function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array {
     const value = sealed.subarray(0, length)
     if (viewOf(sealed).getUint32(length) === crc32(value, crc32(key))) return value
   }
-  throw new CodedError('E_STORAGE_CORRUPT', 'a record of the database does not match its checksum', {
-    hint: 'the disk may be failing; restore the directory from a backup',
-  })
+  throw new CodedError('E_STORAGE_CORRUPT', 'a record of the database does not match its checksum')
 }
 
 function viewOf(bytes: Uint8Array): DataView {

@@ -1,13 +1,14 @@
 import { ClassicLevel, type OpenOptions } from 'classic-level'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { checkFiles } from './check-files.ts'
 import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
 import { InlineReads } from './inline-reads.ts'
-import { checkFiles } from './log-check.ts'
 import { RESTORE_HINT, storageError } from './storage-error.ts'
 import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
 import type { Sublevel, SublevelOptions, Write, WriteOptions } from './sublevel.ts'
+import { SyncMark } from './sync-mark.ts'
 
 /** Version of the data layout. A newer store is refused, an older one is migrated, none is ever downgraded. */
 export const DATA_VERSION = 1
@@ -32,37 +33,42 @@ export interface DatabaseOptions {
   onFatal: (error: CodedError) => void
   /** Configuration key that names the directory, for hints. */
   configKey?: string
+  /** What the operator is to do when this database is damaged: the hint of E_STORAGE_CORRUPT. */
+  remedy?: string
   /** LevelDB's own, where they differ from its defaults. */
   level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
 }
 
 /**
- * Opens the database, making it where there is none. Never repairs.
+ * Opens the database, making it where there is none. Damage is refused, and the files stay as they are.
  *
  * @throws {CodedError} E_STORAGE_CORRUPT, E_DATA_VERSION, E_LOCKED, E_STORAGE_UNWRITABLE,
  *   E_MODE_TOO_WIDE, E_DISK_FULL
  */
 export async function openDatabase(directory: string, options: DatabaseOptions): Promise<Database> {
   await ensureDirectory(directory, options.configKey)
-  await checkFiles(directory)
+  const explain = (error: unknown) => withRemedy(levelError(error, directory, options.configKey), options.remedy)
+  const sequence = await checkFiles(directory).catch((error: unknown) => Promise.reject(explain(error)))
   const level: Level = new ClassicLevel(directory, {
     maxOpenFiles: MAX_OPEN_FILES,
     ...options.level,
     keyEncoding: 'view',
     valueEncoding: 'view',
   })
-  const explain = (error: unknown) => levelError(error, directory, options.configKey)
+  let mark: SyncMark | undefined
   let opened = false
   // Until it is open, a failure is thrown and nobody is left to stop.
   const onFatal = (error: CodedError) => void (opened && options.onFatal(error))
   try {
     await level.open()
-    const database = new LevelDatabase(level, { explain, onFatal })
+    mark = await SyncMark.open(directory, sequence)
+    const database = new LevelDatabase(level, mark, { explain, onFatal })
     await checkVersion(level, database, directory)
     opened = true
     return database
   } catch (error) {
     await level.close()
+    await mark?.close()
     throw explain(error)
   }
 }
@@ -79,6 +85,7 @@ interface Unchecked {
 
 class LevelDatabase implements Database {
   readonly #level: Level
+  readonly #mark: SyncMark
   readonly #failures: Failures
   readonly #group: GroupCommit<LevelOperation>
   readonly #pooled: GroupRead
@@ -86,7 +93,8 @@ class LevelDatabase implements Database {
   readonly #sublevels = new Map<string, LevelBackedSublevel>()
   #failed = false
 
-  constructor(level: Level, failures: Failures) {
+  constructor(level: Level, mark: SyncMark, failures: Failures) {
+    this.#mark = mark
     this.#level = level
     this.#failures = failures
     this.#pooled = new GroupRead({ one: (key) => level.get(key), many: (keys) => level.getMany(keys) })
@@ -112,6 +120,7 @@ class LevelDatabase implements Database {
   async close(): Promise<void> {
     await this.#group.close()
     await this.#level.close()
+    await this.#mark.close()
   }
 
   #open(name: string, options?: SublevelOptions): LevelBackedSublevel {
@@ -135,6 +144,7 @@ class LevelDatabase implements Database {
   async #write(operations: LevelOperation[], sync: boolean): Promise<void> {
     try {
       await (this.#level as unknown as Unchecked)._batch(operations, { sync })
+      this.#mark.wrote(operations.length, sync)
     } catch (error) {
       throw this.#failures.explain(error)
     }
@@ -149,6 +159,7 @@ class LevelDatabase implements Database {
   #fail(error: CodedError): void {
     if (this.#failed) return
     this.#failed = true
+    if (error.code === 'E_STORAGE_CORRUPT') this.#mark.suspect()
     this.#failures.onFatal(error)
   }
 }
@@ -172,11 +183,17 @@ async function checkVersion(level: Level, database: Database, directory: string)
 }
 
 function corrupt(directory: string, why: string, cause?: unknown): CodedError {
-  return new CodedError('E_STORAGE_CORRUPT', `the database in ${directory} is corrupt: ${why}`, {
-    hint: RESTORE_HINT,
-    cause,
-  })
+  return new CodedError('E_STORAGE_CORRUPT', `the database in ${directory} is corrupt: ${why}`, { cause })
 }
+
+function withRemedy(error: CodedError, hint = RESTORE_HINT): CodedError {
+  return error.code === 'E_STORAGE_CORRUPT'
+    ? new CodedError(error.code, error.message, { hint, cause: error.cause })
+    : error
+}
+
+/** What LevelDB says of a table that was cut short or deleted while the database was open. */
+const LOST_TABLE = /\.(ldb|sst): (Invalid argument|No such file)/
 
 /** LevelDB gives the system's text, not its number. */
 const ERRNO_BY_TEXT: [text: string, errno: string][] = [
@@ -200,7 +217,8 @@ function levelError(error: unknown, directory: string, configKey?: string): Code
       cause: error,
     })
   }
-  if (code === 'LEVEL_CORRUPTION') return corrupt(directory, messageOf(error), error)
+  if (code === 'LEVEL_CORRUPTION' || LOST_TABLE.test(messageOf(error)))
+    return corrupt(directory, messageOf(error), error)
   const errno = ERRNO_BY_TEXT.find(([text]) => messageOf(error).includes(text))?.[1]
   return storageError(errno === undefined ? error : { code: errno }, directory, configKey)
 }

@@ -1,5 +1,7 @@
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
@@ -10,6 +12,8 @@ import { isMissing } from './storage-error.ts'
  * protobuf in base64 – what kubo keeps as Identity.PrivKey, so a key moves between the two.
  */
 const HEADER = '# Kairos node key. Whoever reads it is this node: keep it secret, mode 0600.\n'
+const KEY_REMEDY =
+  'copy the file that `kairos key export` wrote to its place, or run `kairos restore FILE --key-only` with a backup that has secrets'
 
 /**
  * Makes a new key and keeps it.
@@ -33,7 +37,10 @@ export async function createNodeKey(file: string): Promise<Ed25519PrivateKey> {
 export async function loadNodeKey(file: string): Promise<Ed25519PrivateKey> {
   const text = await readSecretFile(file).catch((error: unknown) => {
     if (!isMissing((error as { cause?: unknown }).cause)) throw error
-    throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint: 'kairos init makes one' })
+    const hint = existsSync(join(dirname(file), 'genesis'))
+      ? `this node had one, so ${KEY_REMEDY}`
+      : 'kairos init makes one'
+    throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint })
   })
   return parseNodeKey(text, file)
 }
@@ -49,7 +56,7 @@ export function parseNodeKey(text: string, origin: string): Ed25519PrivateKey {
   const key = decode(body.join('').trim())
   if (key?.type !== 'Ed25519') {
     throw new CodedError('E_KEY_INVALID', `${origin} holds no ed25519 node key`, {
-      hint: 'restore the file from a backup; a new key is a new node',
+      hint: `a new key is a new node, so ${KEY_REMEDY}`,
     })
   }
   return guard(key)

@@ -1,44 +1,36 @@
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { CodedError } from '../../protocols/shared/errors.ts'
-import { RESTORE_HINT } from './storage-error.ts'
+import { ByteReader } from './byte-reader.ts'
+import { crc32c, storedCrc } from './crc32c.ts'
 
 /**
- * LevelDB's write-ahead log (its own document log_format): blocks of 32 KiB, records of
- * `crc32c(4, masked) length(2) type(1) data`, all little-endian; a batch is one record of type
+ * LevelDB's write-ahead log and its manifest (its own document log_format): blocks of 32 KiB, fragments of
+ * `crc32c(4, masked) length(2) type(1) data`, all little-endian; a record is one fragment of type
  * FULL, or FIRST, MIDDLE…, LAST.
  *
  * On opening, LevelDB skips damaged records without a word, and with them writes that were
- * acknowledged. Damage at the end is what a power cut leaves of the batch being written then;
- * damage with the start of a later batch behind it is lost data, and refused here.
+ * acknowledged. Damage at the end is what a power cut leaves of the record being written then;
+ * damage with the start of a later record behind it is lost data.
  */
 const BLOCK = 32_768
 const HEADER = 7
 const FULL = 1
 const FIRST = 2
 const LAST = 4
+const BATCH_HEADER = 12
+const PUT = 1
 
-/** @throws {CodedError} E_STORAGE_CORRUPT naming the file and the offset */
-export async function checkFiles(directory: string): Promise<void> {
-  const names = (await readdir(directory)).sort()
-  const logs = names.filter((name) => /^\d+\.log$/.test(name))
-  // Without CURRENT, LevelDB would begin an empty database over the data.
-  if (!names.includes('CURRENT') && (logs.length > 0 || names.some((name) => name.endsWith('.ldb')))) {
-    throw damage(directory, 'has lost its file CURRENT')
-  }
-  for (const name of logs) {
-    const at = findDamage(await readFile(join(directory, name)))
-    if (at !== undefined) throw damage(join(directory, name), `is damaged at byte ${at}`)
-  }
+export interface LogFile {
+  /** The whole records, also those behind damage. */
+  records: Buffer[]
+  /** The offset of the first damage that a later record follows. */
+  damagedAt: number | undefined
+  /** Whether the file ends in bytes that are not a fragment. */
+  isTorn: boolean
 }
 
-function damage(path: string, what: string): CodedError {
-  return new CodedError('E_STORAGE_CORRUPT', `${path} ${what}`, { hint: RESTORE_HINT })
-}
-
-/** @returns offset of the first damaged record that a later batch follows */
-export function findDamage(log: Buffer): number | undefined {
+export function readLog(log: Buffer): LogFile {
+  const file: LogFile = { records: [], damagedAt: undefined, isTorn: false }
   let damaged: number | undefined
+  let parts: Buffer[] | undefined
   let at = 0
   while (at + HEADER <= log.length) {
     const room = BLOCK - (at % BLOCK)
@@ -46,46 +38,44 @@ export function findDamage(log: Buffer): number | undefined {
       at += room
       continue
     }
-    const length = recordLength(log, at, room)
+    const length = fragmentLength(log, at, room)
     if (length === undefined) {
       damaged ??= at
-      // The length may be what is damaged: the next record can begin at any byte.
+      parts = undefined
+      // The length may be what is damaged: the next fragment can begin at any byte.
       at++
       continue
     }
-    if (damaged !== undefined && startsBatch(log, at)) return damaged
+    const type = log[at + 6]
+    if (type === FULL || type === FIRST) [parts, file.damagedAt] = [[], damaged]
+    parts?.push(log.subarray(at + HEADER, at + length))
+    if (parts !== undefined && (type === FULL || type === LAST)) {
+      file.records.push(parts.length === 1 ? parts[0]! : Buffer.concat(parts))
+      parts = undefined
+    }
     at += length
   }
-  return undefined
+  return { ...file, isTorn: damaged !== undefined || at < log.length }
 }
 
-function startsBatch(log: Buffer, at: number): boolean {
-  return log[at + 6] === FULL || log[at + 6] === FIRST
+/** LevelDB numbers every put and delete. @returns the number of the last one in a record of the write-ahead log */
+export function lastSequenceOf(batch: Buffer): number {
+  return batch.length < BATCH_HEADER ? 0 : Number(batch.readBigUInt64LE(0)) + batch.readUInt32LE(8) - 1
 }
 
-/** @returns length with its header of an intact record at `at`, undefined when there is none */
-function recordLength(log: Buffer, at: number, room: number): number | undefined {
+/** The keys and values that a record of the write-ahead log puts. */
+export function* putsOf(batch: Buffer): Generator<[key: Buffer, value: Buffer]> {
+  const reader = new ByteReader(batch.subarray(BATCH_HEADER))
+  while (!reader.isDone) {
+    const [type, key] = [reader.byte(), reader.string()]
+    if (type === PUT) yield [key, reader.string()]
+  }
+}
+
+/** @returns the length, with its header, of an intact fragment at `at`; undefined when there is none */
+function fragmentLength(log: Buffer, at: number, room: number): number | undefined {
   const type = log[at + 6] ?? 0
   const end = at + HEADER + log.readUInt16LE(at + 4)
   if (type < FULL || type > LAST || end > at + room || end > log.length) return undefined
-  return unmask(log.readUInt32LE(at)) === crc32c(log, at + 6, end) ? end - at : undefined
-}
-
-/** LevelDB rotates and shifts a stored CRC, since a CRC over bytes that hold CRCs is weak. */
-function unmask(stored: number): number {
-  const rotated = (stored - 0xa282ead8) >>> 0
-  return ((rotated >>> 17) | (rotated << 15)) >>> 0
-}
-
-const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1
-  return crc >>> 0
-})
-
-/** CRC-32C (Castagnoli), which Node does not have. */
-function crc32c(bytes: Uint8Array, from: number, to: number): number {
-  let crc = 0xffff_ffff
-  for (let i = from; i < to; i++) crc = TABLE[(crc ^ bytes[i]!) & 0xff]! ^ (crc >>> 8)
-  return (crc ^ 0xffff_ffff) >>> 0
+  return storedCrc(log, at) === crc32c(log, at + 6, end) ? end - at : undefined
 }

@@ -17,6 +17,14 @@ const UNWRITABLE = new Set([
 export const RESTORE_HINT =
   'nothing was changed; restore the directory from a backup, or move it away and let the mesh fill a new one'
 
+/** The remedy for the node's main database, most of which is an index of what the cell and the block store hold. */
+export function mainDatabaseRemedy(directory: string): string {
+  return (
+    `move ${directory} away and start again. The node keeps its key, its content, its epochs and all that its cell ` +
+    'agreed on. It forgets bans and the addresses of peers, and a light node or a witness must pin its own content again'
+  )
+}
+
 /**
  * Turns a failure of the file system into what an operator can act on.
  *

@@ -43,6 +43,8 @@ describe('the cell’s stores on a real disk', () => {
         const directory = join(cell.root, `cut-${length}`)
         await cp(wal.copy, directory, { recursive: true })
         await truncate(directory + wal.name, length)
+        // The mark is written after the sync, so a power cut leaves none that is ahead of the log.
+        await rm(join(directory, 'log', 'SYNCED'))
         await cell.using(async ({ log }) => expect(await log.read(), `cut at ${length}`).to.deep.equal(start), {
           directory,
         })

@@ -5,7 +5,7 @@ import type { Sublevel, Write } from '../../storage/sublevel.ts'
 import { decodeRow, encodeRow, type Row } from './row.ts'
 
 /** Beside the files; two letters are a shard, so this name is never one. */
-const DIRECTORY = 'index'
+export const INDEX_DIRECTORY = 'index'
 const MIB = 1_048_576
 /** An idle node keeps this much in memory at most, and maps 38 table files of 2 MiB. */
 const LEVEL = { cacheSize: 2 * MIB, writeBufferSize: 4 * MIB, maxOpenFiles: 48, compression: false }
@@ -63,7 +63,7 @@ export class BlockIndex {
   #isLost = false
 
   constructor(path: string, init: BlockIndexInit) {
-    this.#path = join(path, DIRECTORY)
+    this.#path = join(path, INDEX_DIRECTORY)
     this.#init = init
     this.#opened = this.#open()
     this.#opened.catch(() => undefined)
@@ -84,6 +84,16 @@ export class BlockIndex {
   async setState(state: State): Promise<void> {
     const { meta } = await this.#writable()
     await meta.put('state', Buffer.from(state))
+  }
+
+  /** Whether the index was made anew, and nobody has compared the pins with it since. */
+  async isUnchecked(): Promise<boolean> {
+    return (await this.#readable()).meta.has('unchecked')
+  }
+
+  async setUnchecked(isUnchecked: boolean): Promise<void> {
+    const { meta } = await this.#writable()
+    await (isUnchecked ? meta.put('unchecked', new Uint8Array()) : meta.del('unchecked'))
   }
 
   async row(key: Uint8Array): Promise<Row | undefined> {
@@ -169,7 +179,10 @@ export class BlockIndex {
     }
     const database = await openDatabase(this.#path, { onFatal, configKey: 'content.path', level: LEVEL })
     const meta = database.sublevel('meta')
-    const totals = await meta.get('totals')
+    const totals = await meta.get('totals').catch(async (error: unknown) => {
+      await database.close()
+      throw error
+    })
     this.#durable = totals === undefined ? { bytes: 0, blocks: 0 } : JSON.parse(Buffer.from(totals).toString())
     this.#totals = this.#durable
     // A block needs no checksum: it is checked by its hash, and a damaged one can be fetched again.

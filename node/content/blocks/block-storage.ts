@@ -5,7 +5,7 @@ import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { KeyQueue } from '../../../protocols/shared/key-queue.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
-import { BlockIndex, type State, type Totals } from './block-index.ts'
+import type { BlockIndex, State, Totals } from './block-index.ts'
 import { checksumOf } from './checksum.ts'
 import { DiskRoom } from './disk-room.ts'
 import { matches } from './hashes.ts'
@@ -13,6 +13,7 @@ import { pipelined } from './pipelined.ts'
 import { RecentRows } from './recent-rows.ts'
 import { absent, damaged, overQuota } from './refusals.ts'
 import type { Row } from './row.ts'
+import { openIndex } from './salvage-index.ts'
 
 /**
  * Smaller blocks are packed into the database, where one sync serves many. Measured on a busy disk:
@@ -33,6 +34,8 @@ export interface BlockStoreInit {
   onFatal?: (error: CodedError) => void
   /** Called for each block that was found damaged, or its file gone, and is therefore no longer held. */
   onDamaged?: (cid: CID) => void
+  /** Called when `open` finds the index damaged and rebuilds it. */
+  onIndexDamaged?: (error: unknown) => void
 }
 
 type Check = 'hash' | 'checksum'
@@ -72,12 +75,13 @@ export class BlockStorage {
 
   async open(): Promise<void> {
     await this.#files.open()
-    const index = new BlockIndex(this.#init.path, {
-      onFatal: (error) => this.#fail(error),
-      canReopen: () => this.#room.isEnoughToReopen(),
-    })
+    // Until the index is open, a failure is thrown.
+    const onFatal = (error: CodedError): void => this.#index && this.#fail(error)
+    const canReopen = (): Promise<boolean> => this.#room.isEnoughToReopen()
+    const index = await openIndex(this.#init.path, { onFatal, canReopen }, this.#init.onIndexDamaged)
     try {
       const left = await index.state()
+      if (left === undefined) await index.setUnchecked(true)
       this.#isAdopted = left === 'closed'
       this.#state = left === undefined || left === 'adopting' ? 'adopting' : 'open'
       await index.setState(this.#state)
@@ -98,6 +102,12 @@ export class BlockStorage {
     this.#index = undefined
     if (this.#isAdopted && this.#failed === undefined) await index.setState('closed').catch(() => undefined)
     await index.close()
+  }
+
+  async checkIfNew(check: () => Promise<void>): Promise<void> {
+    if (!(await this.#opened().isUnchecked())) return
+    await check()
+    await this.#opened().setUnchecked(false)
   }
 
   get totals(): Readonly<Totals> {

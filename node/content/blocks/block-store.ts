@@ -47,6 +47,11 @@ export class BlockStore implements Blockstore {
     return this.#shelf.open()
   }
 
+  /** A new index may stand for one that was damaged or deleted. Runs `check` after each `open` until it has finished once. */
+  checkIfNew(check: () => Promise<void>): Promise<void> {
+    return this.#shelf.checkIfNew(check)
+  }
+
   /** Resolves when all that was called has ended. */
   close(): Promise<void> {
     return this.#shelf.close()

@@ -11,6 +11,7 @@ import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
+import { recheckPins } from './recheck.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'
 import { stopping, unknown } from './refusals.ts'
@@ -55,6 +56,7 @@ class PinIndex implements LocalPins {
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
   #onLost: (root: CID) => void = () => {}
+  #isKnown: (() => Promise<void>) | undefined
   #young: Lease | undefined
   #closing = AbortSignal.abort()
   #close: (reason: Error) => void = () => {}
@@ -153,11 +155,21 @@ class PinIndex implements LocalPins {
     this.#lost.add(cid, this.#closing)
   }
 
+  recheck(): Promise<number> {
+    const parts = { sublevel: this.#sublevel, ledger: this.#ledger, store: this.#store, now: this.#now }
+    return recheckPins(parts, this.#closing)
+  }
+
+  guardGc(isKnown: () => Promise<void>): void {
+    this.#isKnown = isKnown
+  }
+
   onLost(listener: (root: CID) => void): void {
     this.#onLost = listener
   }
 
   async *gc(signal: AbortSignal): AsyncGenerator<GcRow> {
+    if (this.#isKnown !== undefined) await this.#isKnown()
     this.#checkOpen()
     if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'the block store is being swept already')
     const lease = (this.#young = this.#leases.hold())

@@ -112,6 +112,10 @@ export interface LocalPins {
   stored(cid: CID): void
   /** To be called by the store for each block that is gone since it was damaged: no pin that needs it is whole now. */
   damaged(cid: CID): void
+  /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
+  recheck(): Promise<number>
+  /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */
+  guardGc(isKnown: () => Promise<void>): void
   /** Told of each pin that is not whole any more, and `failed`: pinned again, it fetches what it lacks. */
   onLost(listener: (root: CID) => void): void
   /** @throws {CodedError} E_GC_RUNNING */

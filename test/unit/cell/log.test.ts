@@ -271,7 +271,7 @@ describe('raft log', () => {
       await writeFile(file, content)
       const error = await openRefused()
       expect(error.code).to.equal('E_CELL_LOG_CORRUPT')
-      expect(error.hint).to.contain('do not restore')
+      expect(error.hint).to.contain('could vote twice')
     })
   })
 })

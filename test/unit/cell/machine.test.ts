@@ -181,7 +181,7 @@ describe('cell: the state machine on its disk', () => {
       await writeFile(path, bytes)
     }
     await open()
-    expect(stores.renewed.map(({ code }) => code)).to.deep.equal(['E_CELL_STATE_CORRUPT'])
+    expect(stores.renewed.map(({ code }) => code)).to.deep.equal(['E_STORAGE_CORRUPT'])
     expect((await machine()).applied).to.equal(0)
     expect(await readdir(cell())).to.include('state.damaged')
   })

@@ -1,13 +1,14 @@
 import { ClassicLevel } from 'classic-level'
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { chmod, mkdtemp, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { chmod, cp, mkdtemp, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DATA_VERSION, openDatabase, type Database } from '../../../node/storage/database.ts'
 import type { Range, Sublevel } from '../../../node/storage/sublevel.ts'
 import { collect } from './collect.ts'
 import { refused } from './refused.ts'
+import { eventually } from '../../helpers/processes.ts'
 
 const bytes = (text: string) => Buffer.from(text)
 const keysOf = async (store: Sublevel, range?: Range) =>
@@ -178,10 +179,51 @@ describe('database', () => {
     })
 
     it('write-ahead log, torn at its end as by a power cut: opened, all before it kept', async () => {
+      await using((database) => database.sublevel('s').put('last', bytes('never synced'), { sync: false }))
+      const file = await fileEndingIn('.log')
+      await writeFile(file, (await readFile(file)).subarray(0, -5))
+      await using(async (database) => expect(await keysOf(database.sublevel('s'))).to.have.lengthOf(20))
+    })
+
+    it('write-ahead log that ends before a synced write: refused at every length', async () => {
       const file = await fileEndingIn('.log')
       const content = await readFile(file)
-      await writeFile(file, content.subarray(0, -50))
-      await using(async (database) => expect(await keysOf(database.sublevel('s'))).to.have.lengthOf(19))
+      for (let length = 0; length < content.length; length += 97) {
+        await writeFile(file, content.subarray(0, length))
+        expect((await refused(open())).message).to.contain('is cut short')
+      }
+    })
+
+    it('write-ahead log that was cut after a crash: refused, though a copy of an earlier moment is not', async () => {
+      const [copy, mark] = [`${directory}-copy`, join(directory, 'SYNCED')]
+      const left = await using(async (database) => {
+        const before = await readFile(mark)
+        await database.sublevel('s').put('last', bytes('synced'))
+        await eventually('the mark has moved', async () => !before.equals(await readFile(mark)))
+        return readFile(mark)
+      })
+      await writeFile(mark, left)
+      await writeFile(await fileEndingIn('.log'), '')
+      expect((await refused(open())).message).to.contain('is cut short')
+      await cp(directory, copy, { recursive: true })
+      await (await openDatabase(copy, { onFatal: () => undefined })).close()
+    })
+
+    it('CURRENT alone: written again', async () => {
+      await writeFile(join(directory, 'CURRENT'), 'MANI')
+      await using(async (database) => expect(await keysOf(database.sublevel('s'))).to.have.lengthOf(20))
+    })
+
+    it('table with a block of zeros, which LevelDB would read as empty: refused', async () => {
+      await using(async (database) => {
+        for (let i = 0; i < 3000; i++) await database.sublevel('s').put(`more-${i}`, randomBytes(99), { sync: false })
+      })
+      await using(async () => undefined)
+      await using(async () => undefined)
+      const tables = (await readdir(directory)).filter((name) => name.endsWith('.ldb')).sort()
+      const file = join(directory, tables.at(-1) ?? '')
+      await writeFile(file, (await readFile(file)).fill(0, 8192, 24_576))
+      expect((await refused(open())).message).to.contain('does not match its checksums')
     })
 
     it('manifest, or CURRENT lost', async () => {
@@ -201,7 +243,7 @@ describe('database', () => {
       expect(fatal).to.deep.equal([])
     })
 
-    it('table, elsewhere: found when read, and fatal', async () => {
+    it('table of an open database: found when read, and fatal', async () => {
       // What cannot be compressed lies in the table as it is, one block each; opening moves it there.
       const value = randomBytes(8192)
       await using((database) => database.sublevel('s').put('noise', value))
@@ -210,8 +252,8 @@ describe('database', () => {
       const file = join(directory, tables.at(-1) ?? '')
       const at = (await readFile(file)).indexOf(value.subarray(4000, 4100))
       expect(at).to.be.greaterThan(0)
-      await damage(file, () => at)
       const database = await open()
+      await damage(file, () => at)
       const error = await refused(database.sublevel('s').get('noise'))
       expect((await refused(collect(database.sublevel('s').entries()))).code).to.equal('E_STORAGE_CORRUPT')
       await database.close()

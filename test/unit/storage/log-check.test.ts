@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findDamage } from '../../../node/storage/log-check.ts'
+import { readLog } from '../../../node/storage/log-check.ts'
 
 /** A log that LevelDB itself wrote: batches of one value each, some over several 32 KiB blocks. */
 async function writeLog(sizes: number[]): Promise<Buffer> {
@@ -25,6 +25,8 @@ function flipped(log: Buffer, at: number): Buffer {
   copy[at] = (copy[at] ?? 0) ^ 1
   return copy
 }
+
+const findDamage = (log: Buffer) => readLog(log).damagedAt
 
 describe('write-ahead log check', () => {
   let log: Buffer
