@@ -10,7 +10,7 @@ import { Cancels } from './cancels.ts'
 import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from './constants.ts'
 import type { GetBlock } from './dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
-import { Holders } from './holders.ts'
+import { Holders, type HolderFacts } from './holders.ts'
 import { searchBlock } from './search.ts'
 import { Semaphore } from './semaphore.ts'
 import { SharedTasks } from './shared-tasks.ts'
@@ -54,6 +54,10 @@ export class Fetcher {
   readonly #fetches = new SharedTasks<Uint8Array>()
   /** Large blocks that came over our protocol, each in a buffer of its own, and that only one caller has. */
   readonly #unshared = new WeakSet<Uint8Array>()
+  readonly #facts: HolderFacts = {
+    pending: (peer) => this.#init.client.pending(peer),
+    roundTripMs: (peer) => Math.min(...this.#init.libp2p.getConnections(peer).map(({ rtt }) => rtt ?? Infinity)),
+  }
 
   constructor(init: FetcherInit) {
     this.#init = init
@@ -67,7 +71,7 @@ export class Fetcher {
 
   /** A way to get blocks that remembers, for one operation, who holds them. What it gives is stored. */
   operation(options: FetchOptions = {}): GetBlock {
-    const operation = new Operation(this.#init.client, options)
+    const operation = new Operation(this.#facts, options)
     const get: GetBlock = async (cid, signal) => {
       signal.throwIfAborted()
       const local = options.isRemote === true ? undefined : await this.#local(cid)
@@ -163,9 +167,9 @@ class Operation {
   #problem: FetchProblem | undefined
   #lastBlockMs: number | undefined
 
-  constructor(client: BlocksClient, options: FetchOptions) {
+  constructor(facts: HolderFacts, options: FetchOptions) {
     this.#options = options
-    this.holders = new Holders((peer) => client.pending(peer), options.holders)
+    this.holders = new Holders(facts, options.holders)
   }
 
   fetched(): void {

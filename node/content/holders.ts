@@ -7,15 +7,24 @@ export interface Holder {
   isMute: boolean
 }
 
+/** A holder is near if its round trip is at most twice that of the nearest one, plus this. */
+const NEAR_MS = 20
+
+export interface HolderFacts {
+  /** Wants that the peer has not answered. */
+  pending(peer: PeerId): number
+  /** Infinity while the peer is not connected or not measured. */
+  roundTripMs(peer: PeerId): number
+}
+
 /** The peers worth asking in one operation. */
 export class Holders {
   readonly #holders = new Map<string, Holder>()
-  readonly #pending: (peer: PeerId) => number
+  readonly #facts: HolderFacts
   #search: Promise<void> | undefined
 
-  /** @param pending - wants that a peer has not answered */
-  constructor(pending: (peer: PeerId) => number, known: Iterable<PeerId> = []) {
-    this.#pending = pending
+  constructor(facts: HolderFacts, known: Iterable<PeerId> = []) {
+    this.#facts = facts
     for (const peer of known) this.add(peer)
   }
 
@@ -49,13 +58,17 @@ export class Holders {
     this.#holders.delete(peer.toString())
   }
 
-  /** The one with the least to do among those that were not yet tried for a block and pass the test. */
+  /** Of the holders that were not yet tried for a block and pass the test, the near one with the least to do. */
   next(tried: ReadonlySet<Holder>, isWanted: (holder: Holder) => boolean = () => true): Holder | undefined {
-    let best: Holder | undefined
-    for (const holder of this.#holders.values()) {
-      if (tried.has(holder) || holder.isMute || !isWanted(holder)) continue
-      if (best === undefined || this.#pending(holder.peer) < this.#pending(best.peer)) best = holder
-    }
-    return best
+    const left = [...this.#holders.values()].filter(
+      (holder) => !tried.has(holder) && !holder.isMute && isWanted(holder),
+    )
+    if (left.length <= 1) return left[0]
+    const { pending, roundTripMs } = this.#facts
+    const distances = left.map(({ peer }) => roundTripMs(peer))
+    const nearMs = 2 * Math.min(...distances) + NEAR_MS
+    return left
+      .filter((_, at) => distances[at]! <= nearMs)
+      .reduce((best, holder) => (pending(holder.peer) < pending(best.peer) ? holder : best))
   }
 }

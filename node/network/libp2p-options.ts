@@ -5,10 +5,10 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
 import type { AddressRanges } from './address-range.ts'
 import * as limits from './limits.ts'
+import { nodeMuxer } from './muxer.ts'
 import { coalescingTcp } from './tcp.ts'
 import type { NetworkConfig } from './types.ts'
 import { boundedWebSockets } from './web-sockets.ts'
-import { sparingYamux } from './yamux.ts'
 
 type EncrypterFactory = NonNullable<Libp2pOptions['connectionEncrypters']>[number]
 
@@ -40,22 +40,7 @@ export function libp2pOptions({ config, encrypters, gater, trusted }: OptionsIni
       boundedWebSockets({ maxConnections, trusted }),
     ],
     connectionEncrypters: encrypters as EncrypterFactory[],
-    streamMuxers: [
-      sparingYamux({
-        maxInboundStreams: 256,
-        maxOutboundStreams: 256,
-        maxEarlyStreams: 10,
-        streamOptions: {
-          // A window below the read buffer, so that a paused stream holds the sender and is not reset.
-          initialStreamWindowSize: 262_144,
-          maxStreamWindowSize: limits.MAX_STREAM_WINDOW_BYTES,
-          maxReadBufferLength: 2_097_152,
-          // 4 MiB breaks bitswap.
-          maxWriteBufferLength: 16_777_216,
-          inactivityTimeout: 30_000,
-        },
-      }),
-    ] as NonNullable<Libp2pOptions['streamMuxers']>,
+    streamMuxers: [nodeMuxer()] as NonNullable<Libp2pOptions['streamMuxers']>,
     connectionManager: {
       maxConnections: config.maxConnections,
       maxIncomingPendingConnections: limits.LIBP2P_MAX_PENDING,

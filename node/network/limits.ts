@@ -61,3 +61,6 @@ export const ADDRESS_AGE_MS = 30 * 86_400_000
 
 /** What a peer may send on one stream before it is read. Only streams of blocks grow beyond it (yamux-window.ts). */
 export const MAX_STREAM_WINDOW_BYTES = 1_048_576
+/** What the windows of block streams may have beyond that: on one connection, and on all connections together. */
+export const CONNECTION_WINDOW_BUDGET_BYTES = 15 * 1_048_576
+export const NODE_WINDOW_BUDGET_BYTES = 64 * 1_048_576
