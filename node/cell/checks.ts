@@ -1,3 +1,4 @@
+import { checkLinks, checkTolerance, type LinkMap } from './links/index.ts'
 import { cellReasons, namesOf } from './operations.ts'
 import type { CellMemberRow } from './schemas.ts'
 import type { CellService } from './types.ts'
@@ -15,14 +16,17 @@ const MOST_REFUSED = 20
 /** A busy disk does it now and then. */
 const MOST_SLOW_FLUSHES = 20
 
-/** Known bad states of the cell; nothing where this node has none. */
-export async function checkCell(parts: Pick<Parts, 'cell' | 'membership'>): Promise<Finding[]> {
+/** Known bad states of the cell; nothing where this node has none. @param links - what the voters say of their links */
+export async function checkCell(parts: Pick<Parts, 'cell' | 'membership'>, links?: LinkMap): Promise<Finding[]> {
   const { cell } = parts
   if (cell === undefined) return []
   // A cell whose store is damaged has none to show; the first finding says so.
   const members = await cell.members({ stale: true }).catch(() => [])
   const nameOf = namesOf(parts)
-  const ofMembers = [tolerance(cell, members), learners(members), silent(members)]
+  const { voters } = cell.status
+  const ofLinks = links === undefined || voters.length < 2 ? [] : [checkLinks(voters, links, nameOf)]
+  const ofVoters = (links && checkTolerance(voters, links)) ?? tolerance(cell, members)
+  const ofMembers = [ofVoters, ...ofLinks, learners(members), silent(members)]
   const ofDisk = [lag(cell), log(cell), flushes(cell), stores(cell)]
   return [leadership(parts, cell, nameOf), ...ofMembers, ...ofDisk, engine(cell), messages(cell)]
 }

@@ -3,6 +3,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
+import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
 import * as route from './routes.ts'
 
@@ -13,7 +14,10 @@ export function create(node: NodeContext): RunningFeature {
     observeCell(node.metrics, node.cell)
     publishCellEvents(node.cell, node.events, node)
   }
+  const links = node.cell && createCellLinks(node, node.cell)
   return {
+    start: async () => links?.start(),
+    stop: async () => links?.stop(),
     handlers: [
       serve(route.listMembers, async ({ params }) => ({ members: await cell.members(params) })),
       serve(route.removeMember, ({ params: { peer, reason } }) => cell.remove(peer, reason)),
@@ -26,6 +30,6 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.takeSnapshot, () => cell.snapshot()),
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
     ],
-    checks: () => checkCell(node),
+    checks: async () => checkCell(node, await links?.survey()),
   }
 }

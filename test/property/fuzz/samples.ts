@@ -27,6 +27,7 @@ import {
   answerCodec as journalAnswerCodec,
   requestCodec as journalRequestCodec,
 } from '../../../protocols/journal/codec.ts'
+import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
 import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocols/phase/codec.ts'
 import { pinsAnswerCodec, pinsRequestCodec } from '../../../protocols/pins/codec.ts'
 import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
@@ -78,6 +79,8 @@ const body = encodeReport(report)
 
 /** One valid frame of every decoder, by its name: where the mutations start. */
 export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
+  'links question': questionCodec.encode({ type: 'links' }),
+  'links answer': linksAnswerCodec.encode({ links: [{ peerId: issuer }, { peerId: subject, via: issuer }] }),
   certificate: certificateCodec.encode(certificate),
   'certificate chain': chainCodec.encode([certificate]),
   ticket: ticketCodec.encode(TICKET),
