@@ -1,6 +1,7 @@
 import { admin } from './admin/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
+import { clock } from './clock/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
 import { glyphs } from './glyphs/feature.ts'
@@ -22,6 +23,7 @@ export const FEATURES: readonly Feature[] = [
   membership,
   admin,
   status,
+  clock,
   monitoring,
   network,
   cell,

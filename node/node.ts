@@ -6,6 +6,7 @@ import type { Verdict } from '../protocols/shared/verdict.ts'
 import { announcedHeads } from './cell/command-versions.ts'
 import type { NodeCell } from './cell/service.ts'
 import type { NodeMesh } from './chain/service.ts'
+import { NodeClock } from './clock/node-clock.ts'
 import { checkConfig } from './coherence/check-config.ts'
 import { createHistory, type History } from './coherence/history.ts'
 import { ReportPublisher } from './coherence/report-publisher.ts'
@@ -121,6 +122,7 @@ class Core {
   readonly #cellRecord = Promise.withResolvers<CellRecord>()
   readonly #pinCounts = pinCounters(this.metrics)
   #database!: Database
+  #clock!: NodeClock
   #privateKey!: Ed25519PrivateKey
   membership!: Membership
   #pool!: ReportPool
@@ -186,6 +188,12 @@ class Core {
         }),
       (open) => open.close(),
     )
+    const { max_jump_s } = (this.config as Config & { clock: { max_jump_s: number } }).clock
+    this.#clock = await life.hold(
+      'clock',
+      () => NodeClock.open(this.#database.sublevel('clock'), max_jump_s * 1000),
+      (clock) => clock.close(),
+    )
   }
 
   async openMembership(): Promise<void> {
@@ -196,7 +204,14 @@ class Core {
       async () => {
         for (const file of await mendMembershipFiles(paths, this.#database.sublevel('spare-files')))
           this.main.warn('a file was missing or damaged and is written again from its copy in the database', { file })
-        return openIdentity({ paths, config, store, cell: this.#cellRecord.promise, fatal: this.#fatal })
+        return openIdentity({
+          paths,
+          config,
+          store,
+          now: this.#clock.now,
+          cell: this.#cellRecord.promise,
+          fatal: this.#fatal,
+        })
       },
       async () => undefined,
     )
@@ -318,6 +333,7 @@ class Core {
         directory: resolve(this.paths.data, '../cell'),
         store: this.#database.sublevel('cell'),
         commands: COMMANDS,
+        now: this.#clock.now,
         headsOf: (peerId) => this.#network.status(peerId)?.heads,
         judge: this.#judge,
         onRecord: this.#cellRecord.resolve,
@@ -339,6 +355,7 @@ class Core {
         membership: this.membership,
         role: ROLES[this.membership.self.role].meshConsensus,
         config: this.config.mesh,
+        now: this.#clock.now,
         knowsPeers: this.#network.knowsPeers,
         directory: resolve(this.paths.data, '../mesh'),
         cell: cell?.state,
@@ -403,6 +420,7 @@ class Core {
         cell: cell && { state: cell.state, pinsetIndex: this.#pinsetIndex! },
         content,
         database: this.#database,
+        now: this.#clock.now,
         config: this.config,
         log: this.log,
         onEvent: (event) => {
@@ -418,8 +436,11 @@ class Core {
     if (cell === undefined) return
     await this.life.start('epoch content', async () => {
       const { EpochContent } = await import('./chain/epoch-content.ts')
+      const agreed = (await import('./chain/epoch-pins.ts')).agreedPins(this.#pinsetIndex!, cell.state)
       const log = this.log.forComponent('kairos:mesh')
-      return new EpochContent({ mesh: chain, content, pins: pins.operations, cell: cell.state, log })
+      const { quota_bytes, epoch_share } = this.config.content
+      const parts = { mesh: chain, content, pins: pins.operations, agreed, cell: cell.state }
+      return new EpochContent({ ...parts, budgetBytes: quota_bytes * epoch_share, log })
     })
   }
 
@@ -446,6 +467,7 @@ class Core {
     return {
       config,
       paths,
+      clock: this.#clock,
       membership,
       network: this.#network,
       coherence: this.#coherence,

@@ -13,8 +13,8 @@ export class Draft {
   tree: Tree
   /** index of the entry */
   readonly index: number
-  /** the state machine's time, Unix milliseconds */
-  readonly time: number
+  /** The state machine's time, Unix milliseconds. Only the command `time-reset` changes it. */
+  time: number
   /** how many entries the command may still add to the maps of features */
   room = 0
   readonly #written = new Map<string, Uint8Array | null>()

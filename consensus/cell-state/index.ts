@@ -39,6 +39,7 @@ export type {
 } from './records.ts'
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
+export { timeOf, timeReset, timeResetOf } from './time.ts'
 export { blocks, linksOf, load, type Block } from './tree-blocks.ts'
 export {
   del,

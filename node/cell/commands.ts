@@ -22,6 +22,7 @@ export type Request = Loose<Distribute<Command>>
 interface Conditions {
   /** @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK */
   require(version: number, type: string): Promise<void>
+  readonly now?: (() => number) | undefined
 }
 
 /** Of one node at once. */
@@ -85,7 +86,13 @@ export class Commands {
       const id = `${client}.${sequence}`
       const v = this.#table.versionOf(request.type)
       await this.#conditions?.require(v, request.type)
-      const command = { ...request, v, id, session: { client, opened, sequence }, time: Date.now() }
+      const command = {
+        ...request,
+        v,
+        id,
+        session: { client, opened, sequence },
+        time: (this.#conditions?.now ?? Date.now)(),
+      }
       const started = performance.now()
       const { result } = await this.#answer(id, this.#table.codec.encode(command), deadline - started)
       this.#onCommit(performance.now() - started)

@@ -17,6 +17,8 @@ export interface CellServiceInit {
   commands: CommandTable
   /** Of the status of a connected peer. */
   headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
+  /** The time that commands carry, Unix milliseconds; the machine's clock unless told. */
+  now?: () => number
   log: NodeLog
   judge: (peer: PeerId, verdict: Verdict) => unknown
   /** The state is agreed on from here on: admission asks it. */

@@ -262,6 +262,7 @@ export class NodeCell implements CellService {
     })
     this.#cell = cell
     this.#commands = new Commands(cell, (ms) => this.observe.onCommit?.(ms), this.#init.commands, {
+      now: this.#init.now,
       require: async (version, type) => {
         refuseAhead(this.#ownAheadMs())
         await this.#versions.require(version, type)

@@ -1,18 +1,15 @@
-import { CID } from 'multiformats/cid'
-import { pinOf } from '../../consensus/cell-state/index.ts'
-import { encode } from '../../protocols/shared/dag-cbor.ts'
+import { code as DAG_CBOR } from '@ipld/dag-cbor'
+import type { CID } from 'multiformats/cid'
 import { messageOf } from '../../protocols/shared/errors.ts'
-import { cidOf, LISTS, partsCodec } from '../../consensus/chain/index.ts'
 import type { CellState } from '../cell/types.ts'
 import type { Content } from '../content/index.ts'
 import type { Lease } from '../content/pins/index.ts'
-import type { PinOperations } from '../pins/types.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
+import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } from './epoch-pins.ts'
+import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
 import type { NodeMesh } from './service.ts'
 
-/** Epochs that are pinned together. */
-export const SEGMENT_EPOCHS = 256
 /** Epochs that may wait to become content; with more, all but the last two segments are skipped. */
 const MAX_BACKLOG = 2_048
 /** Segments that may wait until their pin is agreed on; with more, the oldest is dropped. */
@@ -23,15 +20,17 @@ const LOOK_MS = 15_000
  * so that most of them go on with the chain.
  */
 const SPREAD_MS = 6_000
-/** Old segments that are unpinned at once. */
-const MAX_REMOVED = 16
-const NAME = /^epochs (\d+)-(\d+)$/
+/** A node keeps its own copy of a segment that others hold for this many epochs, in case they still need it. */
+const SPARE_COPY_EPOCHS = 4 * SEGMENT_EPOCHS
+/** A writer that finds the store full is given this much room at a time. */
+const EVICTED_BYTES = 16 * 1_048_576
 
-export interface EpochContentInit {
+export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'> {
   mesh: Pick<NodeMesh, 'state' | 'onFinal' | 'oldest' | 'block' | 'keep'>
-  content: Pick<Content, 'put' | 'local'>
-  pins: Pick<PinOperations, 'add' | 'remove' | 'list'>
-  cell: Pick<CellState, 'tree' | 'isLeader'>
+  content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom'>
+  cell: Pick<CellState, 'isLeader'>
+  /** The most that epochs may take of this node's block store, unless all epochs are to be kept. */
+  budgetBytes: number
   log: Log
   /** as `SPREAD_MS`, for tests */
   spreadMs?: number
@@ -41,18 +40,30 @@ interface Segment {
   readonly from: number
   readonly to: number
   readonly lease: Lease
-  headers: CID[]
+  readonly headers: CID[]
+  bytes: number
+  /** A pin that the cell has agreed on once and removed since is not made again. */
+  wasPinned?: true
   root: CID | undefined
 }
 
 /**
  * Final epochs as content: header and lists of each by their CIDs, and for each 256 of them one root, which the cell's
  * leader pins. It runs after an epoch is final: a failure here does not hold up the chain.
+ *
+ * This content is a convenience, because the chain has its own store. It therefore stays within a budget, gives way to
+ * users' content, and deletes its own blocks when they are unpinned.
  */
 export class EpochContent implements Service {
   readonly name = 'epoch content'
   readonly #init: EpochContentInit
   readonly #stopped = new AbortController()
+  readonly #pins: EpochPins
+  /** The size of the pinned segments on this node when they were last listed. */
+  #pinnedBytes = 0
+  #isTrimDue = true
+  #evicting: Promise<boolean> | undefined
+  #discarding: Promise<void> = Promise.resolve()
   #next = 1
   #segment: Segment | undefined
   #unpinned: Segment[] = []
@@ -66,10 +77,20 @@ export class EpochContent implements Service {
 
   constructor(init: EpochContentInit) {
     this.#init = init
+    this.#pins = new EpochPins({ ...init, signal: this.#stopped.signal })
   }
 
   async start(): Promise<void> {
-    const { mesh } = this.#init
+    const { mesh, content, budgetBytes } = this.#init
+    content.local.onUnpinned((root) => this.#unpinnedHere(root))
+    content.yieldRoom({
+      usage: async () => {
+        const pinnedBytes = bytesOf(await this.#listed())
+        const bytes = this.#pinnedBytes + this.#leasedBytes()
+        return { bytes, pinnedBytes, budgetBytes: mesh.keep === 0 ? null : budgetBytes }
+      },
+      free: () => (this.#evicting ??= this.#evict().finally(() => (this.#evicting = undefined))),
+    })
     this.#unlisten = mesh.onFinal(() => this.#wake())
     this.#lookIn(LOOK_MS)
     this.#next = this.#first()
@@ -82,7 +103,7 @@ export class EpochContent implements Service {
     this.#unlisten()
     this.#wake()
     await this.#running
-    await this.#looking
+    await Promise.all([this.#looking, this.#evicting, this.#discarding])
     for (const { lease } of [...this.#unpinned, ...(this.#segment === undefined ? [] : [this.#segment])])
       lease.release()
   }
@@ -110,8 +131,7 @@ export class EpochContent implements Service {
       } catch (error) {
         // A full store, or one that stops: this segment is left out.
         log.warn('an epoch did not become content', { height: this.#next, reason: messageOf(error) })
-        this.#segment?.lease.release()
-        this.#segment = undefined
+        this.#abandon()
         this.#next = segmentOf(this.#next).to
       }
       this.#next += 1
@@ -123,22 +143,106 @@ export class EpochContent implements Service {
     const epoch = await mesh.block(height)
     if (epoch === undefined) throw new Error('it is no longer kept')
     const { from, to } = segmentOf(height)
-    if (height === from) this.#segment = { from, to, lease: content.local.hold(), headers: [], root: undefined }
+    if (height === from)
+      this.#segment = { from, to, lease: content.local.hold(), headers: [], bytes: 0, root: undefined }
     const segment = this.#segment
     if (segment === undefined) return
     const blocks = blocksOf(epoch)
-    await Promise.all(blocks.map(({ cid, bytes }) => content.put(cid, bytes, segment.lease)))
     segment.headers.push(blocks[0].cid)
-    if (height < to) return
+    await this.#store(segment, blocks)
+    if (height < to || this.#segment !== segment) return
     const root = rootOf(mesh.state.mesh, segment, segment.headers)
-    await content.put(root.cid, root.bytes, segment.lease)
-    this.#completed({ ...segment, root: root.cid, headers: [] })
+    await this.#store(segment, [root])
+    segment.root = root.cid
+    if (this.#segment === segment) this.#completed(segment)
+  }
+
+  async #store(segment: Segment, blocks: readonly Block[]): Promise<void> {
+    const { content, mesh, budgetBytes } = this.#init
+    segment.bytes += blocks.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
+    if (mesh.keep > 0 && this.#pinnedBytes + this.#leasedBytes() > budgetBytes) await this.#keepBudget()
+    // The header comes first, so that it leads to every block of an abandoned segment.
+    const [first, ...others] = blocks
+    const put = ({ cid, bytes }: Block): Promise<void> =>
+      content.put(cid, bytes, segment.lease, { makeRoom: mesh.keep === 0 })
+    await put(first!)
+    await Promise.all(others.map(put))
+  }
+
+  /** @throws if the segment under way cannot fit into the budget */
+  async #keepBudget(): Promise<void> {
+    const { budgetBytes } = this.#init
+    const segments = await this.#listed()
+    const excess = (): number => this.#pinnedBytes + this.#leasedBytes() - budgetBytes
+    await this.#pins.evict(oldestOf(segments, excess()))
+    await this.#listed()
+    while (excess() > 0 && this.#unpinned.length > 0) this.#drop(this.#unpinned.shift()!)
+    if (excess() > 0) throw new Error('the epochs exceed content.epoch_share of the quota')
+    await this.#discarding
+  }
+
+  /** Makes room for a user's content. @returns whether any was made */
+  async #evict(): Promise<boolean> {
+    if (this.#init.mesh.keep === 0 || this.#stopped.signal.aborted) return false
+    try {
+      const oldest = oldestOf(await this.#listed(), EVICTED_BYTES)
+      for (const segment of this.#unpinned.filter(({ root }) => oldest.some((pin) => pin.root.equals(root))))
+        this.#release(segment)
+      await this.#pins.evict(oldest)
+      if (oldest.length > 0) return true
+    } catch (error) {
+      this.#init.log.warn('pinned epochs could not make room', { reason: messageOf(error) })
+    }
+    if (this.#segment === undefined && this.#unpinned.length === 0) return false
+    this.#abandon()
+    for (const segment of this.#unpinned.splice(0)) this.#drop(segment)
+    await this.#discarding
+    return true
+  }
+
+  async #listed(): Promise<SegmentPin[]> {
+    const segments = await this.#pins.list()
+    // A segment that is still leased counts as leased.
+    const isLeased = ({ root }: SegmentPin): boolean => this.#unpinned.some((one) => root.equals(one.root))
+    this.#pinnedBytes = bytesOf(segments.filter((pin) => !isLeased(pin)))
+    return segments
+  }
+
+  #leasedBytes(): number {
+    return this.#unpinned.reduce((sum, { bytes }) => sum + bytes, this.#segment?.bytes ?? 0)
+  }
+
+  #abandon(): void {
+    if (this.#segment !== undefined) this.#drop(this.#segment)
+    this.#segment = undefined
+  }
+
+  /** Deletes the blocks of a segment, except those that a pin holds. */
+  #drop({ lease, root, headers }: Segment): void {
+    lease.release()
+    this.#inBackground(() => this.#init.content.local.discard(root === undefined ? headers : [root]))
+  }
+
+  #unpinnedHere(root: CID): void {
+    if (root.code !== DAG_CBOR) return
+    const { content } = this.#init
+    this.#inBackground(async () => {
+      if (isSegmentRoot(await content.stored(root))) await content.local.discard([root])
+    })
+  }
+
+  #inBackground(work: () => Promise<void>): void {
+    if (this.#stopped.signal.aborted) return
+    this.#discarding = this.#discarding.then(work).catch((error: unknown) => {
+      this.#init.log.debug('the blocks of old epochs are left to the next gc', { reason: messageOf(error) })
+    })
   }
 
   #completed(segment: Segment): void {
     this.#segment = undefined
     this.#unpinned.push(segment)
-    if (this.#unpinned.length > MAX_UNPINNED) this.#unpinned.shift()?.lease.release()
+    if (this.#unpinned.length > MAX_UNPINNED) this.#drop(this.#unpinned.shift()!)
+    this.#isTrimDue = true
     // Of a node that catches up: too many would wait.
     if (this.#isSpreading) return this.#look()
     this.#isSpreading = true
@@ -156,8 +260,7 @@ export class EpochContent implements Service {
   }
 
   #skip(): void {
-    this.#segment?.lease.release()
-    this.#segment = undefined
+    this.#abandon()
     this.#next = this.#first()
   }
 
@@ -168,62 +271,35 @@ export class EpochContent implements Service {
   }
 
   async #pin(): Promise<void> {
-    const { cell, pins } = this.#init
+    const { cell, mesh, agreed } = this.#init
     for (const segment of this.#unpinned) {
-      const cid = segment.root!.toString()
-      if (pinOf(cell.tree, cid) !== undefined) this.#settled(segment)
-      else if (cell.isLeader) {
-        const name = `epochs ${segment.from}-${segment.to}`
-        await pins.add(cid, { name, metadata: { kind: 'epochs' } }, this.#stopped.signal)
-        await this.#giveUp(segment.to)
+      if (agreed.nameOf(segment.root!.toString()) === undefined) {
+        if (cell.isLeader && !segment.wasPinned) await this.#pins.add(segment.root!, segment)
+        else if (!segment.wasPinned) continue
       }
+      segment.wasPinned = true
+      // The blocks are kept for one more segment, while the holders take them over.
+      if (segment.to + SEGMENT_EPOCHS <= mesh.state.height) this.#release(segment)
     }
+    if (this.#isTrimDue) await this.#trim()
   }
 
-  /** Its pin is agreed on. The blocks are kept for one more segment, while the holders take them over. */
-  #settled(segment: Segment): void {
-    if (segment.to + SEGMENT_EPOCHS > this.#init.mesh.state.height) return
-    segment.lease.release()
+  #release(segment: Segment): void {
+    if (!this.#unpinned.includes(segment)) return
     this.#unpinned = this.#unpinned.filter((one) => one !== segment)
+    if (this.#init.agreed.nameOf(segment.root!.toString()) === undefined) return this.#drop(segment)
+    segment.lease.release()
+    this.#pinnedBytes += segment.bytes
   }
 
-  /** Unpins segments that are older than the epochs that are kept, some at a time. */
-  async #giveUp(height: number): Promise<void> {
-    const { mesh, pins } = this.#init
-    if (mesh.keep === 0) return
-    const { signal } = this.#stopped
-    const page = { order: 'created' as const, limit: MAX_REMOVED }
-    const found = await pins.list({ name: 'epochs ', metadata: { kind: 'epochs' } }, page, signal)
-    for (const { name, cid } of found.pins) {
-      const to = Number(NAME.exec(name)?.[2] ?? Infinity)
-      if (to < height - mesh.keep) await pins.remove(cid, signal)
-    }
+  /** Unpins the segments that are older than the epochs that are kept, and deletes copies that others hold. */
+  async #trim(): Promise<void> {
+    const { mesh, cell, content } = this.#init
+    const { height } = mesh.state
+    const segments = await this.#listed()
+    const spare = segments.filter(({ to, bytes }) => bytes === undefined && to < height - SPARE_COPY_EPOCHS)
+    await content.local.discard(spare.map(({ root }) => root))
+    if (cell.isLeader && mesh.keep > 0) await this.#pins.remove(segments.filter(({ to }) => to < height - mesh.keep))
+    this.#isTrimDue = false
   }
-}
-
-interface Block {
-  readonly cid: CID
-  readonly bytes: Uint8Array
-}
-
-/** @returns heights of the segment that holds an epoch */
-export function segmentOf(height: number): { from: number; to: number } {
-  const from = height - ((height - 1) % SEGMENT_EPOCHS)
-  return { from, to: from + SEGMENT_EPOCHS - 1 }
-}
-
-/** @returns the header of an encoded epoch and the lists that it links to, header first; a list that comes twice once */
-export function blocksOf(epoch: Uint8Array): [header: Block, ...lists: Block[]] {
-  const parts = partsCodec.decode(epoch)
-  const lists = new Map(LISTS.map((name) => blockOf(parts[name])).map((block) => [block.cid.toString(), block]))
-  return [blockOf(parts.header), ...lists.values()]
-}
-
-/** The root of a segment: who pins it pins its epochs. The same bytes on every node. */
-export function rootOf(mesh: Uint8Array, { from, to }: { from: number; to: number }, headers: readonly CID[]): Block {
-  return blockOf(encode({ v: 1, mesh, from, to, epochs: headers }))
-}
-
-function blockOf(bytes: Uint8Array): Block {
-  return { cid: CID.decode(cidOf(bytes)), bytes }
 }

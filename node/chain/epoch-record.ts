@@ -31,6 +31,7 @@ export interface EpochRecordInit {
   mesh: Uint8Array
   peerId: string
   keep: number
+  now: () => number
   isValidator: boolean
   ports: EpochPorts
   fetchReports: ApplicationInit['fetchReports']
@@ -119,7 +120,7 @@ export class EpochRecord {
   #applicationAt(at: Place): EpochApplication {
     const { ports, fetchReports } = this.#init
     const onFinal: OnFinal = (final, state) => this.#tell(final, state)
-    return new EpochApplication({ ...at, ports, fetchReports, store: this.#epochStore(), now: Date.now, onFinal })
+    return new EpochApplication({ ...at, ports, fetchReports, store: this.#epochStore(), now: this.#init.now, onFinal })
   }
 
   #epochStore(): EpochStore {

@@ -78,6 +78,7 @@ export class NodeMesh implements MeshService {
       mesh: this.#mesh,
       peerId: libp2p.peerId.toString(),
       keep: this.keep,
+      now: this.#init.now,
       isValidator: role === 'validator',
       ports: this.#ports,
       fetchReports: (epoch, missing, signal) => this.#reports.fetch(epoch, missing, signal),

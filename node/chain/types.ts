@@ -92,6 +92,8 @@ export interface MeshServiceInit {
   membership: Membership
   role: RoleServices['meshConsensus']
   config: Config['mesh']
+  /** The time that this validator proposes for epochs, Unix milliseconds. */
+  now: () => number
   /** Whether this node has addresses of others, remembered or configured. */
   knowsPeers: boolean
   /** `mesh` beside the node's database */

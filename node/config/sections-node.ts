@@ -111,6 +111,12 @@ export const content = z
   .strictObject({
     path: z.string().min(1).exactOptional().describe('Directory of the blocks; by default `blocks` in storage.path.'),
     quota_bytes: count(10_737_418_240, 0, Number.MAX_SAFE_INTEGER, 'Most bytes of blocks kept.'),
+    epoch_share: z
+      .number()
+      .min(0)
+      .max(1)
+      .default(0.1)
+      .describe('Share of the quota for the epochs that a full node pins by itself; no limit with mesh.keep_epochs 0.'),
     max_block_bytes: count(MAX_BLOCK_BYTES, 1024, MAX_BLOCK_BYTES, 'Largest block accepted.'),
   })
   .prefault({})

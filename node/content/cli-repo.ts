@@ -39,12 +39,30 @@ function registerVerify(repo: Command, io: Io): void {
   examples(command, 'kairos repo verify --repair')
 }
 
-function statText({ blocks, usedBytes, quotaBytes, freeBytes, pins, path }: RepoStatDocument): string {
+function statText({ blocks, usedBytes, quotaBytes, freeBytes, pins, path, uses, beside }: RepoStatDocument): string {
   return list([
     ['blocks', String(blocks)],
     ['used', [`${humanSize(usedBytes)} of ${humanSize(quotaBytes)}`, percent(usedBytes, quotaBytes)].join(', ')],
+    ...usesRows(uses),
     ['free for pins', `${humanSize(freeBytes)}, with what gc would free`],
     ['pins', `${pins.pinned} pinned, ${pins.pinning} on the way, ${pins.failed} failed`],
     ['path', path],
+    ...besideRows(beside),
   ])
+}
+
+function usesRows(uses: RepoStatDocument['uses']): [string, string][] {
+  if (uses === undefined) return []
+  const budget = uses.epochBudgetBytes === null ? '' : `, of a budget of ${humanSize(uses.epochBudgetBytes)}`
+  return [
+    ['  by pins', humanSize(uses.pinBytes)],
+    ['  by epochs', `${humanSize(uses.epochBytes)}${budget}`],
+    ['  not pinned', humanSize(uses.unpinnedBytes)],
+  ]
+}
+
+function besideRows(beside: RepoStatDocument['beside']): [string, string][] {
+  if (beside === undefined) return []
+  const sizes = Object.entries(beside).map(([name, bytes]) => `${name.replace('Bytes', '')} ${humanSize(bytes)}`)
+  return [['outside the quota', sizes.join(', ')]]
 }

@@ -17,6 +17,7 @@ import type {
   OriginOptions,
   RepoOperations,
   WalkEntry,
+  YieldingContent,
 } from './types.ts'
 import type { AddRow, LsRow, StatDocument } from './schemas.ts'
 import { addEntries } from './add.ts'
@@ -53,6 +54,7 @@ class ContentService implements Content {
   #blocks: BlockService | undefined
   #exchange: BlockExchange | undefined
   #fetcher: Fetcher | undefined
+  #yielding: YieldingContent | undefined
   #names: NameResolver | undefined
 
   constructor(init: ContentInit) {
@@ -62,6 +64,7 @@ class ContentService implements Content {
       path: init.blocksPath,
       quotaBytes: init.limits.quotaBytes,
       maxBlockBytes,
+      makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
       onStored: (cid) => {
         this.local.stored(cid)
         this.#exchange?.announce(cid)
@@ -90,6 +93,7 @@ class ContentService implements Content {
       path: init.blocksPath,
       quotaBytes: init.limits.quotaBytes,
       fetch: () => this.fetching({ isRemote: true }),
+      epochs: async () => this.#yielding?.usage(),
     })
   }
 
@@ -194,10 +198,14 @@ class ContentService implements Content {
     if (last !== undefined) this.#init.provide?.(last)
   }
 
-  async put(cid: CID, bytes: Uint8Array, lease: Lease): Promise<void> {
+  async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void> {
     this.#running()
     await lease.add(cid)
-    await this.#store.put(cid, bytes)
+    await this.#store.put(cid, bytes, options)
+  }
+
+  yieldRoom(content: YieldingContent): void {
+    this.#yielding = content
   }
 
   async resolve(path: string, signal: AbortSignal): Promise<CID> {

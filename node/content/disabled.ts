@@ -22,6 +22,7 @@ export const NO_CONTENT: Content = {
   has: async () => false,
   put: refuse,
   resolve: refuse,
+  yieldRoom: () => undefined,
   useNames: () => undefined,
   fetch: refuse,
   stored: refuse,

@@ -4,12 +4,14 @@ import { CAR_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import type { PinOptions } from '../pins/schemas.ts'
 import * as route from './routes.ts'
+import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
 import { writeTar, type TarEntry } from './tar/write.ts'
 import type { AddEntry, PinningAddOptions, WalkEntry } from './types.ts'
 
 /** What a node answers about content, and about its block store. */
-export function create({ operations: { content, repo } }: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature {
+  const { content, repo } = node.operations
   return {
     handlers: [
       serve(route.addContent, (call) => content.add(entriesOf(call), addOptionsOf(call), call.signal)),
@@ -20,10 +22,11 @@ export function create({ operations: { content, repo } }: NodeContext): RunningF
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
       serve(route.statContent, ({ params, signal }) => content.stat(params.path, signal)),
-      serve(route.showRepo, () => repo.stat()),
+      serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await besideQuota(node.paths) })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
       serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
     ],
+    checks: () => checkGrowth(node),
   }
 }
 

@@ -1,4 +1,4 @@
-import type { RepoOperations } from './types.ts'
+import type { RepoOperations, YieldingContent } from './types.ts'
 import type { BlockStore } from './blocks/index.ts'
 import type { GetBlock } from './dag.ts'
 import type { LocalPins } from './pins/index.ts'
@@ -10,15 +10,23 @@ export interface RepoInit {
   quotaBytes: number
   /** A way to get blocks that does not read the store. */
   fetch: () => GetBlock
+  /** Undefined on a node that pins no epochs. */
+  epochs?: () => Promise<Awaited<ReturnType<YieldingContent['usage']>> | undefined>
 }
 
 /** What a node keeps on its disk, for its operator. */
-export function createRepo({ store, pins, path, quotaBytes, fetch }: RepoInit): RepoOperations {
+export function createRepo({ store, pins, path, quotaBytes, fetch, epochs }: RepoInit): RepoOperations {
   return {
     async stat() {
       const [blocks, usedBytes, held] = await Promise.all([store.count(), store.usedBytes(), pins.stat()])
       const freeBytes = Math.max(0, quotaBytes - held.bytes)
-      return { blocks, usedBytes, quotaBytes, pins: held.pins, freeBytes, path }
+      const own = await epochs?.()
+      // Segments share a few blocks, and the newest one is not pinned yet, so the shares are close estimates.
+      const epochBytes = Math.min(usedBytes, own?.bytes ?? 0)
+      const pinBytes = Math.min(usedBytes - epochBytes, Math.max(0, held.bytes - (own?.pinnedBytes ?? 0)))
+      const unpinnedBytes = usedBytes - epochBytes - pinBytes
+      const uses = { pinBytes, epochBytes, epochBudgetBytes: own?.budgetBytes ?? null, unpinnedBytes }
+      return { blocks, usedBytes, quotaBytes, pins: held.pins, freeBytes, path, uses }
     },
     gc: (signal) => pins.gc(signal),
     async *verify({ repair }, signal) {

@@ -42,6 +42,19 @@ export const repoStatDocument = z
     pins: z.object({ pinned: count, pinning: count, failed: count }),
     freeBytes: bytes.describe('Free for pins, with what gc would free'),
     path: z.string(),
+    uses: z
+      .object({
+        pinBytes: bytes.describe('Held by pins other than those of epochs'),
+        epochBytes: bytes.describe('Epochs that the node keeps as content by itself'),
+        epochBudgetBytes: bytes.nullable().describe('The most that these may take; null without a limit'),
+        unpinnedBytes: bytes.describe('Held by no pin; removed when a writer needs the room'),
+      })
+      .exactOptional()
+      .describe('Who uses `usedBytes`; earlier releases do not tell'),
+    beside: z
+      .object({ chainBytes: bytes, cellBytes: bytes, journalBytes: bytes, databaseBytes: bytes })
+      .exactOptional()
+      .describe('The other stores of the node, which do not count towards the quota'),
   })
   .meta({ id: 'RepoStatDocument' })
 export type RepoStatDocument = z.output<typeof repoStatDocument>

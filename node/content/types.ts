@@ -55,6 +55,14 @@ export interface AddHooks {
 
 export type NameResolver = (path: string, signal: AbortSignal) => Promise<string>
 
+/** Content that the node pins by itself: its epochs. */
+export interface YieldingContent {
+  /** `pinnedBytes` is the part of `bytes` that pins hold. `budgetBytes` is null where all of it is to be kept. */
+  usage(): Promise<{ bytes: number; pinnedBytes: number; budgetBytes: number | null }>
+  /** @returns whether some of it has left the store */
+  free(): Promise<boolean>
+}
+
 export interface Content extends Service, ContentOperations {
   /** What is pinned on this node. */
   readonly local: LocalPins
@@ -66,7 +74,9 @@ export interface Content extends Service, ContentOperations {
     hooks?: AddHooks,
   ): AsyncGenerator<AddRow>
   /** A block that was made here; durable, and held by the lease, when it resolves. @throws {CodedError} E_QUOTA */
-  put(cid: CID, bytes: Uint8Array, lease: Lease): Promise<void>
+  put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void>
+  /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
+  yieldRoom(content: YieldingContent): void
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /** Whoever knows names of content says here how `@NAME[/path]` becomes `CID[/path]`. */

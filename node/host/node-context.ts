@@ -1,6 +1,7 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { AttestingState, CellService } from '../cell/types.ts'
+import type { NodeClock } from '../clock/node-clock.ts'
 import type { History } from '../coherence/history.ts'
 import type { ReportPool } from '../coherence/reports.ts'
 import type { CoherenceService } from '../coherence/service.ts'
@@ -24,6 +25,7 @@ import type { Metrics } from '../telemetry/metrics.ts'
 export interface Parts {
   config: Config
   paths: Paths
+  clock: NodeClock
   membership: Membership
   network: Network
   coherence: CoherenceService

@@ -194,14 +194,15 @@ export class RunningJournal {
     this.#generation = generation
     this.#sizeAtStart = store.size
     const keptFrom = this.#keptFrom
-    this.#journal = new Journal({ store, privateKey, origin, now: Date.now, keptFrom, onFatal: fatal })
+    this.#journal = new Journal({ store, privateKey, origin, now: this.#node.clock.now, keptFrom, onFatal: fatal })
     const asked = this.#config.witnesses.map(({ key }) => key)
     const signed = this.#database.sublevel(`cosigned-${generation}`)
     this.#cosignatures = await Cosignatures.open(signed, this.#journal, asked)
     this.#announced = undefined
   }
 
-  readonly #keptFrom = (): number => (this.#config.keep_s === 0 ? 0 : Date.now() - this.#config.keep_s * 1000)
+  readonly #keptFrom = (): number =>
+    this.#config.keep_s === 0 ? 0 : this.#node.clock.now() - this.#config.keep_s * 1000
 
   async #startCopies(copies: 'cell' | 'mesh'): Promise<void> {
     const { network, membership, privateKey, judge, log } = this.#node

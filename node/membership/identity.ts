@@ -15,6 +15,7 @@ export interface IdentityInit {
   paths: Paths
   config: Config
   store: Sublevel
+  now: () => number
   /** Asked in roles that take part in a cell. */
   cell: Promise<CellRecord>
   fatal: (error: unknown) => void
@@ -25,7 +26,7 @@ export interface IdentityInit {
  *
  * @throws {CodedError} E_CONFIG_INVALID for another place than that; whatever key and membership files fail with
  */
-export async function openIdentity({ paths, config, store, cell, fatal }: IdentityInit): Promise<{
+export async function openIdentity({ paths, config, store, now, cell, fatal }: IdentityInit): Promise<{
   privateKey: Ed25519PrivateKey
   membership: Membership
 }> {
@@ -35,6 +36,7 @@ export async function openIdentity({ paths, config, store, cell, fatal }: Identi
     ...(await requireMembership(paths)),
     name: config.name,
     store,
+    now,
     fatal,
     revocations: await MeshRevocations.open(store),
     ...(ROLES[config.node.role].cellConsensus === 'voter' ? { cell } : {}),

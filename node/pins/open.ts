@@ -41,6 +41,8 @@ export interface PinsInit {
   content: Content
   database: Pick<Database, 'sublevel'>
   config: Pick<Config, 'pins'>
+  /** The time by which pins expire, Unix milliseconds. */
+  now: () => number
   log: NodeLog
   onEvent: (event: PinEvent) => void
   onAudit: (result: AuditResult) => void
@@ -94,6 +96,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     claims: (cid, peerId, signal) => claims(mesh, { cid, peerId, signal }),
   })
   const pins = new NodePins({
+    now: init.now,
     cell,
     mesh,
     content,
@@ -187,6 +190,7 @@ function ownOf(init: PinsInit): OwnPins {
   const { content, database, onEvent } = init
   const log = init.log.forComponent('kairos:pins')
   return new OwnPins({
+    now: init.now,
     mesh: meshOf(init),
     content,
     local: content.local,

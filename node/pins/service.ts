@@ -51,6 +51,8 @@ export interface NodePinsInit {
   policy: RepairPolicy
   /** Bytes for blocks on this node. */
   measure: () => Promise<{ freeBytes: number; totalBytes: number }>
+  /** The time by which pins expire; the machine's clock unless told. */
+  now?: () => number
   log: Log
   onEvent?: (event: PinEvent) => void
 }
@@ -331,9 +333,9 @@ export class NodePins implements PinOperations, Service {
   }
 
   async #expire(): Promise<void> {
-    const { cell, pinsetIndex } = this.#init
+    const { cell, pinsetIndex, now = Date.now } = this.#init
     for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++)
-      if ((await expirePins(cell, pinsetIndex, Date.now())) === 0) return
+      if ((await expirePins(cell, pinsetIndex, now())) === 0) return
   }
 
   async #repair(signal: AbortSignal): Promise<void> {

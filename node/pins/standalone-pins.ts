@@ -46,6 +46,8 @@ export interface OwnPinsInit {
   local: LocalPins
   /** Of these pins alone. */
   store: Sublevel
+  /** The time by which pins expire; the machine's clock unless told. */
+  now?: () => number
   log: Log
   onEvent?: (event: PinEvent) => void
 }
@@ -279,7 +281,7 @@ export class OwnPins implements PinOperations, Service {
 
   async #expire(): Promise<void> {
     for await (const [cid, { expires }] of this.#all()) {
-      if (expires !== null && expires <= Date.now()) await this.#drop(cid)
+      if (expires !== null && expires <= (this.#init.now ?? Date.now)()) await this.#drop(cid)
     }
   }
 

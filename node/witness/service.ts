@@ -31,7 +31,7 @@ export function create(node: NodeContext, config: WitnessConfig): RunningFeature
       // The journal notes it: so what this node signed is signed itself.
       const tell: LogsInit['tell'] = (event) => events.publish('log', event)
       const rows = node.store('witness')
-      logs = await WitnessedLogs.open({ keys: keysOf(config), own, sign, rows, now: Date.now, tell })
+      logs = await WitnessedLogs.open({ keys: keysOf(config), own, sign, rows, now: node.clock.now, tell })
     },
     handlers: [
       serve(route.listLogs, async function* () {

@@ -26,6 +26,8 @@ export interface BlockStoreInit {
   path: string
   /** Bytes of blocks, ≥ 0. */
   quotaBytes: number
+  /** Called when a block does not fit into the quota. @returns whether there is more room now */
+  makeRoom?: () => Promise<boolean>
   /** Of new ones; ≤ 2 MiB. */
   maxBlockBytes: number
   /** Called once a new block can be read, not before. */

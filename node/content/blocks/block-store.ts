@@ -8,6 +8,7 @@ import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
 import { tooLarge } from './refusals.ts'
+import { withRoom } from './with-room.ts'
 import type { Row } from './row.ts'
 import { BlockStorage, type BlockStoreInit } from './block-storage.ts'
 
@@ -96,18 +97,19 @@ export class BlockStore implements Blockstore {
   }
 
   /**
-   * Resolves when the block survives a power cut.
+   * Resolves when the block survives a power cut. A full store first makes room, unless `makeRoom` is false.
    *
    * @throws {CodedError} E_BLOCK_TOO_LARGE, E_QUOTA, E_HASH_UNSUPPORTED, E_DISK_FULL, E_STORAGE_*
    */
-  async put(cid: CID, value: Bytes, options?: AbortOptions): Promise<CID> {
+  async put(cid: CID, value: Bytes, options?: AbortOptions & { makeRoom?: boolean }): Promise<CID> {
     options?.signal?.throwIfAborted()
     const bytes = value instanceof Uint8Array ? value : await collect(value)
     const { maxBlockBytes } = this.#init
     if (bytes.byteLength > maxBlockBytes) throw tooLarge(cid, bytes.byteLength, maxBlockBytes)
     if (isIdentity(cid)) return cid
     requireCheckable(cid)
-    await this.#inOrder(bytes.byteLength, () => this.#shelf.put(cid, bytes))
+    const makeRoom = options?.makeRoom === false ? undefined : this.#init.makeRoom
+    await withRoom(() => this.#inOrder(bytes.byteLength, () => this.#shelf.put(cid, bytes)), makeRoom, options?.signal)
     return cid
   }
 

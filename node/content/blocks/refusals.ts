@@ -9,7 +9,7 @@ export function tooLarge(cid: CID, bytes: number, maxBytes: number): CodedError 
 
 export function overQuota(used: number, quota: number): CodedError {
   return new CodedError('E_QUOTA', `the block store is full: ${used} of ${quota} bytes are used`, {
-    hint: 'raise content.quota_bytes in the configuration, or free space with `kairos repo gc`',
+    hint: 'raise content.quota_bytes, or unpin something; `kairos repo stat` shows what takes the space',
   })
 }
 

@@ -69,29 +69,39 @@ export class Sparing {
   }
 
   async #lease(root: CID): Promise<void> {
-    const { store, lease, signal } = this.#init
-    const seen = new Set<string>()
-    const waiting = [root]
-    for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
-      signal.throwIfAborted()
+    const { lease } = this.#init
+    for await (const cid of storedBlocks(root, this.#init)) {
       // Memory is bounded for every DAG.
       if (lease.isOfAll()) return
-      const name = keyOf(cid.multihash.bytes)
-      if (seen.has(name) || !(await store.has(cid))) continue
-      seen.add(name)
       await lease.add(cid)
-      if (!isLeaf(cid)) waiting.push(...(await this.#linksOf(cid)))
     }
   }
+}
 
-  async #linksOf(cid: CID): Promise<CID[]> {
-    const parts: Uint8Array[] = []
-    try {
-      for await (const part of this.#init.store.get(cid)) parts.push(part)
-      return linksOf(cid, Buffer.concat(parts))
-    } catch (error) {
-      if (NO_LINKS.test(codeOf(error))) return []
-      throw error
-    }
+/** Yields each block below a root that is in the store once, parents before their children. */
+export async function* storedBlocks(
+  root: CID,
+  { store, signal }: Pick<SparingInit, 'store' | 'signal'>,
+): AsyncGenerator<CID> {
+  const seen = new Set<string>()
+  const waiting = [root]
+  for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
+    signal.throwIfAborted()
+    const name = keyOf(cid.multihash.bytes)
+    if (seen.has(name) || !(await store.has(cid))) continue
+    seen.add(name)
+    yield cid
+    if (!isLeaf(cid)) waiting.push(...(await storedLinks(cid, store)))
+  }
+}
+
+async function storedLinks(cid: CID, store: SparingInit['store']): Promise<CID[]> {
+  const parts: Uint8Array[] = []
+  try {
+    for await (const part of store.get(cid)) parts.push(part)
+    return linksOf(cid, Buffer.concat(parts))
+  } catch (error) {
+    if (NO_LINKS.test(codeOf(error))) return []
+    throw error
   }
 }

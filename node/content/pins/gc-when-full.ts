@@ -3,10 +3,11 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { GcRow } from '../schemas.ts'
 import type { PinStore } from './types.ts'
 
-/** Pins that wait for room go on after so many bytes, while the sweep goes on, too. */
+/** Writers that wait for room go on after so many bytes, while the sweep goes on, too. */
 const ENOUGH_BYTES = 16 * 1_048_576
-/** After a sweep that found nothing. */
-const AGAIN_MS = 60_000
+/** After a sweep that found nothing, the next one waits this many times as long, but a minute at most. */
+const REST_FACTOR = 4
+const MAX_REST_MS = 60_000
 /** While an operator's own sweep runs. */
 const RUNNING_MS = 500
 
@@ -15,10 +16,11 @@ export interface GcWhenFullInit {
   store: Pick<PinStore, 'usedBytes'>
   /** Of what pins hold. */
   stat: () => Promise<{ bytes: number }>
-  now: () => number
+  /** Aborts when the store closes. */
+  signal: () => AbortSignal
 }
 
-/** One sweep at a time for all pins that find the store full: what is pinned comes before what nothing holds. */
+/** Runs one sweep at a time for all writers that find the store full. It removes only what nothing holds. */
 export class GcWhenFull {
   readonly #init: GcWhenFullInit
   #running: Promise<void> | undefined
@@ -32,7 +34,7 @@ export class GcWhenFull {
   /** @returns whether there is more room now */
   async makeRoom(): Promise<boolean> {
     if (this.#running === undefined) {
-      if (this.#init.now() < this.#notBefore || !(await this.#isWorthIt())) return false
+      if (!(await this.#isWorthIt())) return false
       this.#running ??= this.#sweep()
     }
     return this.#progress.promise
@@ -52,7 +54,10 @@ export class GcWhenFull {
   async #sweep(): Promise<void> {
     let told = 0
     let freed = 0
+    let begun = 0
     try {
+      await rest(Math.max(0, this.#notBefore - performance.now()), undefined, { signal: this.#init.signal() })
+      begun = performance.now()
       for await (const row of this.#init.gc()) {
         freed = row.freedBytes
         if (freed - told < ENOUGH_BYTES) continue
@@ -66,7 +71,8 @@ export class GcWhenFull {
         return this.#end(true)
       }
     }
-    if (freed === 0) this.#notBefore = this.#init.now() + AGAIN_MS
+    const now = performance.now()
+    if (freed === 0) this.#notBefore = now + Math.min(MAX_REST_MS, REST_FACTOR * (now - begun))
     this.#end(freed > told)
   }
 

@@ -1,4 +1,5 @@
 import { setTimeout as rest } from 'node:timers/promises'
+import type { CID } from 'multiformats/cid'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { GcRow } from '../schemas.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
@@ -58,7 +59,10 @@ function bytesOf(blocks: readonly Listed[]): number {
 }
 
 /** @returns those that were free, and are gone */
-async function take(blocks: readonly Listed[], { sublevel, leases, sparing, store }: GcInit): Promise<Listed[]> {
+export async function take<Block extends { cid: CID }>(
+  blocks: readonly Block[],
+  { sublevel, leases, sparing, store }: GcInit,
+): Promise<Block[]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     await sparing.update()
     const gone = await leases.closed(blocks, async (free) => {

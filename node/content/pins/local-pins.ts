@@ -4,6 +4,7 @@ import { keyOf } from '../../../protocols/shared/key-of.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import { MAX_DAG_DEPTH, MAX_DAG_LINKS } from './constants.ts'
+import { discard } from './discard.ts'
 import { ExpectedRoots, Sparing } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
 import { Leases } from './leases.ts'
@@ -57,6 +58,7 @@ class PinIndex implements LocalPins {
   readonly #lost: LostBlockScan
   #onLost: (root: CID) => void = () => {}
   #isKnown: (() => Promise<void>) | undefined
+  #onUnpinned: (root: CID) => void = () => {}
   #young: Lease | undefined
   #closing = AbortSignal.abort()
   #close: (reason: Error) => void = () => {}
@@ -69,7 +71,12 @@ class PinIndex implements LocalPins {
     this.#limits = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
     const [store, now] = [init.store, this.#now]
-    this.#sweeps = new GcWhenFull({ store, now, stat: () => this.stat(), gc: () => this.gc(this.#closing) })
+    this.#sweeps = new GcWhenFull({
+      store,
+      signal: () => this.#closing,
+      stat: () => this.stat(),
+      gc: () => this.gc(this.#closing),
+    })
     const parts = { sublevel: init.sublevel, ledger: this.#ledger, turns: this.#turns, store, now }
     this.#lost = new LostBlockScan({ ...parts, onLost: (root) => this.#onLost(root) })
   }
@@ -105,6 +112,7 @@ class PinIndex implements LocalPins {
       await this.#ledger.run((tx) => steps.leave(tx, cid.bytes))
       await this.#dropRows(cid.bytes)
       this.#settled(cid, false)
+      this.#onUnpinned(cid)
     })
   }
 
@@ -166,6 +174,23 @@ class PinIndex implements LocalPins {
 
   onLost(listener: (root: CID) => void): void {
     this.#onLost = listener
+  }
+
+  onUnpinned(listener: (root: CID) => void): void {
+    this.#onUnpinned = listener
+  }
+
+  makeRoom(): Promise<boolean> {
+    return this.#sweeps.makeRoom()
+  }
+
+  async discard(roots: readonly CID[]): Promise<void> {
+    if (roots.length === 0) return
+    this.#checkOpen()
+    const [store, sublevel, leases, signal] = [this.#store, this.#sublevel, this.#leases, this.#closing]
+    const lease = leases.hold()
+    const sparing = new Sparing({ expected: this.#expected, store, lease, signal })
+    await discard(roots, { store, sublevel, leases, sparing, signal }).finally(() => lease.release())
   }
 
   async *gc(signal: AbortSignal): AsyncGenerator<GcRow> {
@@ -254,7 +279,6 @@ class PinIndex implements LocalPins {
     return {
       ...parts,
       room: this.#room,
-      sweeps: this.#sweeps,
       limits,
       get,
       signal,

@@ -118,6 +118,12 @@ export interface LocalPins {
   guardGc(isKnown: () => Promise<void>): void
   /** Told of each pin that is not whole any more, and `failed`: pinned again, it fetches what it lacks. */
   onLost(listener: (root: CID) => void): void
+  /** Told of each root after this node has unpinned it. */
+  onUnpinned(listener: (root: CID) => void): void
+  /** Removes blocks that nothing holds, for a writer that found the store full. @returns whether there is more room */
+  makeRoom(): Promise<boolean>
+  /** Removes the blocks below these roots that nothing holds, and no others. */
+  discard(roots: readonly CID[]): Promise<void>
   /** @throws {CodedError} E_GC_RUNNING */
   gc(signal: AbortSignal): AsyncGenerator<GcRow>
   /** Of one pin, or of the whole store and all that is held; what is found missing is as `damaged`. @throws {CodedError} E_PIN_UNKNOWN */

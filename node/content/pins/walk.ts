@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import type { GetBlock } from '../dag.ts'
@@ -21,7 +21,6 @@ import { checkWalkable, isLeaf, linksOf, statedBytes } from './links.ts'
 import { asV1, decodeVarints, memberKey, wantedKey, type PinRecord } from './records.ts'
 import type { Place, MemoryBudget } from './memory-budget.ts'
 import { hold, holdReads } from './index-transactions.ts'
-import type { GcWhenFull } from './gc-when-full.ts'
 import type { PinStore } from './types.ts'
 
 export interface WalkLimits {
@@ -41,7 +40,6 @@ export interface WalkInit {
   now: () => number
   /** Of all walks. */
   room: MemoryBudget
-  sweeps: GcWhenFull
   /** How large the next block is likely to be; as large as any can be when absent. */
   blockBytes?: () => number
   /** With the block that is under way for longest. */
@@ -70,20 +68,12 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
   }
 }
 
-/** Where the store is full, what nothing holds makes room. */
 async function storedBlock(cid: CID, place: Place, init: WalkInit): Promise<Uint8Array> {
-  for (;;) {
-    try {
-      const bytes = await init.get(cid, init.signal)
-      place.resize(bytes.byteLength)
-      // Also for one that `get` found here: only `put` says that it is durable.
-      await init.store.put(cid, bytes)
-      return bytes
-    } catch (error) {
-      if (codeOf(error) !== 'E_QUOTA' || !(await init.sweeps.makeRoom())) throw error
-      init.signal.throwIfAborted()
-    }
-  }
+  const bytes = await init.get(cid, init.signal)
+  place.resize(bytes.byteLength)
+  // Also for one that `get` found here: only `put` says that it is durable.
+  await init.store.put(cid, bytes)
+  return bytes
 }
 
 interface HeldLinks {

@@ -207,7 +207,8 @@ describe('content between nodes', () => {
     const small = await start({ limits: { quotaBytes: 5 * MIB } })
     await connect(small.libp2p, holder.libp2p)
     const [row] = await addFiles(holder, [{ path: 'file', bytes: randomBytes(10 * MIB) }])
-    expect(await codeThrown(() => bytesOf(small.content.cat(row!.cid, {}, signal)))).to.equal('E_QUOTA')
+    // A read makes room by dropping the blocks that it has passed on.
+    expect((await bytesOf(small.content.cat(row!.cid, {}, signal))).byteLength).to.equal(row!.size)
     expect((await small.content.usage()).usedBytes).to.be.at.most(5 * MIB)
     expect(await codeThrown(() => addFiles(small, [{ path: 'x', bytes: randomBytes(6 * MIB) }]))).to.equal('E_QUOTA')
   })

@@ -3,7 +3,8 @@ import { decode } from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState } from '../../../consensus/chain/index.ts'
 import { partsCodec } from '../../../consensus/chain/index.ts'
-import { EpochContent, blocksOf, rootOf, segmentOf, type EpochContentInit } from '../../../node/chain/epoch-content.ts'
+import { EpochContent, type EpochContentInit } from '../../../node/chain/epoch-content.ts'
+import { blocksOf, rootOf, segmentOf } from '../../../node/chain/epoch-segments.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 import { bytes, valueOf } from './mesh-directory.ts'
 
@@ -69,20 +70,20 @@ describe('epochs as content', () => {
         },
         block: async (at: number) => (at >= oldest && at <= height ? blockAt(at) : undefined),
       },
-      content: { put, local: { hold } },
+      content: { put, yieldRoom() {}, local: { hold, onUnpinned() {}, async discard() {}, async get() {} } },
+      budgetBytes: Infinity,
+      agreed: { epochs: () => [...pinned.keys()].map((cid) => ({ cid })), nameOf: (cid) => pinned.get(cid) },
       pins: {
         add: async (cid: string, { name }: { name: string }) => void pinned.set(cid, name),
         remove: async (cid: string) => {
           removed.push(pinned.get(cid)!)
           pinned.delete(cid)
         },
-        list: async () => ({ pins: [...pinned].map(([cid, name]) => ({ cid, name })), next: null }),
       },
       cell: {
         get isLeader() {
           return isLeader
         },
-        tree: { get: () => undefined },
       },
       get spreadMs() {
         return spreadMs
@@ -161,16 +162,6 @@ describe('epochs as content', () => {
     await until(() => isStored(600) && pinned.size > 0)
     expect([isStored(2), isStored(257), [...pinned.values()]]).to.deep.equal([false, true, ['epochs 257-512']])
     expect(held.has(blocksOf(blockAt(1))[0].cid.toString())).to.equal(false)
-  })
-
-  it('gives up the pins of what lies further back than is kept, and no others', async () => {
-    keep = 500
-    pinned.set('old', 'epochs 1-256').set('mine', 'epochs of my own').set('young', 'epochs 1025-1280')
-    height = 1300
-    await service.start()
-    final(1540)
-    await until(() => removed.length > 0)
-    expect(removed).to.deep.equal(['epochs 1-256'])
   })
 
   it('counts segments of 256 from height 1', () => {

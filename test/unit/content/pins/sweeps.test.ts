@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import type { CID } from 'multiformats/cid'
+import { withRoom } from '../../../../node/content/blocks/with-room.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Mesh, MemoryBlocks, namesOf, NEVER, node, openIndex, rawBlock } from '../../../helpers/pin-fixtures.ts'
 
@@ -7,6 +8,7 @@ import { Mesh, MemoryBlocks, namesOf, NEVER, node, openIndex, rawBlock } from '.
 class SmallStore extends MemoryBlocks {
   readonly quota: number
   lists = 0
+  makeRoom
 
   constructor(quota: number) {
     super()
@@ -17,7 +19,11 @@ class SmallStore extends MemoryBlocks {
     return [...this.blocks.values()].reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
   }
 
-  override async put(cid: CID, bytes: Uint8Array): Promise<CID> {
+  override put(cid: CID, bytes: Uint8Array): Promise<CID> {
+    return withRoom(() => this.#put(cid, bytes), this.makeRoom)
+  }
+
+  async #put(cid: CID, bytes: Uint8Array): Promise<CID> {
     const isNew = !(await this.has(cid))
     if (isNew && (await this.usedBytes()) + bytes.byteLength > this.quota) throw new CodedError('E_QUOTA', 'full')
     return super.put(cid, bytes)
@@ -47,13 +53,14 @@ describe('a pin in a full store', () => {
       const { cid, bytes } = rawBlock(`something else, of nobody ${at}`.slice(0, 30))
       await store.put(cid, bytes)
     }
+    store.makeRoom = () => pins.makeRoom()
     const pinned = await pins.pin(root.cid, { mode: 'recursive', get: mesh.over(store), signal: NEVER })
     expect(pinned).to.include({ state: 'pinned', blocks: 21 })
     expect([...store.blocks.keys()].toSorted()).to.deep.equal(namesOf([root, ...leaves, kept, leased]))
     expect(store.lists).to.equal(1)
   })
 
-  it('fails with E_QUOTA where all is held, and does not sweep for it again and again', async () => {
+  it('fails with E_QUOTA where all is held, and finds room as soon as a lease ends', async () => {
     const leased = rawBlock('leased')
     const store = new SmallStore(bytes)
     const { pins } = await openIndex({ store })
@@ -62,7 +69,9 @@ describe('a pin in a full store', () => {
     const lease = pins.hold()
     await lease.add(leased.cid)
     await store.put(leased.cid, leased.bytes)
-    expect([await pin(), await pin()]).to.deep.equal(['E_QUOTA', 'E_QUOTA'])
-    expect(store.lists).to.equal(1)
+    store.makeRoom = () => pins.makeRoom()
+    expect([await pin(), store.lists]).to.deep.equal(['E_QUOTA', 1])
+    lease.release()
+    expect(await pin()).to.equal('none')
   })
 })

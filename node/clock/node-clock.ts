@@ -1,0 +1,52 @@
+import type { Sublevel } from '../storage/sublevel.ts'
+import { GuardedClock } from './guarded-clock.ts'
+
+const KEY = 'trusted'
+/** A crash makes the downtime look longer by at most this much. */
+const SAVE_EVERY_MS = 3_600_000
+
+type ResetStep = () => Promise<string | undefined>
+
+/** The guarded clock of a node. It remembers the last trusted time from one run to the next. */
+export class NodeClock extends GuardedClock {
+  readonly #store: Sublevel
+  readonly #resetSteps: ResetStep[] = []
+  readonly #timer: NodeJS.Timeout
+
+  private constructor(store: Sublevel, trustedMs: number | undefined, maxJumpMs: number) {
+    super({ system: () => Date.now(), monotonic: () => performance.now(), trustedMs, maxJumpMs })
+    this.#store = store
+    // A database that cannot be written stops the node by itself.
+    this.#timer = setInterval(() => void this.save().catch(() => undefined), SAVE_EVERY_MS).unref()
+  }
+
+  static async open(store: Sublevel, maxJumpMs: number): Promise<NodeClock> {
+    const stored = Number(Buffer.from((await store.get(KEY)) ?? []).toString())
+    const clock = new NodeClock(store, stored > 0 ? stored : undefined, maxJumpMs)
+    await clock.save({ sync: stored === 0 })
+    return clock
+  }
+
+  async save({ sync = true } = {}): Promise<void> {
+    await this.#store.put(KEY, Buffer.from(String(this.trustedMs)), { sync })
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer)
+    await this.save({ sync: false }).catch(() => undefined)
+  }
+
+  /** @param step - takes a future time out of one store; it says what it did, or returns undefined if there was none */
+  onReset(step: ResetStep): void {
+    this.#resetSteps.push(step)
+  }
+
+  /** Takes the machine's clock as right, and takes later times out of every store. @returns what was done */
+  async reset(): Promise<string[]> {
+    this.trust()
+    await this.save()
+    const done: (string | undefined)[] = []
+    for (const step of this.#resetSteps) done.push(await step())
+    return done.filter((text) => text !== undefined)
+  }
+}
