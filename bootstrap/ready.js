@@ -15,7 +15,8 @@ try {
   const api = read('api')
   const { get } = await import(api.startsWith('https:') ? 'node:https' : 'node:http')
   // The certificate is for the names that others know, and not for this address.
-  const asked = get(`${api}/readyz`, { headers, rejectUnauthorized: false }, (answer) => {
+  // Node's shared agent may go through the proxy that the environment names, which must not see the token.
+  const asked = get(`${api}/readyz`, { headers, agent: false, rejectUnauthorized: false }, (answer) => {
     let text = ''
     answer.setEncoding('utf8').on('data', (chunk) => (text += chunk))
     answer.on('end', () => end(answer.statusCode === 200, text))

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CoherenceDocument, StatusDocument } from '../../node/operations.ts'
-
-const REQUEST_TIMEOUT_MS = 3000
+import { ask } from './ask.ts'
 
 /** What one node of the mesh says of itself over HTTP; undefined while it cannot be asked. */
 export interface NodeView {
@@ -15,14 +14,8 @@ export interface NodeView {
 /** Where a browser sees the mesh; the address signs the first one in that opens it within a day. */
 export async function pageOf(path: string): Promise<string | undefined> {
   try {
-    const { api, token } = await accessTo(path)
-    const response = await fetch(`${api}/api/v1/page/code`, {
-      method: 'POST',
-      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-      body: JSON.stringify({ expiresInSeconds: 86_400 }),
-      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
-    })
-    return response.ok ? ((await response.json()) as { url: string }).url : undefined
+    const answer = await ask(await accessTo(path), 'page/code', JSON.stringify({ expiresInSeconds: 86_400 }))
+    return (JSON.parse(answer) as { url: string }).url
   } catch {
     return undefined
   }
@@ -36,18 +29,10 @@ async function accessTo(path: string): Promise<{ api: string; token: string }> {
 export async function viewOf(path: string): Promise<(NodeView & { api: string }) | undefined> {
   try {
     const { api, token } = await accessTo(path)
-    const ask = async (route: string): Promise<Response> => {
-      const response = await fetch(`${api}/api/v1/${route}`, {
-        headers: { authorization: `Bearer ${token}` },
-        signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
-      })
-      if (!response.ok) throw new Error(`${route}: ${response.status}`)
-      return response
-    }
-    const get = async <T>(route: string): Promise<T> => (await (await ask(route)).json()) as T
+    const get = async <T>(route: string): Promise<T> => JSON.parse(await ask({ api, token }, route)) as T
     const [status, coherence] = await Promise.all([get<StatusDocument>('status'), get<CoherenceDocument>('coherence')])
     if (status.role !== 'witness') return { api, status, coherence }
-    const rows = (await (await ask('witness')).text()).split('\n').filter((row) => row.includes('"state":"whole"'))
+    const rows = (await ask({ api, token }, 'witness')).split('\n').filter((row) => row.includes('"state":"whole"'))
     return { api, status, coherence, witnessed: rows.length }
   } catch {
     return undefined
