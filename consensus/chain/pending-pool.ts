@@ -21,6 +21,8 @@ const MAX_EVIDENCE_HELD = 64
 const MAX_NOTED = 256
 /** How soon a carried motion must hold for the mesh not to idle. */
 const SOON = 3
+/** A cell attests at least once in this many epochs, also when nothing has changed. */
+export const MAX_SILENCE = 60
 
 /** What waits to go into a block: bounded, and checked before it is taken in, so that who submits learns why not. */
 export class PendingPool {
@@ -121,9 +123,11 @@ export class PendingPool {
     return draft
   }
 
-  #isNews({ cell, members, validators, revoked, t }: Attestation): boolean {
+  #isNews({ cell, epoch, members, validators, revoked, t }: Attestation): boolean {
     const known = this.#state.operators.find((operator) => operator.cell === cell)
-    return known === undefined || revoked.length > 0 || !isSame({ members, validators, t }, known)
+    if (known === undefined || revoked.length > 0 || !isSame({ members, validators, t }, known)) return true
+    // A cell that attests before it must has changed something that other cells read, such as a name.
+    return known.attested !== undefined && epoch - known.attested.epoch < MAX_SILENCE
   }
 
   #note(name: string): void {

@@ -3,6 +3,7 @@ import {
   MAX_MEMBERS,
   MAX_REVOKED,
   MAX_REVOKED_AT_ONCE,
+  MAX_SILENCE,
   MAX_VALIDATORS,
   type ComplexQ30,
   type MeshState,
@@ -29,8 +30,6 @@ import type { CellState } from '../cell/types.ts'
 import type { Log } from '../telemetry/log.ts'
 import { standing } from '../cell/membership-queries.ts'
 
-/** A cell attests at least once in this many epochs, also when nothing has changed. */
-export const MAX_SILENCE = 60
 /** Epochs after which an attestation that is not on the chain is proposed again. */
 export const PATIENCE = 4
 /** Between attestations that change only T, by the time of the epochs: each costs a log entry and signatures. */

@@ -1,8 +1,8 @@
-import { pathTo, root, type Tree } from '../../consensus/cell-state/index.ts'
+import { pathTo, root, sharedAt, type Tree } from '../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { AttestingState } from '../cell/types.ts'
-import { names } from './commands.ts'
+import { names, type Versions } from './commands.ts'
 
 /** Who asks may be some epochs behind. States share what has not changed; of a cell that writes much each is some MB. */
 const KEPT = 4
@@ -29,6 +29,16 @@ export class AttestedStates {
     const { attested } = this.#cell
     if (attested === undefined || this.#kept.at(-1)?.index === attested.index) return
     this.#kept = [...this.#kept, attested].slice(-KEPT)
+  }
+
+  /** @returns the entry of the cell's log that an attestation must have reached to show what the names stand for now */
+  get changedAt(): number {
+    return sharedAt(this.#cell.tree)
+  }
+
+  /** Tells whether a name still has the version that a proof shows. */
+  isCurrent(name: string, proved: Versions | undefined): boolean {
+    return names.get(this.#cell.tree, name)?.[0]?.join() === proved?.[0].join()
   }
 
   /**

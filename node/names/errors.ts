@@ -9,6 +9,7 @@ export const ERRORS: ErrorTable = {
   E_NAME_KEY: unhealthy('This node does not have the keys of the cell’s names yet.'),
   E_IPNS_UNKNOWN: refused('No node of the mesh has a valid record of the IPNS name.', 404),
   E_IPNS_RECORD: invalid('The record is not one of the IPNS name, or is damaged or expired.'),
+  E_IPNS_OLD: refused('A newer record of the IPNS name is known; nothing was changed.'),
   E_CELL_UNKNOWN: refused('The mesh has no such cell.', 404),
   E_NAME_UNPROVEN: unhealthy('No member of the other cell could prove what its names stand for.'),
 }

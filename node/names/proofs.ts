@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { equalBytes } from '../../consensus/light/bytes.ts'
@@ -17,6 +18,9 @@ import type { Versions } from './commands.ts'
 /** Members that are asked one after the other, and how long each may take. */
 const MOST_ASKED = 4
 const PATIENCE_MS = 5_000
+/** How long a proof waits for the chain to attest a change, and how often it looks. */
+const ATTESTED_MS = 15_000
+const LOOK_MS = 250
 /** In one row: as base64 it fits with room to spare. */
 const PART_BYTES = 36_000
 /** A few blocks, each of a few KiB. */
@@ -84,13 +88,33 @@ export class NameProofs {
     return versions
   }
 
-  /** A file that proves to a stranger what a name stands for. @throws {CodedError} as `find` */
+  /**
+   * A file that proves to a stranger what a name stands for. For a name of the own cell that has just changed, this waits
+   * until the change is attested, since a proof of the version before would mislead.
+   *
+   * @throws {CodedError} as `find`
+   */
   async file(cell: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
+    const own = cell === this.#node.membership.self.cell ? this.#own : undefined
+    const changedAt = own?.changedAt ?? 0
+    const until = performance.now() + ATTESTED_MS
+    for (;;) {
+      const { index, versions, ...proof } = await this.#newest(cell, name, signal)
+      if (own === undefined || index >= changedAt || own.isCurrent(name, versions))
+        return versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...proof })
+      if (performance.now() > until)
+        throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch attests the change yet`, {
+          hint: 'try again in a moment; `kairos status` tells whether the chain advances',
+        })
+      await delay(LOOK_MS, undefined, { signal })
+    }
+  }
+
+  async #newest(cell: string, name: string, signal: AbortSignal) {
     this.#operator(cell)
     const epoch = await this.#node.mesh.exportEpoch('latest')
-    const { root } = attestedIn(decodeExport(epoch), cell)
-    const { path, versions } = await this.#prove({ cell, name, root }, signal)
-    return versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, path, epoch })
+    const { root, index } = attestedIn(decodeExport(epoch), cell)
+    return { epoch, index, ...(await this.#prove({ cell, name, root }, signal)) }
   }
 
   #operator(cell: string): Operator {

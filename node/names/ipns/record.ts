@@ -46,6 +46,25 @@ export function isNewer(one: IpnsRecord, other: IpnsRecord | undefined): boolean
   return other === undefined || rankOf(one) > rankOf(other)
 }
 
+/**
+ * Every IPNS node prefers the record with the higher sequence number, so an older one would have no effect.
+ *
+ * @param found - the newest valid record in the mesh
+ * @param followed - the sequence number that the name has reached, whose record may have expired since
+ * @throws {CodedError} E_IPNS_OLD
+ */
+export function refuseOlder(given: IpnsRecord, found: IpnsRecord | undefined, followed: bigint): void {
+  const known = found !== undefined && found.sequence > followed ? found.sequence : followed
+  if (given.sequence >= known && (isNewer(given, found) || given.value === found?.value)) return
+  throw new CodedError(
+    'E_IPNS_OLD',
+    `the record was not taken: it has the sequence number ${given.sequence}, and a newer one with ${known} is known`,
+    {
+      hint: `have the name published with a sequence number above ${known}; in Kubo: ipfs name publish --sequence ${known + 1n}`,
+    },
+  )
+}
+
 /** By sequence; of two with the same, the one that is valid for longer. */
 function rankOf({ sequence, expires }: Pick<IpnsRecord, 'sequence' | 'expires'>): bigint {
   return (sequence << 64n) + BigInt(expires)

@@ -18,7 +18,7 @@ import { IpnsResolver, refuseUnknownAddress } from './resolver.ts'
 import { IpnsImporter } from './importer.ts'
 import { NameKeys } from './keys.ts'
 import { IpnsPublisher } from './publisher.ts'
-import { readRecord } from './record.ts'
+import { readRecord, refuseOlder } from './record.ts'
 
 const EVERY_MS = 2_000
 
@@ -129,9 +129,14 @@ function importing(own: OwnNames, cell: Cell, resolver: IpnsResolver, importer: 
       own.checkNew(name)
       const [text = ipns] = ipnsPath(ipns) ?? []
       const key = keyIn(text)
-      if (record !== undefined)
-        await resolver.publish(key, await readRecord(key, Buffer.from(record, 'base64')), signal)
-      await resolver.find(key, signal, { isFresh: true })
+      const given = record === undefined ? undefined : await readRecord(key, Buffer.from(record, 'base64'))
+      const found = await resolver.find(key, signal, { isFresh: true })
+      if (given !== undefined) {
+        await cell.read()
+        const followed = imports.get(cell.tree, name)
+        refuseOlder(given, found, followed?.address === addressOf(key) ? BigInt(followed.sequence) : 0n)
+        await resolver.publish(key, given, signal)
+      }
       const { cid, was } = await importer.follow(name, addressOf(key), signal)
       return { name, cid, was, follows: aboutIn(cell, name).follows! }
     }),

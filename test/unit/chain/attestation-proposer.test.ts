@@ -1,7 +1,8 @@
 import { expect } from 'chai'
+import { MAX_SILENCE } from '../../../consensus/chain/index.ts'
 import { signedAttestationCodec } from '../../../consensus/chain/attestation-codec.ts'
 import { root } from '../../../consensus/cell-state/index.ts'
-import { MAX_SILENCE, PATIENCE } from '../../../node/chain/attestation-proposer.ts'
+import { PATIENCE } from '../../../node/chain/attestation-proposer.ts'
 import { AttestingCell, CELL, inOrder, person, settled, type Member, type Report } from './attesting-cell.ts'
 
 const keysOf = (members: readonly Member[]) => inOrder(members.map(({ person }) => person.raw))

@@ -157,6 +157,22 @@ describe('epoch: what waits for a block', () => {
     expect(mesh.state.operators.find(({ cell }) => cell === 'a')?.attested?.epoch).to.equal(height + 1)
   })
 
+  it('is busy when a cell attests before it must, since it has then changed a name', () => {
+    const attest = (index) => pool.putAttestation(mesh.attest(mesh.attestation('a', { index }), mesh.cell('a')))
+    const advance = () => {
+      const block = mesh.advance({ pending: pool.all })
+      pool.enter(mesh.state, block)
+    }
+    attest(5)
+    advance()
+    expect(pool.isBusy).to.equal(false)
+    attest(6)
+    expect(pool.isBusy).to.equal(true)
+    for (let epochs = 0; epochs < 60; epochs++) advance()
+    attest(7)
+    expect(pool.isBusy).to.equal(false)
+  })
+
   it('is busy until a new set decides', () => {
     const members = keysOf(mesh.cell('a').slice(0, 1))
     mesh.advance({
