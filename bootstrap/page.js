@@ -45,7 +45,7 @@ export async function buildPage() {
   const worker = await build({
     entryPoints: [join(SOURCE, 'service-worker.ts')],
     define: {
-      FILES: JSON.stringify(['/', ...made.map(([name]) => `/page/${name}`)]),
+      FILES: JSON.stringify(['', ...made.map(([name]) => `page/${name}`)]),
       BUILD: JSON.stringify(id),
     },
     bundle: true,
@@ -84,7 +84,7 @@ function withPreloads(html, outputs) {
       file,
       ...imports.flatMap(({ path, kind }) => (kind === 'import-statement' ? path : [])),
     ])
-  const links = [...new Set(needed)].map((file) => `<link rel="modulepreload" href="/page/${basename(file)}" />`)
+  const links = [...new Set(needed)].map((file) => `<link rel="modulepreload" href="page/${basename(file)}" />`)
   return html.replace('</head>', `${links.join('')}</head>`)
 }
 

@@ -1,14 +1,13 @@
 import { request as httpRequest, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { pipeline } from 'node:stream/promises'
-import { createInterface } from 'node:readline'
-import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { resolvePaths } from '../config/paths.ts'
-import { ERROR_TRAILER } from '../http/answer.ts'
-import type { ErrorBody } from '../host/errors.ts'
+import { FRAMES_HEADER } from '../http/frames.ts'
 import { queryOf } from '../http/query-of.ts'
 import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
 import { readApiFiles } from '../storage/api-file.ts'
+import { bytesOf, documentOf, refusalOf, rowsOf } from './answers.ts'
 import type { Io } from './io.ts'
 
 /** The running node, as verbs see it: through its HTTP API only. */
@@ -47,7 +46,7 @@ export function createClient(io: Io): Client {
     return answerOf(sent, takesJson ? JSON.stringify(params) : undefined)
   }
   return {
-    ask: async (route, params) => JSON.parse(await textOf(await open(route, params))),
+    ask: async (route, params) => documentOf(await open(route, params)),
     async *rows(route, params) {
       yield* rowsOf(await open(route, params))
     },
@@ -134,7 +133,7 @@ function openRequest(
   signal: AbortSignal,
   { method, target, type }: Target,
 ): ClientRequest {
-  const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, te: 'trailers' }
+  const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, te: 'trailers', [FRAMES_HEADER]: '1' }
   if (type !== undefined) headers['content-type'] = type
   const open = url.startsWith('https:') ? httpsRequest : httpRequest
   return open(`${url}${target}`, { method, headers, signal, agent: false, rejectUnauthorized: !isOwn })
@@ -153,26 +152,8 @@ async function responseOf(sent: ClientRequest): Promise<IncomingMessage> {
   sent.on('error', (error) => reject(unreachable(sent, error)))
   const response = await promise
   const { statusCode = 500 } = response
-  // Not ready is an answer (503), and its document says why.
-  if (statusCode < 400) return response
+  if (statusCode < 300) return response
   throw await refusalOf(response)
-}
-
-async function refusalOf(response: IncomingMessage): Promise<CodedError> {
-  const unknown = new CodedError('E_NOT_A_NODE', `the API answered ${response.statusCode} without a document`, {
-    hint: 'check --api: something else may listen there',
-  })
-  return errorIn(await textOf(response)) ?? unknown
-}
-
-/** @returns the error that a document of the API tells of */
-function errorIn(text: string): CodedError | undefined {
-  try {
-    const { error } = JSON.parse(text) as ErrorBody
-    return new CodedError(error.code, error.message, { hint: error.hint })
-  } catch {
-    return undefined
-  }
 }
 
 function unreachable(sent: ClientRequest, cause: Error): CodedError {
@@ -184,46 +165,4 @@ function unreachable(sent: ClientRequest, cause: Error): CodedError {
       cause,
     },
   )
-}
-
-async function textOf(response: IncomingMessage): Promise<string> {
-  response.setEncoding('utf8')
-  let text = ''
-  for await (const chunk of response as AsyncIterable<string>) text += chunk
-  return text
-}
-
-/** @throws {CodedError} the error in the trailer of an answer that ends early */
-async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
-  try {
-    yield* response as AsyncIterable<Uint8Array>
-  } catch (cause) {
-    throw cutShort(cause)
-  }
-  const trailer = response.trailers[ERROR_TRAILER]
-  if (trailer !== undefined) throw errorIn(trailer) ?? cutShort(undefined)
-}
-
-/** @throws {CodedError} the error that a stream may end with, a line with `error` as its only key */
-async function* rowsOf<T>(response: IncomingMessage): AsyncIterable<T> {
-  const failure: { error?: Error } = {}
-  response.on('error', (error) => (failure.error = error))
-  for await (const line of createInterface({ input: response, crlfDelay: Infinity })) {
-    const row = JSON.parse(line) as T | ErrorBody
-    if (isLastError(row)) throw new CodedError(row.error.code, row.error.message, { hint: row.error.hint })
-    yield row
-  }
-  if (failure.error !== undefined || !response.complete) throw cutShort(failure.error)
-}
-
-function isLastError(row: unknown): row is ErrorBody {
-  return row !== null && typeof row === 'object' && 'error' in row && Object.keys(row).length === 1
-}
-
-function cutShort(cause: unknown): CodedError {
-  const why = cause === undefined ? 'connection closed' : messageOf(cause)
-  return new CodedError('E_NODE_UNREACHABLE', `the node broke off in the middle of its answer (${why})`, {
-    hint: 'its log says more: `kairos log tail`',
-    cause,
-  })
 }

@@ -1,5 +1,6 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { mediaTypeOf } from '../http/media-type.ts'
 import { CAR_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import type { PinOptions } from '../pins/schemas.ts'
@@ -37,7 +38,7 @@ function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
 }
 
 function isOf(call: Call<AddParams>, type: string): boolean {
-  return call.header('content-type')?.toLowerCase().startsWith(type) === true
+  return mediaTypeOf(call.header('content-type')) === type
 }
 
 async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {

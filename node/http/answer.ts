@@ -1,4 +1,6 @@
 import { errorBody, kindOf } from '../host/errors.ts'
+import { dataHead, endFrame, FRAMES_HEADER } from './frames.ts'
+import { withSignsOfLife } from './keep-alive.ts'
 import { Reply } from './reply.ts'
 import { JSON_TYPE, NDJSON_TYPE } from './route.ts'
 import type { Call } from './serve.ts'
@@ -9,6 +11,8 @@ const SECURITY_HEADERS = {
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
 }
 const DOCUMENT_HEADERS = headers(JSON_TYPE)
+/** Without this, nginx holds a stream back until its buffer is full. */
+const UNBUFFERED = { 'x-accel-buffering': 'no' }
 /** Trailer with the error document of an answer of bytes that ends early. */
 export const ERROR_TRAILER = 'kairos-error'
 
@@ -28,15 +32,16 @@ export function failure(error: unknown, extra: Record<string, string> = {}): Rep
   return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge, ...extra }, body)
 }
 
-type Answered = Pick<Call, 'header' | 'outgoing' | 'brokenOff'>
+type Answered = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'>
 
 /**
  * Bytes as they come. An error before the first chunk becomes an error document with its status; a
- * later one a trailer for a client that reads trailers (`TE: trailers`, RFC 9110 §6.5.1), and for
+ * later one the last frame for a client that asked for frames, a trailer for a client that reads trailers (`TE: trailers`, RFC 9110 §6.5.1), and for
  * any other a cut connection, so that nobody takes a part for the whole.
  */
 export async function bytes(call: Answered, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
   const source = await started(chunks)
+  if (wantsFrames(call)) return new Reply(200, { ...headers(type), [FRAMES_HEADER]: '1' }, inFrames(source, call))
   if (!/\btrailers\b/i.test(call.header('te') ?? '')) return new Reply(200, headers(type), endingInCut(source, call))
   // Trailers exist in the chunked coding only.
   const chunked = { ...headers(type), 'transfer-encoding': 'chunked', trailer: ERROR_TRAILER }
@@ -55,12 +60,17 @@ export async function ndjson(
   options: { live?: boolean } = {},
 ): Promise<Reply> {
   const source = options.live === true ? rows : await started(rows)
-  return new Reply(200, headers(NDJSON_TYPE), linesEndingInError(source, call))
+  const lines = linesEndingInError(source, call)
+  const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
+  if (!wantsFrames(call)) return new Reply(200, plain, lines)
+  // Only the streams that wait for news pay for a timer with each row.
+  const items = options.live === true ? withSignsOfLife(lines) : lines
+  return new Reply(200, { ...plain, [FRAMES_HEADER]: '1' }, inFrames(items, call))
 }
 
 /** Server-sent events, already formatted. */
 export function eventStream(call: Answered, events: AsyncIterable<string>): Reply {
-  return new Reply(200, headers('text/event-stream'), endingInCut(events, call))
+  return new Reply(200, { ...headers('text/event-stream'), ...UNBUFFERED }, endingInCut(events, call))
 }
 
 function headers(type: string): Record<string, string> {
@@ -80,9 +90,15 @@ async function started<T>(source: AsyncIterable<T>): Promise<AsyncIterable<T>> {
   })()
 }
 
-async function* linesEndingInError(rows: AsyncIterable<unknown>, { brokenOff }: Answered): AsyncIterable<string> {
+async function* linesEndingInError(
+  rows: AsyncIterable<unknown>,
+  { answered, brokenOff }: Answered,
+): AsyncIterable<string> {
   try {
-    for await (const row of rows) yield `${JSON.stringify(row)}\n`
+    for await (const row of rows) {
+      answered(row)
+      yield `${JSON.stringify(row)}\n`
+    }
   } catch (error) {
     brokenOff(error)
     yield `${JSON.stringify(errorBody(error))}\n`
@@ -103,7 +119,37 @@ async function* endingInCut<T>(items: AsyncIterable<T>, { outgoing, brokenOff }:
     yield* items
   } catch (error) {
     brokenOff(error)
-    outgoing.destroy()
+    cut(outgoing)
+  }
+}
+
+/** In HTTP/1.0 an orderly close ends the body, so only a reset tells the client, usually a proxy, that it was cut. */
+function cut(outgoing: Answered['outgoing']): void {
+  const { socket, req } = outgoing
+  // Node cannot reset a connection with TLS. There the missing end of the TLS session shows the cut.
+  if (req.httpVersion === '1.0' && socket !== null && !socket.destroyed && !('encrypted' in socket))
+    socket.resetAndDestroy()
+  outgoing.destroy()
+}
+
+function wantsFrames(call: Answered): boolean {
+  return call.header(FRAMES_HEADER) === '1'
+}
+
+/** @param items - undefined stands for a sign of life */
+async function* inFrames(
+  items: AsyncIterable<Uint8Array | string | undefined>,
+  { brokenOff }: Answered,
+): AsyncIterable<Uint8Array | string> {
+  try {
+    for await (const item of items) {
+      yield dataHead(Buffer.byteLength(item ?? ''))
+      if (item !== undefined) yield item
+    }
+    yield endFrame()
+  } catch (error) {
+    brokenOff(error)
+    yield endFrame(JSON.stringify(errorBody(error)))
   }
 }
 

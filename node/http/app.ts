@@ -11,6 +11,7 @@ import { checkContentType, readParams, readUpload } from './request.ts'
 import type { Route } from './route.ts'
 import { noRoute, queryOf, Router, type Target } from './router.ts'
 import type { Call, Handler } from './serve.ts'
+import { cidIn, subjectOf } from './subject.ts'
 
 /** A call that was to change something: without secrets and content. */
 export interface ApiCall {
@@ -85,10 +86,13 @@ async function answer(handler: Handler, target: Target, outgoing: ServerResponse
   if (route.policy !== 'admin' || route.isUnnoted) return handler.answer(call)
   // The caller need not wait for those who are told.
   const tell = (outcome: string) =>
-    void setImmediate(() => init.onCall?.({ path: route.path, subject: subjectOf(call.params), outcome }))
+    void setImmediate(() => init.onCall?.({ path: route.path, subject: subjectOf(route, params, call.made), outcome }))
   try {
     const reply = await handler.answer(call)
-    tell('ok')
+    // A change that answers with a stream may still fail, so its outcome is known only at the end.
+    if (route.method === 'POST' && reply.isStream && !outgoing.closed)
+      outgoing.once('close', () => tell(call.failure ?? (outgoing.writableEnded ? 'ok' : 'E_CLIENT_GONE')))
+    else tell(reply.isStream && outgoing.closed ? 'E_CLIENT_GONE' : 'ok')
     return reply
   } catch (error) {
     tell(codeOf(error))
@@ -101,6 +105,10 @@ class HttpCall implements Call {
   readonly params: Call['params']
   readonly right: Right
   readonly outgoing: ServerResponse
+  /** The CID that the answer named last. */
+  made: string | undefined
+  /** The code of the error that broke the answer off. */
+  failure: string | undefined
   readonly #route: Route
   readonly #init: AppInit
   #signal: AbortSignal | undefined
@@ -133,7 +141,12 @@ class HttpCall implements Call {
     })
   }
 
+  readonly answered = (document: unknown): void => {
+    this.made = cidIn(document) ?? this.made
+  }
+
   readonly brokenOff = (error: unknown): void => {
+    this.failure = codeOf(error)
     if (!this.signal.aborted) this.#init.log.warn('answer broken off', { path: this.#route.path, error })
   }
 }
@@ -148,15 +161,6 @@ function signalOf(outgoing: ServerResponse, stopping: AbortSignal): AbortSignal 
   if (outgoing.closed) onClose()
   else outgoing.once('close', onClose)
   return AbortSignal.any([gone.signal, stopping])
-}
-
-/** Parameters that name what is changed, the telling ones first. None of them is a secret. */
-const SUBJECTS = ['cid', 'name', 'peer', 'member', 'motion', 'address']
-const MAX_SUBJECT_CHARS = 128
-
-function subjectOf(params: Record<string, unknown>): string | null {
-  const subject = SUBJECTS.map((name) => params[name]).find((value) => typeof value === 'string')
-  return subject === undefined ? null : String(subject).slice(0, MAX_SUBJECT_CHARS)
 }
 
 function notHere(route: Route): Handler {

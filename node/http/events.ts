@@ -1,7 +1,5 @@
 import type { NodeEvent } from '../host/events.ts'
-
-/** Proxies and browsers give up on a stream that is silent for long. */
-const KEEP_ALIVE_MS = 15_000
+import { unlessSilent } from './keep-alive.ts'
 
 type Subscribe = (cursor: number | undefined, signal: AbortSignal) => AsyncIterable<NodeEvent>
 
@@ -16,7 +14,7 @@ export async function* formatEvents(
   const events = subscribe(cursor, AbortSignal.any([signal, ended.signal]))[Symbol.asyncIterator]()
   try {
     for (let next = events.next(); ;) {
-      const step = await withinTime(next)
+      const step = await unlessSilent(next)
       if (step === undefined) yield ': still here\n\n'
       else if (step.done === true) return
       else {
@@ -34,14 +32,4 @@ export async function* formatEvents(
 
 function format(event: NodeEvent): string {
   return `id: ${event.cursor}\nevent: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`
-}
-
-async function withinTime<T>(promise: Promise<T>): Promise<T | undefined> {
-  const { promise: silence, resolve } = Promise.withResolvers<undefined>()
-  const timer = setTimeout(resolve, KEEP_ALIVE_MS, undefined)
-  try {
-    return await Promise.race([promise, silence])
-  } finally {
-    clearTimeout(timer)
-  }
 }

@@ -16,6 +16,10 @@ export class Reply {
     this.headers = headers
     this.body = body
   }
+
+  get isStream(): boolean {
+    return typeof this.body === 'object' && Symbol.asyncIterator in this.body
+  }
 }
 
 /** Resolves when all is handed to the connection, or the client has gone. A stream is read no faster than the client reads. */

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { z } from 'zod'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { parserOf } from '../../protocols/shared/schema-parser.ts'
+import { mediaTypeOf } from './media-type.ts'
 import { readQuery } from './query-text.ts'
 import { API_DOCUMENT, JSON_TYPE, type Route } from './route.ts'
 
@@ -13,7 +14,7 @@ export const UPLOAD_IDLE_MS = 30_000
 export function checkContentType(route: Route, header: string | undefined): void {
   // Where anybody may call, there is nobody in whose name such a page could speak.
   if (route.method === 'GET' || route.policy === 'none') return
-  const type = header?.split(';')[0]?.trim().toLowerCase()
+  const type = mediaTypeOf(header)
   if (type !== undefined && route.accepts.includes(type)) return
   throw new CodedError(
     'E_CONTENT_TYPE',

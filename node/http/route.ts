@@ -37,6 +37,11 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   policy: Policy
   /** The journal of the node says nothing of its calls: for what is to leave no trace. */
   isUnnoted?: true
+  /**
+   * The parameters that the journal notes as the subject of a call, where they have other names than the usual ones
+   * (`subject.ts`). An empty list says that the call is about the node itself. Never name a secret here.
+   */
+  subject?: readonly string[]
   summary: string
   /** Strict: a parameter that is not here is refused. In the query of a GET and of an upload, else in a JSON body. */
   params: P

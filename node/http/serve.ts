@@ -16,7 +16,9 @@ export interface Call<P = Record<string, unknown>> {
   /** Aborts when the client has gone or the API stops. */
   signal: AbortSignal
   /** For an answer that cannot be finished: to say so in a trailer, or to cut the connection. */
-  outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket'>
+  outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket' | 'req'>
+  /** Told of the document of an answer, and of each of its rows: the journal notes which CID a call has made. */
+  answered(document: unknown): void
   /** Told why an answer that had begun could not be finished. */
   brokenOff(error: unknown): void
 }
@@ -56,6 +58,7 @@ export function serve<R extends Route>(
 function replyOf({ answers }: Route, call: Call, answer: unknown): Reply | Promise<Reply> {
   if (answer instanceof Reply) return answer
   if (isTypedBytes(answer)) return bytes(call, answer.chunks, answer.type)
+  call.answered(answer)
   if (!isIterable(answer)) return json(call.params['stale'] === true ? { ...(answer as object), stale: true } : answer)
   const [type] = answers.bytes ?? []
   return type === undefined ? ndjson(call, answer) : bytes(call, answer as AsyncIterable<Uint8Array>, type)

@@ -26,6 +26,8 @@ export const register: Register = (program, io) => {
         return
       }
       const page = await client.ask(makeCode, { right: readOnly ? 'read' : 'admin' })
+      // The node does not know under which scheme, name and path a proxy offers it.
+      if (io.flags.api !== undefined) page.url = `${io.flags.api.replace(/\/+$/, '')}/${new URL(page.url).hash}`
       await io.document(page, () => page.url)
       if (open && io.stdout.isTTY === true && !io.flags.quiet && !io.flags.json) openBrowser(io, page.url)
     })

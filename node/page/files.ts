@@ -2,6 +2,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
+import { isAccepted } from '../http/media-type.ts'
 import { noRoute } from '../http/router.ts'
 import { Reply } from '../http/reply.ts'
 
@@ -44,9 +45,9 @@ const headersOf = (name: string) => ({
   vary: 'accept-encoding',
 })
 
-/** Lies in `/page/`, and serves the address `/` too when there is no node. */
+/** Lies in `/page/`, and serves the page itself, one level up, when there is no node. */
 const WORKER = 'service-worker.js'
-const FOR_ALL = { 'service-worker-allowed': '/' }
+const FOR_ALL = { 'service-worker-allowed': '../' }
 
 type Header = (name: string) => string | undefined
 
@@ -54,7 +55,7 @@ type Header = (name: string) => string | undefined
 export async function pageFile(name: string, header: Header): Promise<Reply> {
   const type = TYPES[extname(name)]
   if (type === undefined || !/^\w[\w.-]*$/.test(name)) throw noRoute()
-  const isPacked = /\bgzip\b/.test(header('accept-encoding') ?? '')
+  const isPacked = isAccepted(header('accept-encoding'), 'gzip')
   const path = fileURLToPath(new URL(isPacked ? `${name}.gz` : name, FOLDER))
   try {
     const { size, mtimeMs } = await stat(path)

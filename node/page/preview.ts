@@ -1,5 +1,6 @@
 import type { ContentOperations } from '../content/types.ts'
 import { bytes } from '../http/answer.ts'
+import { FRAMES_HEADER } from '../http/frames.ts'
 import { Reply } from '../http/reply.ts'
 import type { Call } from '../http/serve.ts'
 
@@ -40,11 +41,15 @@ export async function preview(
   // Read by its CID: a name may move on meanwhile, to a file of another length.
   const { cid, size } = await content.stat(params.path, signal)
   const type = typeOf(await headOf(content.cat(cid, { length: HEAD_BYTES }, signal)))
-  const range = rangeOf(call.header('range'), size)
+  const etag = `"${cid}"`
+  // A client that holds a part of another version must get the whole file. No date is ever sent, so none can match.
+  const isSame = (call.header('if-range') ?? etag) === etag
+  const range = isSame ? rangeOf(call.header('range'), size) : undefined
   if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
   const { offset, length } = range ?? { offset: 0, length: size }
   const { body, headers } = await bytes(call, content.cat(cid, { offset, length }, signal), type)
-  const all = { ...headers, ...HEADERS, ...(!('trailer' in headers) && { 'content-length': String(length) }) }
+  const isPlain = !('trailer' in headers) && !(FRAMES_HEADER in headers)
+  const all = { ...headers, ...HEADERS, etag, ...(isPlain && { 'content-length': String(length) }) }
   if (range === undefined) return new Reply(200, all, body)
   const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }
   return new Reply(206, { ...all, ...part }, body)

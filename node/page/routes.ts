@@ -50,7 +50,7 @@ export const showPreview = defineRoute({
   method: 'GET',
   path: '/api/v1/page/preview',
   policy: 'read',
-  summary: 'A file with the type that a browser needs to show it; takes the header Range.',
+  summary: 'A file with the type that a browser needs to show it; takes the headers Range and If-Range.',
   params: z.strictObject({ path: cidPath }),
   answers: { bytes: [BYTES_TYPE, 'text/plain; charset=utf-8', 'image/*', 'audio/*', 'video/*'] },
 })

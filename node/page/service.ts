@@ -4,6 +4,7 @@ import { Reply } from '../http/reply.ts'
 import { noRoute } from '../http/router.ts'
 import { json } from '../http/answer.ts'
 import { bearerOf, type Admit } from '../http/guard.ts'
+import { isAccepted } from '../http/media-type.ts'
 import { serve } from '../http/serve.ts'
 import { pageFile } from './files.ts'
 import { preview } from './preview.ts'
@@ -18,7 +19,7 @@ export function create({ membership, config, store, admit, operations }: NodeCon
     start: () => sessions.start(),
     handlers: [
       serve(route.showPage, ({ header }) => {
-        if (header('accept')?.includes('text/html') !== true) throw noRoute()
+        if (!isAccepted(header('accept'), 'text/html')) throw noRoute()
         return pageFile('index.html', header)
       }),
       serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
@@ -28,9 +29,11 @@ export function create({ membership, config, store, admit, operations }: NodeCon
         const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),
-      serve(route.signIn, ({ right }) => {
+      serve(route.signIn, ({ right, header }) => {
+        // Behind a proxy that ends TLS, only the page's origin tells of it.
+        const isOverTls = isSecure || header('origin')?.startsWith('https:') === true
         const { headers, body } = json({ right })
-        return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isSecure) }, body)
+        return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isOverTls) }, body)
       }),
       serve(route.showSession, ({ right }) => ({ right })),
       serve(route.endSessions, async ({ outgoing }) => {

@@ -1,4 +1,6 @@
 import type { DocumentOf, GivenParams, Route, RowOf } from '../../http/route.ts'
+import { FrameReader, FRAMES_HEADER } from '../../http/frames.ts'
+import { addressOf } from './address.ts'
 import { t } from './words.ts'
 
 /** What the node refused or could not do: what is wrong, and what to do. */
@@ -56,12 +58,24 @@ export async function post<R extends Route>(path: R['path'], params: GivenParams
 
 /** All rows of a route that ends by itself. */
 export async function list<R extends Route>(path: R['path'], params: GivenParams<R>, signal?: AbortSignal) {
-  const response = await send(`${path}${queryOf(params)}`, signal === undefined ? {} : { signal })
-  return rowsIn<RowOf<R>>(await response.text())
+  const body = await whole(`${path}${queryOf(params)}`, signal === undefined ? {} : { signal })
+  return rowsIn<RowOf<R>>(await body.text())
 }
 
 export async function bytes<R extends Route>(path: R['path'], params: GivenParams<R>): Promise<Uint8Array> {
-  return new Uint8Array(await (await send(`${path}${queryOf(params)}`, {})).arrayBuffer())
+  return new Uint8Array(await (await whole(`${path}${queryOf(params)}`, {})).arrayBuffer())
+}
+
+/** The body of a streamed answer, checked to be complete: a proxy may hide that it was cut. */
+async function whole(path: string, init: RequestInit): Promise<Blob> {
+  const response = await send(path, { ...init, headers: { [FRAMES_HEADER]: '1' } })
+  if (!response.headers.has(FRAMES_HEADER)) return response.blob()
+  const frames = new FrameReader()
+  const parts = frames.read(new Uint8Array(await response.arrayBuffer()))
+  const { end } = frames
+  if (end === undefined) throw new ApiError(UNREACHABLE, t('The node broke off.'))
+  if (end !== '') throw errorIn(JSON.parse(end) as Refusal)
+  return new Blob(parts as Uint8Array<ArrayBuffer>[])
 }
 
 /** @throws {ApiError} the error that rows may end with */
@@ -73,13 +87,16 @@ export function rowsIn<T>(text: string): T[] {
 }
 
 export async function send(path: string, init: RequestInit): Promise<Response> {
-  const response = await fetch(path, init).catch((error: unknown) => {
+  const response = await fetch(addressOf(path), init).catch((error: unknown) => {
     if (init.signal?.aborted) throw error
     throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('See whether it runs: kairos doctor'))
   })
   if (response.ok) return response
   const refusal: unknown = await response.json().catch(() => undefined)
   if (isRefusal(refusal)) throw errorIn(refusal)
+  // A proxy answers in place of a node that is away.
+  if (response.status >= 502 && response.status <= 504)
+    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('See whether it runs: kairos doctor'))
   throw new ApiError('E_NOT_A_NODE', t('The answer was {0}, without a reason.', response.status))
 }
 

@@ -1,4 +1,5 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { addressOf } from './address.ts'
 import { events } from './events.ts'
 import { clock, date, list } from './format.ts'
 import { outbox } from './outbox.ts'
@@ -28,7 +29,7 @@ class AwayNotice extends LitElement {
 
   async #back(): Promise<void> {
     void outbox.send()
-    const index = await fetch('/', { headers: { accept: 'text/html' } }).then((answer) => answer.text())
+    const index = await fetch(addressOf('/'), { headers: { accept: 'text/html' } }).then((answer) => answer.text())
     const build = document.querySelector<HTMLMetaElement>('meta[name=build]')?.content ?? ''
     this.isOld = !index.includes(build)
   }

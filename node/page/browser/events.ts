@@ -1,3 +1,4 @@
+import { addressOf } from './address.ts'
 import type { NodeEvent } from '../../host/events.ts'
 
 export type EventType = NodeEvent['type']
@@ -76,7 +77,7 @@ class Events extends EventTarget {
   #open(): void {
     if (this.#source !== undefined) return
     const from = this.#cursor === undefined ? '' : `?cursor=${this.#cursor}`
-    const source = new EventSource(`/api/v1/events${from}`)
+    const source = new EventSource(addressOf(`/api/v1/events${from}`))
     this.#source = source
     for (const type of TYPES) source.addEventListener(type, ({ data }) => this.#tell(JSON.parse(data) as NodeEvent))
     setTimeout(() => {

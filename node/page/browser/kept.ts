@@ -3,7 +3,9 @@
  * text alone, and gone when this browser is signed out.
  */
 
-const PREFIX = 'kept '
+import { storedAs } from './address.ts'
+
+const PREFIX = storedAs('kept ')
 const WRITE_MS = 60_000
 
 interface Kept {

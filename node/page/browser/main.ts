@@ -1,4 +1,5 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { addressOf } from './address.ts'
 import type { endSessions, PageSession, showSession, signIn } from '../routes.ts'
 import './away.ts'
 import { ApiError, get, isAway, post, send } from './api.ts'
@@ -170,7 +171,7 @@ async function signedIn(): Promise<PageSession | undefined> {
   const [, code] = /^#code=([\w-]+)$/.exec(location.hash) ?? []
   if (code === undefined) return undefined
   hadCode = true
-  history.replaceState(null, '', '/')
+  history.replaceState(null, '', addressOf('/'))
   const path: (typeof signIn)['path'] = '/api/v1/page/session'
   const headers = { authorization: `Bearer ${code}`, 'content-type': 'application/json' }
   try {
@@ -185,10 +186,10 @@ async function signedIn(): Promise<PageSession | undefined> {
 /** Only over TLS and from this machine do browsers keep a page. */
 function keepPage(): void {
   const { trustedTypes } = globalThis as { trustedTypes?: Policies }
-  const address = '/page/service-worker.js'
+  const address = addressOf('/page/service-worker.js')
   const trusted =
     trustedTypes?.createPolicy('service-worker', { createScriptURL: () => address }).createScriptURL('') ?? address
-  void navigator.serviceWorker?.register(trusted, { scope: '/' }).catch(() => undefined)
+  void navigator.serviceWorker?.register(trusted, { scope: addressOf('/') }).catch(() => undefined)
 }
 
 /** As far as it is used here: TypeScript does not know them. */

@@ -1,3 +1,4 @@
+import { storedAs } from './address.ts'
 import { ApiError, isAway } from './api.ts'
 import { t } from './words.ts'
 
@@ -10,7 +11,7 @@ const SENDERS = {
   session: async (body: Response) => (await import('./rooms/practice/memory.ts')).sendKept(body),
 }
 
-const CACHE = 'outbox'
+const CACHE = storedAs('outbox')
 const NAME = 'x-name'
 
 interface Waiting {

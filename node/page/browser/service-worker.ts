@@ -14,7 +14,10 @@ interface Asked extends Event {
 }
 
 const worker = globalThis as unknown as Worker
-const PAGES = 'page-'
+/** The path of the page: `/`, or a prefix behind a proxy. */
+const BASE = new URL('..', location.href).pathname
+const PATHS = FILES.map((file) => BASE + file)
+const PAGES = BASE === '/' ? 'page-' : `${BASE} page-`
 /** A machine that is gone does not even refuse. It is waited for once, and not for each file of the page. */
 const [PATIENCE_MS, SILENT_MS] = [3000, 10_000]
 let silentUntil = 0
@@ -26,7 +29,8 @@ on('activate', (event) => event.waitUntil(activate()))
 on('fetch', (event) => {
   const { method, url } = event.request
   const path = new URL(url).pathname
-  if (method === 'GET' && (path === '/' || path.startsWith('/page/'))) event.respondWith(answer(event.request, path))
+  if (method === 'GET' && (path === BASE || path.startsWith(`${BASE}page/`)))
+    event.respondWith(answer(event.request, path))
 })
 
 /** The whole page, also the rooms that nobody has opened yet. */
@@ -34,7 +38,7 @@ async function install(): Promise<void> {
   const cache = await caches.open(PAGES + BUILD)
   const headers = { accept: 'text/html' }
   await cache.addAll(
-    FILES.map((path) => new Request(path, { cache: 'no-cache', ...(path === '/' ? { headers } : {}) })),
+    PATHS.map((path) => new Request(path, { cache: 'no-cache', ...(path === BASE ? { headers } : {}) })),
   )
   await worker.skipWaiting()
 }
@@ -59,6 +63,8 @@ async function answer(request: Request, path: string): Promise<Response> {
   const first = await Promise.race([fromNode.catch(() => undefined), late])
   clearTimeout(timer)
   // What few browsers need, such as the light node, is kept once it was needed.
-  if (first?.ok && !FILES.includes(path)) await cache.put(path, first.clone())
+  if (first?.ok && !PATHS.includes(path)) await cache.put(path, first.clone())
+  // A proxy answers in place of a node that is away.
+  if (kept !== undefined && first !== undefined && first.status >= 502) return kept
   return first ?? kept ?? fromNode
 }

@@ -1,10 +1,11 @@
+import { addressOf } from '../address.ts'
 import { ApiError } from '../api.ts'
 import { CHANNEL, tell, type LightMessage, type LightRequest, type LightState } from './messages.ts'
 import { t } from '../words.ts'
 
 /** In the storage of this browser while it is a node: then each page starts it again. */
 const JOINED = 'kairos-light'
-const SCRIPT = '/page/light.js'
+const SCRIPT = addressOf('/page/light.js')
 
 /** The light node of this browser, as its pages see it. */
 class Light extends EventTarget {

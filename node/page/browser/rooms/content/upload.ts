@@ -1,3 +1,4 @@
+import { addressOf } from '../../address.ts'
 import type { AddRow } from '../../../../content/schemas.ts'
 import { BLOCK_BYTES, encodeHeader, paddingOf } from '../../../../content/tar/header.ts'
 import type { AddPinRow, PinStatusDocument } from '../../../../pins/schemas.ts'
@@ -84,14 +85,21 @@ export function send(upload: Upload, changed: () => void): Promise<void> {
   }
   const type = isFolder ? 'application/x-tar' : 'application/octet-stream'
   const body = () => (isFolder ? archiveOf(name, files) : files[0]![1])
-  request.open('POST', addressOf(name))
+  request.open('POST', addressOf(pathOf(name)))
   request.setRequestHeader('content-type', type)
   request.upload.addEventListener('progress', ({ loaded, total }) => {
     upload.sent = total === 0 ? 1 : loaded / total
     changed()
   })
   request.addEventListener('progress', read)
-  request.addEventListener('load', read)
+  request.addEventListener('load', () => {
+    // A proxy may refuse the upload in its own words, or pass on an answer that was cut.
+    const isJson = request.getResponseHeader('content-type')?.includes('json') === true
+    if (isJson) read()
+    else upload.error = new ApiError('E_NOT_A_NODE', t('The answer was {0}, without a reason.', request.status))
+    if (upload.cid === undefined) upload.error ??= broken()
+    changed()
+  })
   request.addEventListener('error', () => {
     if (events.lostSince === undefined) upload.error = broken()
     else
@@ -112,12 +120,12 @@ export function send(upload: Upload, changed: () => void): Promise<void> {
 const broken = (): ApiError =>
   new ApiError('E_NODE_UNREACHABLE', t('The node broke off.'), t('Drop it again: what is there is not sent twice'))
 
-const addressOf = (name: string): string => `/api/v1/add${queryOf({ name, pin: true, pinName: name })}`
+const pathOf = (name: string): string => `/api/v1/add${queryOf({ name, pin: true, pinName: name })}`
 
 /** What was dropped while the node did not answer. */
 export async function sendKept(kept: Response, name: string): Promise<void> {
   const headers = { 'content-type': kept.headers.get('content-type')! }
-  const answer = await ask(addressOf(name), { method: 'POST', headers, body: await kept.blob() })
+  const answer = await ask(pathOf(name), { method: 'POST', headers, body: await kept.blob() })
   rowsIn(await answer.text())
 }
 

@@ -1,4 +1,5 @@
 import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit'
+import { addressOf } from '../../address.ts'
 import type { listDirectory, statContent } from '../../../../content/routes.ts'
 import type { LsRow } from '../../../../content/schemas.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
@@ -66,7 +67,7 @@ class ContentView extends LitElement {
   }
 
   #shown(seen: Seen): TemplateResult {
-    const address = previewOf(this.#whole)
+    const address = addressOf(previewOf(this.#whole))
     if (seen.kind === 'folder') return this.#folder(seen.rows)
     if (seen.kind === 'text') {
       const more = seen.isCut ? html`<p class="quiet">${t('This is how it begins.')}</p>` : nothing

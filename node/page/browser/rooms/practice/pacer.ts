@@ -78,7 +78,7 @@ class PracticePacer extends LitElement {
     const file = media.find(({ name }) => PICTURE.test(name))
     return file === undefined
       ? html`<bdi class="symbol" aria-hidden="true">${symbol}</bdi>`
-      : html`<img src="/api/v1/page/preview${queryOf({ path: file.cid })}" alt="" />`
+      : html`<img src="api/v1/page/preview${queryOf({ path: file.cid })}" alt="" />`
   }
 
   #bar(fill: number): TemplateResult {
