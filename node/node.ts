@@ -165,6 +165,7 @@ class Core {
   readonly #fatal = (error: unknown): void => {
     // Whatever still wants to write fails as well.
     if (this.#hasFailed) return
+    if (this.life.isLateWrite(error)) return this.main.warn('a write was refused after its store had closed', { error })
     this.#hasFailed = true
     this.main.error('the store failed: stopping, nothing more is acknowledged', { error })
     this.events.publish('node', { state: 'failed' })

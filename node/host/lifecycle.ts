@@ -26,6 +26,11 @@ export class Lifecycle {
     return this.#failure
   }
 
+  /** A write that comes after an orderly stop has closed its store was never acknowledged, and the disk has not failed. */
+  isLateWrite(error: unknown): boolean {
+    return this.#stopping !== undefined && codeOf(error) === 'E_STORAGE_CLOSED'
+  }
+
   /** Takes something that must be given back, such as a lock or an open database. */
   async hold<T>(name: string, take: () => Promise<T>, giveBack: (taken: T) => Promise<void>): Promise<T> {
     return this.#step('the node', async () => {

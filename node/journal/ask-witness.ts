@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import {
   formatAddCheckpoint,
   formatVerifierKey,
@@ -8,12 +9,13 @@ import {
   type NoteSignature,
 } from '../../consensus/tlog/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { mediaTypeOf } from '../http/media-type.ts'
 import { keyOfOrigin } from './origin.ts'
 
 const ANSWER_MS = 15_000
 const MAX_ANSWER_BYTES = 65_536
 export const OTHER_PAST_HINT =
-  'another machine may run with the key of this node; the operator of the witness can tell which head it knows'
+  'check the URL in journal.witnesses, and ask the operator of the witness which head it knows. If this node was restored from an older copy, run `kairos journal renew`'
 
 /**
  * Asks a witness beyond the mesh to sign a head (C2SP tlog-witness).
@@ -35,12 +37,26 @@ export async function askWitness(
   throw refusal(status, request)
 }
 
+/**
+ * What a witness shows to monitors as the newest checkpoint of a journal. Nothing of it is verified here.
+ *
+ * @returns the answers at the address that Kairos witnesses use, and at that of C2SP tlog-witness
+ */
+export async function shownBy(url: string, origin: string, stopped: AbortSignal): Promise<string[]> {
+  const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
+  const shown = ['/logs', ''].map(async (part) => {
+    const address = `${url.replace(/\/+$/, '')}${part}/${hash('sha256', origin)}/checkpoint`
+    return beginningOf(await fetch(address, { redirect: 'manual', signal }))
+  })
+  return (await Promise.allSettled(shown)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
+}
+
 async function post(url: string, request: AddCheckpoint, stopped: AbortSignal) {
   const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
   try {
     const body = formatAddCheckpoint(request)
     const answer = await fetch(url, { method: 'POST', body, redirect: 'manual', signal })
-    const type = answer.headers.get('content-type')
+    const type = mediaTypeOf(answer.headers.get('content-type'))
     return { status: answer.status, type, text: await beginningOf(answer) }
   } catch (error) {
     const { cause } = error as { cause?: unknown }
@@ -66,7 +82,7 @@ async function beginningOf({ body }: Response): Promise<string> {
 
 function refusal(status: number, { checkpoint }: AddCheckpoint): CodedError {
   if (status === 409 || status === 422)
-    return new CodedError('E_JOURNAL_OTHER_PAST', 'it has signed another past of this journal', {
+    return new CodedError('E_JOURNAL_OTHER_PAST', `it refuses the head as one of another past (status ${status})`, {
       hint: OTHER_PAST_HINT,
     })
   const key = formatVerifierKey(keyOfOrigin(checkpoint.origin, 'plain')!)

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
+import { confirm } from '../cli/confirm.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { clipped } from '../cli/narrow.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../cli/program.ts'
@@ -8,7 +9,7 @@ import { routeVerb } from '../cli/route-verb.ts'
 import { list, printable } from '../cli/text.ts'
 import { registerProve } from './cli-prove.ts'
 import { registerExport, registerVerify } from './cli-verify.ts'
-import { journalStatus, listJournal, orderEntries } from './routes.ts'
+import { journalStatus, listJournal, orderEntries, renewJournal } from './routes.ts'
 import type { JournalHead, JournalRow, OrderDocument } from './schemas.ts'
 import { timeArgument } from './time-argument.ts'
 
@@ -36,6 +37,20 @@ export const register: Register = (program, io) => {
   registerProve(journal, io)
   registerVerify(journal, io)
   registerExport(journal, io)
+  registerRenew(journal, io)
+}
+
+function registerRenew(journal: Command, io: Io): void {
+  const command = journal
+    .command('renew')
+    .description('leave the journal for good and begin another: for a restored node whose witness knows a lost past')
+    .option('--yes', 'do not ask')
+    .action(async ({ yes }: { yes?: true }) => {
+      if (yes === undefined) await confirm(io, 'The node leaves its journal for good, and begins one with another key.')
+      const head = await createClient(io).ask(renewJournal)
+      await io.document(head, () => headText(head))
+    })
+  examples(command, 'kairos journal renew --yes')
 }
 
 interface ListFlags {

@@ -32,7 +32,7 @@ export function registerVerify(journal: Command, io: Io): void {
     .option('--since <file>', 'an older head or copy of the journal: shows what its node itself has changed since')
     .option(
       '--witness <a,b>',
-      'verifier keys of witnesses beyond the mesh: names those that signed a proof',
+      'verifier keys of witnesses that must all have signed the proof; exit code 4 if one has not',
       listArgument,
     )
     .option('--epoch <file>', 'of a proof: the epoch that fixes it, as `journal prove` wrote it')

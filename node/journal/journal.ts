@@ -39,6 +39,7 @@ export class Journal {
   #waiting: Ready[] = []
   #lost = 0
   #isBroken = false
+  #isClosed = false
   #writing: Promise<void> | undefined
   readonly #pause = new Pause()
   /** entries, since the start */
@@ -70,7 +71,7 @@ export class Journal {
 
   say(said: Said): void {
     // That the node stops is an event, too.
-    if (this.#isBroken) return
+    if (this.#isBroken || this.#isClosed) return
     if (this.#waiting.length >= MAX_WAITING) return void (this.#lost += 1)
     const last = this.#waiting.at(-1)?.summary.to ?? this.store.lastTime
     const t = Math.max(last, Math.round(this.#init.now()))
@@ -79,7 +80,7 @@ export class Journal {
     this.#writing ??= this.#write()
   }
 
-  /** Resolves when the disk has what was said before; where nothing was said since, the store may then be closed. */
+  /** Resolves when the disk has what was said before. More may have been said by then. */
   async settled(): Promise<void> {
     const upTo = this.#said
     this.#settling += 1
@@ -87,6 +88,13 @@ export class Journal {
     while (this.#written < upTo && !this.#isBroken) await this.#onWritten.promise
     this.#settling -= 1
     if (this.#waiting.length === 0) await this.#writing
+  }
+
+  /** Takes no more entries, and resolves when nothing is being written: then the store may be closed. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.settled()
+    await this.#writing
   }
 
   /**

@@ -2,10 +2,11 @@ import { parseVerifierKey, signatureLine, wordOf, type Checkpoint, type NoteKey 
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { good, warning, type Finding } from '../host/findings.ts'
 import type { Log } from '../telemetry/log.ts'
-import { askWitness, OTHER_PAST_HINT } from './ask-witness.ts'
+import { askWitness, OTHER_PAST_HINT, shownBy } from './ask-witness.ts'
 import type { JournalConfig } from './config.ts'
 import type { Cosignatures } from './cosignatures.ts'
 import type { Journal } from './journal.ts'
+import { lostHeadIn } from './lost-head.ts'
 
 /** By then a witness of the mesh has signed a head that those beyond can sign, too. */
 const FIRST_MS = 15_000
@@ -24,7 +25,7 @@ export interface OutsideInit {
   witnesses: JournalConfig['witnesses']
   /** The journal that the node goes on with, the words on it, and its entries before this start. */
   current: () => { journal: Journal; cosignatures: Cosignatures; sizeAtStart: number }
-  /** A witness knew more of the journal than there was at this start: the node was put back from an older copy. */
+  /** A witness showed a head that this node signed and has lost: the node was restored from an older copy. */
   onOtherPast: (origin: string, witness: string) => Promise<void>
   log: Log
 }
@@ -46,7 +47,7 @@ interface Asked {
 export class OutsideWitnesses {
   readonly #init: OutsideInit
   readonly #stopped = new AbortController()
-  /** Who has answered since the start. */
+  /** Who has signed since the start. */
   readonly #heard = new Set<string>()
   #asked: Asked[] = []
   #journal: Journal | undefined
@@ -109,27 +110,37 @@ export class OutsideWitnesses {
   }
 
   async #ask(witness: Asked, now: number): Promise<void> {
-    const { journal, sizeAtStart } = this.#init.current()
+    const { journal, cosignatures, sizeAtStart } = this.#init.current()
     try {
       // If the node was put back from an older copy, this head is still true, and a later one would be another past.
-      if (sizeAtStart > 0 && !this.#heard.has(witness.id))
+      if (sizeAtStart > 0 && !this.#heard.has(witness.id)) {
         await this.#sign(witness, await journal.checkpoint(sizeAtStart))
+        this.#heard.add(witness.id)
+      }
       await this.#sign(witness, this.#head!.checkpoint)
       this.#heard.add(witness.id)
       Object.assign(witness, { failures: 0, problem: undefined, dueAt: this.#head!.until })
     } catch (error) {
+      // A size that the witness only named is not believed beyond this attempt.
+      witness.old = cosignatures.sizeOf(witness.id)
       if (witness.failures === 0) witness.since = now
       witness.problem = error instanceof CodedError ? error : new CodedError('E_JOURNAL_UNSIGNED', messageOf(error))
       witness.dueAt = now + Math.min(AGAIN_MS * 2 ** witness.failures++, LONGEST_MS)
       const { code, message: reason } = witness.problem
       this.#init.log.debug('a witness did not sign the journal', { witness: witness.key.name, code, reason })
-      if (code === 'E_JOURNAL_WITNESS_AWAY') return
-      const isFirst = !this.#heard.has(witness.id)
-      this.#heard.add(witness.id)
-      // Only a node that does not run is put back: later, the same answer says something else.
-      if (code !== 'E_JOURNAL_OTHER_PAST' || !isFirst) return
+      // Only a node that does not run is restored: later, the same answer says something else.
+      if (code === 'E_JOURNAL_OTHER_PAST' && !this.#heard.has(witness.id))
+        await this.#seekEvidence(witness, journal, now)
+    }
+  }
+
+  /** A journal is left for good, so a refusal is not enough: anything may answer at the URL. */
+  async #seekEvidence(witness: Asked, journal: Journal, now: number): Promise<void> {
+    for (const text of await shownBy(witness.url, journal.origin, this.#stopped.signal)) {
+      if ((await lostHeadIn(text, journal)) === undefined) continue
       await this.#init.onOtherPast(journal.origin, witness.key.name)
       witness.dueAt = now
+      return
     }
   }
 

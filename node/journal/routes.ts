@@ -61,6 +61,15 @@ export const journalStatus = defineRoute({
   answers: { document: journalHead },
 })
 
+export const renewJournal = defineRoute({
+  method: 'POST',
+  path: '/api/v1/journal/renew',
+  policy: 'admin',
+  summary: 'Leaves the journal for good and begins another one, with another key.',
+  params: nothing,
+  answers: { document: journalHead },
+})
+
 export const showMemory = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/memory',

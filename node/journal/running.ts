@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
-import { checkpointText, formatNote, formatVerifierKey, parseCheckpoint, wordOf } from '../../consensus/tlog/index.ts'
+import { checkpointText, formatNote, formatVerifierKey } from '../../consensus/tlog/index.ts'
 import type { Role } from '../../protocols/admission/index.ts'
 import { createJournalHandler, type JournalAnswer, type JournalRequest } from '../../protocols/journal/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
@@ -13,6 +14,7 @@ import { JournalCopies } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import { readEntry, type Said } from './entries.ts'
 import { Journal } from './journal.ts'
+import { lostHeadIn } from './lost-head.ts'
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
 import { prove } from './reader.ts'
@@ -48,11 +50,11 @@ export class RunningJournal {
   #journal!: Journal
   #cosignatures!: Cosignatures
   #copies: JournalCopies | undefined
-  #unlisten = (): void => undefined
+  #sources: ReturnType<typeof listen> | undefined
   #announced: { size: number; cid: Uint8Array } | undefined
   #sizeAtStart = 0
   #isStarted = false
-  #isLeaving = false
+  #leaving: Promise<void> | undefined
 
   constructor(node: NodeContext, config: JournalConfig) {
     this.#node = node
@@ -96,7 +98,7 @@ export class RunningJournal {
       const data = { since: new Date(store.lastTime).toISOString() }
       this.#journal.say({ kind: 'event', type: 'journal.gap', data })
     }
-    this.#unlisten = listen(this.#node, (said) => this.#journal.say(said))
+    this.#sources = listen(this.#node, (said) => this.#journal.say(said))
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
     await this.#protocol.start()
     const copies = COPIES[this.#node.membership.self.role]
@@ -107,13 +109,28 @@ export class RunningJournal {
   async stop(): Promise<void> {
     if (!this.#isStarted) return
     this.#isStarted = false
-    await this.#outside.stop()
-    await this.#copies?.stop()
-    await this.#protocol.stop()
-    this.#unlisten()
-    this.#journal.say({ kind: 'event', type: 'node', data: STOPPED })
-    await this.#journal.settled()
-    await this.#database.close()
+    try {
+      await this.#outside.stop()
+      await this.#copies?.stop()
+      await this.#protocol.stop()
+      await this.#leaving
+      // The API tells of its last calls one turn after it has answered them.
+      await nextTurn()
+    } finally {
+      this.#sources?.stop()
+      // There is none where the start has failed.
+      const journal = this.#journal as Journal | undefined
+      journal?.say({ kind: 'event', type: 'node', data: STOPPED })
+      await journal?.close()
+      await this.#database.close()
+    }
+  }
+
+  /** Begins another journal on the word of the operator. */
+  async renew(): Promise<JournalHead> {
+    const { origin } = this.#journal
+    await this.#leave(origin, { kind: 'event', type: 'journal.renewed', data: { origin } }, 'its operator asked for it')
+    return this.head()
   }
 
   async head(): Promise<JournalHead> {
@@ -247,27 +264,30 @@ export class RunningJournal {
 
   /** A head that this node signed and does not know any more: it was put back from an older copy. */
   async #compare(text: string): Promise<void> {
-    const { origin, store } = this.#journal
-    const checkpoint = parseCheckpoint(text)
-    const isOwn = checkpoint?.origin === origin && wordOf(checkpoint.note, keyOfOrigin(origin, 'plain')!)
-    if (checkpoint === undefined || !isOwn) return
-    const { size, root } = checkpoint
-    if (size <= store.size && Buffer.compare(root, await store.tree.root(size)) === 0) return
+    const lost = await lostHeadIn(text, this.#journal)
+    if (lost === undefined) return
+    const { origin, size, root } = lost
     await this.#leave(origin, { kind: 'seen', origin, size, root })
   }
 
   /** For another journal, which begins with this entry. Several may say at once that one is behind. */
-  async #leave(origin: string, first: Said): Promise<void> {
-    if (origin !== this.#journal.origin || this.#isLeaving) return
-    this.#isLeaving = true
-    await this.#journal.settled()
+  async #leave(origin: string, first: Said, why = 'this node was put back from an older copy'): Promise<void> {
+    if (origin !== this.#journal.origin || !this.#isStarted) return this.#leaving
+    this.#leaving ??= this.#beginNext(first, why).finally(() => (this.#leaving = undefined))
+    return this.#leaving
+  }
+
+  async #beginNext(first: Said, why: string): Promise<void> {
+    const old = this.#journal
+    await old.settled()
     const generation = this.#generation + 1
     await this.#meta.put(GENERATION, Buffer.from(String(generation)))
     await this.#begin(generation)
-    this.#isLeaving = false
     this.#journal.say(first)
+    this.#sources?.notePhase()
+    await old.close()
     const log = this.#node.log.forComponent('kairos:journal')
-    log.warn('this node was put back from an older copy: another journal begins', { origin: this.#journal.origin })
+    log.warn(`${why}: another journal begins`, { origin: this.#journal.origin })
   }
 
   /** Of the checkpoint's text: a phase report carries it, and the epoch that carries the report fixes the journal. */

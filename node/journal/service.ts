@@ -48,6 +48,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
         orderOf({ held, epochOf: epochOf.bind(undefined, node.mesh) }, [first, second], signal),
       ),
       serve(route.journalStatus, () => running.head()),
+      serve(route.renewJournal, () => running.renew()),
       serve(route.showMemory, async ({ params: { time, peer } }) => memoryAt(await held.entriesOf(peer), time)),
       serve(route.journalHistory, async ({ params: { to = Date.now(), peer, ...range } }) =>
         history(await held.entriesOf(peer), { ...range, to }),

@@ -14,9 +14,9 @@ type Sources = Pick<NodeContext, 'config' | 'events' | 'coherence' | 'pool' | 'm
 /**
  * Has everything noted that the configuration wants to be remembered.
  *
- * @returns what ends it
+ * @returns what ends it, and what notes the coherence at once
  */
-export function listen(node: Sources, say: (said: Said) => void): () => void {
+export function listen(node: Sources, say: (said: Said) => void): { stop(): void; notePhase(): void } {
   const noted = kindsOf(node.config)
   const log = node.config.logging.witness_logs ? node.log.forComponent('kairos:journal') : undefined
   const note = (said: Said): void => {
@@ -43,10 +43,11 @@ export function listen(node: Sources, say: (said: Said) => void): () => void {
   node.onCall(({ path, subject, outcome }) => note({ kind: 'call', path, subject, outcome }))
   notePhase()
   const timer = setInterval(onTimer, PHASE_MS)
-  return () => {
+  const stop = (): void => {
     clearInterval(timer)
     stopped.abort()
   }
+  return { stop, notePhase }
 }
 
 export function kindsOf({ memory, witnessing }: Sources['config']): ReadonlySet<EntryKind> {

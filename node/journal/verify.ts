@@ -20,7 +20,7 @@ export interface Proven {
  * What a proof proves.
  *
  * @param keys - verifier keys of witnesses beyond the mesh
- * @throws {CodedError} E_JOURNAL_PROOF, naming what is wrong; E_USAGE for what is no key of a witness
+ * @throws {CodedError} E_JOURNAL_PROOF, naming what is wrong; E_JOURNAL_UNSIGNED if one of `keys` has not signed; E_USAGE for what is no key of a witness
  */
 export function verifyProof(text: string, file: string, keys: readonly string[] = []): Proven {
   const { index, entry, checkpoint, peerId, meshId, witnesses: ofMesh } = checkProof(text, file)
@@ -30,8 +30,15 @@ export function verifyProof(text: string, file: string, keys: readonly string[] 
       throw new CodedError('E_USAGE', `${text} is no verifier key of a witness`, {
         hint: 'give it as its operator does, such as witness.example/w+1a2b3c4d+BBk…',
       })
-    const isNamed = ofMesh.includes(parseOrigin(witness.name)?.peerId ?? '')
-    return !isNamed && wordOf(checkpoint.note, witness) ? [witness.name] : []
+    if (!wordOf(checkpoint.note, witness))
+      throw new CodedError(
+        'E_JOURNAL_UNSIGNED',
+        `${file}: the proof has no valid signature of the witness ${witness.name}`,
+        {
+          hint: 'check the key, or have the proof made again once the witness has signed; `kairos journal head` shows that',
+        },
+      )
+    return ofMesh.includes(parseOrigin(witness.name)?.peerId ?? '') ? [] : [witness.name]
   })
   const witnesses = [...new Set([...ofMesh, ...others])]
   return { row: rowOf(index, readEntry(entry)), size: checkpoint.size, peerId, meshId, witnesses }

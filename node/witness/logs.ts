@@ -88,12 +88,13 @@ export class WitnessedLogs {
     if (old !== known.head.size) return { known: known.head.size }
     this.#compare(known, parsed)
     const time = this.#init.now()
+    const isLater = secondsOf(time) !== secondsOf(known.checkedAt ?? 0)
     known.checkedAt = time
     // Whoever comes next meets the new head, though it is not on the disk yet: so two at once cannot both go on from the old.
     if (known.checkpoint === null || checkpoint.size > old) {
       Object.assign(known, { head: checkpoint, checkpoint: this.#signed(checkpoint) })
       known.kept = this.#keep(checkpoint.origin, known)
-    }
+    } else if (isLater) known.kept = this.#keep(checkpoint.origin, known)
     await known.kept
     const signature = await this.#sign(checkpoint, time)
     if (time - known.toldAt >= TELL_MS) this.#tell(known, 'signed', checkpoint)
@@ -101,7 +102,8 @@ export class WitnessedLogs {
   }
 
   /**
-   * The newest head of a log, signed by it and by this witness.
+   * The newest head of a log, with the cosignature that the log got last. Ed25519 is deterministic, so signing the head
+   * with the same time gives that cosignature again.
    *
    * @param hash - SHA-256 of the log's name, in hex
    * @returns undefined where none was ever signed
@@ -109,7 +111,7 @@ export class WitnessedLogs {
   async newest(hash: string): Promise<string | undefined> {
     const known = [...this.#known.values()].find((one) => one.hash === hash)
     if (known === undefined || known.checkpoint === null) return undefined
-    const [checkpoint, time] = [known.checkpoint, this.#init.now()]
+    const [checkpoint, time] = [known.checkpoint, known.checkedAt ?? 0]
     await known.kept
     return checkpoint + (await this.#sign(parseCheckpoint(checkpoint)!, time))
   }
@@ -117,7 +119,7 @@ export class WitnessedLogs {
   /** @param time - one of which it is true that no greater head is known */
   async #sign({ note }: Checkpoint, time: number): Promise<string> {
     const { own, sign } = this.#init
-    return signatureLine(await signText(note.text, own, sign, Math.floor(time / 1000)))
+    return signatureLine(await signText(note.text, own, sign, secondsOf(time)))
   }
 
   /** That a log which is known has signed it. */
@@ -172,6 +174,10 @@ export class WitnessedLogs {
     written.catch(() => undefined)
     return written
   }
+}
+
+function secondsOf(ms: number): number {
+  return Math.floor(ms / 1000)
 }
 
 function raise(code: string, message: string): never {

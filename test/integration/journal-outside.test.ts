@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
 import type { JournalHead } from '../../node/journal/schemas.ts'
 import type { LogRow } from '../../node/witness/schemas.ts'
+import { kairos } from '../helpers/kairos.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 
 describe('two meshes', () => {
@@ -31,5 +32,9 @@ describe('two meshes', () => {
     const verify = ['journal', 'verify', stage.path('proof'), '--witness', witness.key]
     const [name] = witness.key.split('+')
     expect(await stage.json('one', verify)).to.deep.include({ size, witnesses: [name] })
+    const own = await stage.json<{ key: string }>('one', ['witness', 'key'])
+    const unsigned = await kairos([...verify.slice(0, -1), `${witness.key},${own.key}`])
+    expect(unsigned).to.include({ code: 4, stdout: '' })
+    expect(unsigned.stderr).to.include('E_JOURNAL_UNSIGNED')
   })
 })

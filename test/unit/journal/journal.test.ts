@@ -64,3 +64,23 @@ describe('a journal that drops old entries', () => {
     expect(store.size).to.equal(2)
   })
 })
+
+describe('a journal that is closed while it is spoken to', () => {
+  it('has all that was said before, and writes nothing afterwards', async () => {
+    const rows = new MemorySublevel()
+    const store = await JournalStore.open(rows)
+    const privateKey = await generateKeyPair('Ed25519')
+    const failures = []
+    const onFatal = (error) => failures.push(error)
+    const journal = new Journal({ store, privateKey, origin: 'closed', now: Date.now, keptFrom: () => 0, onFatal })
+    const say = () => journal.say({ kind: 'event', type: 'node', data: {} })
+    say()
+    const closed = journal.close()
+    say()
+    await closed
+    rows.batch = () => Promise.reject(new Error('the database is closed'))
+    say()
+    await journal.settled()
+    expect([store.size, failures]).to.deep.equal([1, []])
+  })
+})

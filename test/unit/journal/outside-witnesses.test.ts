@@ -6,6 +6,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect } from 'chai'
 import {
   formatAddCheckpoint,
+  formatNote,
   formatVerifierKey,
   parseAddCheckpoint,
   parseVerifierKey,
@@ -46,6 +47,7 @@ describe('witnesses beyond the mesh', () => {
   let paths: string[]
   let witness: WitnessedLogs
   let answer: (body: string) => Promise<Answer>
+  let show: (hash: string) => Promise<string | undefined>
   let journal: Journal
   let sizeAtStart: number
   let cosignatures: Cosignatures
@@ -96,6 +98,8 @@ describe('witnesses beyond the mesh', () => {
   before(async () => {
     server = createServer(async (request, response) => {
       paths.push(request.url!)
+      const [, hash] = /^\/w\/logs\/(\w+)\/checkpoint$/.exec(request.url!) ?? []
+      if (request.method === 'GET') return void response.end(await show(hash))
       const answered = await answer(await text(request))
       if (answered === undefined) return void request.socket.destroy()
       const [status, body, headers] = answered
@@ -107,6 +111,7 @@ describe('witnesses beyond the mesh', () => {
   after(() => server.close())
   beforeEach(async () => {
     ;[paths, left, answer] = [[], [], sign]
+    show = (hash) => witness.newest(hash)
     witness = await openWitness()
     await start(300)
   })
@@ -171,15 +176,13 @@ describe('witnesses beyond the mesh', () => {
       expect(outside.checks(0)[0]).to.include({ ok: true }).and.to.have.property('remedy')
     })
 
-  it('know when the node was put back from an older copy, with their first answer only', async () => {
+  it('know when the node was put back from an older copy, and show the head that proves it', async () => {
     await outside.look(0)
     for (const since of [0, 500]) {
       await start(200)
       await grow(since, 3)
       await outside.look(0)
       expect(left.splice(0)).to.deep.equal([ORIGIN])
-      await outside.look(MINUTE)
-      expect(left).to.deep.equal([])
     }
   })
 
@@ -189,5 +192,32 @@ describe('witnesses beyond the mesh', () => {
     await grow(500, 3)
     await outside.look(0)
     expect(witness.list()[0]).to.include({ size: 310, state: 'whole' })
+  })
+
+  for (const [what, refusal] of [
+    ['422', [422, '{"detail":"no JSON"}', { 'content-type': 'application/json' }]],
+    ['409 of another type', [409, 'conflict']],
+    ['409 with a size that nobody can prove', [409, '999999\n', { 'content-type': SIZE_TYPE }]],
+  ])
+    it(`do not make the node leave its journal by ${what}, and are asked again`, async () => {
+      answer = async () => refusal
+      const { note } = await journal.checkpoint(5)
+      // A true head, and one that the node never signed.
+      for (const [at, shown] of [formatNote(note), formatNote(note).replace('\n5\n', '\n5000\n')].entries()) {
+        show = async () => shown
+        await outside.look(at * MINUTE)
+      }
+      expect(left).to.deep.equal([])
+      expect(messages()[0]).to.include('kairos journal renew')
+      answer = sign
+      await outside.look(10 * MINUTE)
+      expect(signed()).to.deep.equal([[signer.key.name, 310]])
+    })
+
+  it('are understood where the type of a size has parameters or capitals', async () => {
+    await witness.add(formatAddCheckpoint({ old: 0, proof: [], checkpoint: await journal.checkpoint(120) }))
+    answer = async (body) => [...(await sign(body)).slice(0, 2), { 'content-type': 'Text/X.Tlog.Size; charset=utf-8' }]
+    await outside.look(0)
+    expect(signed()).to.deep.equal([[signer.key.name, 310]])
   })
 })

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import { formatNote, parseNote, parseSignatures, wordOf } from '../../../consensus/tlog/index.ts'
@@ -13,6 +14,7 @@ const ORIGIN = 'example.com/log'
 describe('a witness of logs of others', () => {
   let log: SignedLog
   let rows: Rows
+  let now: number
   let witness: WitnessedLogs
   let told: [state: string, size: number][]
   const own = new Signer('witness.example/w', 'timed')
@@ -22,7 +24,7 @@ describe('a witness of logs of others', () => {
       own: own.key,
       sign: own.sign,
       rows: disk,
-      now: () => NOW,
+      now: () => now,
       tell: ({ state, size }) => void told.push([state, size]),
     })
   const refusal = (request: string): Promise<string | undefined> => witness.add(request).then(() => undefined, codeOf)
@@ -31,6 +33,7 @@ describe('a witness of logs of others', () => {
     log = new SignedLog(ORIGIN).grow(5)
     rows = new Map()
     told = []
+    now = NOW
     witness = await open()
   })
 
@@ -146,5 +149,13 @@ describe('a witness of logs of others', () => {
       expect(await refusal(request.replace(from, to)), `${from} → ${to.slice(0, 100)}`).to.equal(code)
     expect(await refusal('')).to.equal('E_WITNESS_REQUEST')
     expect(await witness.add(request)).to.have.property('signature')
+  })
+
+  it('shows monitors the cosignature that it returned last, also after a restart', async () => {
+    for (const old of [0, 5]) {
+      const { signature } = await witness.add(await log.request(old))
+      now += 5000
+      for (const one of [witness, await open()]) expect(await one.newest(hash('sha256', ORIGIN))).to.include(signature)
+    }
   })
 })
