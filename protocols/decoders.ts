@@ -8,6 +8,7 @@ import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
 import { queryCodecs } from './query/index.ts'
 import { raftCodecs } from './raft/index.ts'
+import { reachCodecs } from './reach/index.ts'
 import { statusCodec } from './status/index.ts'
 import { syncCodecs } from './sync/index.ts'
 
@@ -30,6 +31,7 @@ export const DECODERS: readonly Decoder[] = [
   ...pinsCodecs,
   ...queryCodecs,
   ...raftCodecs,
+  ...reachCodecs,
   statusCodec,
   ...syncCodecs,
 ]

@@ -14,7 +14,8 @@ export interface RoleServices {
   meshConsensus: 'validator' | 'certificates' | 'evidence'
   content: 'allocations' | 'cache' | 'witness-log' | 'forward'
   dht: 'server' | 'client'
-  relay: 'serve' | 'use' | 'none'
+  /** Whose connections it relays when it can be dialled. Every role uses relays when it cannot. */
+  relay: 'mesh' | 'cell' | 'none'
   witnessLog: readonly WitnessLayer[]
 }
 
@@ -29,7 +30,7 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     meshConsensus: 'validator',
     content: 'allocations',
     dht: 'server',
-    relay: 'none',
+    relay: 'cell',
     witnessLog: ['micro', 'meso', 'macro'],
   },
   light: {
@@ -41,7 +42,7 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     meshConsensus: 'certificates',
     content: 'cache',
     dht: 'client',
-    relay: 'use',
+    relay: 'none',
     witnessLog: ['micro'],
   },
   witness: {
@@ -66,7 +67,7 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     meshConsensus: 'certificates',
     content: 'forward',
     dht: 'server',
-    relay: 'serve',
+    relay: 'mesh',
     witnessLog: [],
   },
 }

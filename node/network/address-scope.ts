@@ -1,4 +1,5 @@
-import type { Multiaddr } from '@multiformats/multiaddr'
+import { isIP } from 'node:net'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { AddressRanges, hostOf, isRelayed, LOOPBACK_RANGES } from './address-range.ts'
 
 /** Who can dial an address: anybody, the hosts of one private network, or the programs of one machine. */
@@ -31,4 +32,19 @@ export function scopeOf(address: Multiaddr): Scope {
 export function withoutPeer(address: Multiaddr): Multiaddr {
   const last = address.getComponents().at(-1)
   return last?.name === 'p2p' ? address.decapsulate(`/p2p/${last.value}`) : address
+}
+
+/** @returns the port of a plain TCP address; undefined for a WebSocket or a circuit */
+export function tcpPortOf(address: Multiaddr): number | undefined {
+  const last = withoutPeer(address).getComponents().at(-1)
+  return last?.name === 'tcp' ? Number(last.value) : undefined
+}
+
+export function tcpAddress(host: string, port: number): Multiaddr {
+  return multiaddr(`/ip${isIP(host)}/${host}/tcp/${port}`)
+}
+
+/** @returns the peer id of the relay in a circuit address */
+export function relayIdOf(address: Multiaddr): string | undefined {
+  return isRelayed(address) ? address.getComponents().find(({ name }) => name === 'p2p')?.value : undefined
 }

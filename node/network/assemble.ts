@@ -1,3 +1,4 @@
+import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Identify } from '@libp2p/identify'
 import type { KadDHT } from '@libp2p/kad-dht'
@@ -11,21 +12,21 @@ import { dhtService } from './dht.ts'
 import { encrypterOf } from './encrypter.ts'
 import { gossipService } from './gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
-import type { OwnAddresses } from './own-addresses.ts'
+import type { OwnAddresses } from './reach/own-addresses.ts'
 import { relayServer, relayTransport } from './relay.ts'
+import type { SocketHooks } from './tcp.ts'
 import type { NetworkInit } from './types.ts'
 
 export interface Parts {
   gater: ConnectionGater
   trusted: AddressRanges
   own: OwnAddresses
+  sockets: SocketHooks
   /** From the ledger. */
   score(peerId: string): number
 }
 
-export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT; identify: Identify }>
-
-const RELAYED = '/p2p-circuit'
+export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT; identify: Identify; relay?: CircuitRelayService }>
 
 /** Builds libp2p for a role: what the role does not use is not imported. */
 export async function assembleLibp2p(
@@ -34,9 +35,10 @@ export async function assembleLibp2p(
 ): Promise<{ libp2p: MeshLibp2p; datastore: DhtDatastore; addressBook: AddressBook }> {
   const { membership, config } = init
   const role = ROLES[init.role]
-  const relay = config.relay.enabled === false ? 'none' : role.relay
+  const relays = config.relay.enabled !== false && role.relay !== 'none'
   const encrypters = [await encrypterOf(config.transport, membership.host)]
-  const listen = relay === 'use' && !config.listen.includes(RELAYED) ? [...config.listen, RELAYED] : config.listen
+  // `/p2p-circuit` asks for a place at a relay, which reach/reservations.ts finds.
+  const listen = config.listen.filter((address) => address !== '/p2p-circuit')
   const base = libp2pOptions({ config: { ...config, listen }, encrypters, ...parts })
   const namespaces = init.dhtNamespaces ?? {}
   const datastore = new DhtDatastore(init.datastore, membership.self.peerId, namespaces, init.holds)
@@ -48,13 +50,13 @@ export async function assembleLibp2p(
     datastore,
     logger: init.logger,
     nodeInfo: { name: 'kairos', version: init.version, userAgent: init.userAgent },
-    transports: relay === 'serve' ? base.transports : [...base.transports, await relayTransport()],
+    transports: [...base.transports, await relayTransport()],
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
       ...baseServices(init.started),
       pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score }),
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces }),
-      ...(relay === 'serve' ? { relay: await relayServer(config.relay) } : {}),
+      ...(relays ? { relay: await relayServer(config.relay) } : {}),
     },
     ...(init.metrics === undefined ? {} : { metrics: init.metrics }),
   }

@@ -1,12 +1,10 @@
 import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { hostOf, isDiallable, ownerOf, type AddressRanges } from './address-range.ts'
+import { hostOf, isDiallable, isRelayed, ownerOf, type AddressRanges } from './address-range.ts'
 import type { PeerScores } from './peer-score.ts'
 import * as limits from './limits.ts'
 import { PendingHandshakes } from './pending-handshakes.ts'
 import { TokenBuckets } from './token-bucket.ts'
-
-const HOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/hop'
 
 export interface GaterInit {
   /** Addresses with the looser limits, and without bans by host. */
@@ -16,6 +14,8 @@ export interface GaterInit {
   connections(peerId: PeerId): Connection[]
   /** Of the relay that this node serves; empty when it serves none. */
   reservations(): Iterable<{ peerId: string; host: string | undefined }>
+  /** Whether this node's role lets it give the peer a place. Without it, only the limits decide. */
+  hasPlaceFor?(peerId: string): boolean
 }
 
 /**
@@ -51,7 +51,8 @@ export function createGater(init: GaterInit): ConnectionGater {
     },
     denyDialPeer: (peerId) => init.ledger.isBanned(peerId.toString()),
     denyDialMultiaddr: (address) => !isDiallable(address),
-    denyInboundRelayReservation: (source) => tooManyReservations(init, source),
+    denyInboundRelayReservation: (source) =>
+      init.hasPlaceFor?.(source.toString()) === false || tooManyReservations(init, source),
     denyOutboundRelayedConnection: (source, destination) =>
       init.ledger.isBanned(destination.toString()) || circuitsOf(init, source) > limits.MAX_CIRCUITS_PER_SOURCE,
     denyInboundRelayedConnection: (_relay, remote) => init.ledger.isBanned(remote.toString()),
@@ -61,7 +62,7 @@ export function createGater(init: GaterInit): ConnectionGater {
 }
 
 function tooManyReservations(init: GaterInit, source: PeerId): boolean {
-  const address = init.connections(source)[0]?.remoteAddr
+  const address = init.connections(source).findLast(({ remoteAddr }) => !isRelayed(remoteAddr))?.remoteAddr
   const host = address === undefined ? undefined : hostOf(address)
   if (host === undefined) return true
   if (init.trusted.has(host)) return false
@@ -76,7 +77,7 @@ function circuitsOf(init: GaterInit, source: PeerId): number {
   return init
     .connections(source)
     .flatMap(({ streams }) => streams)
-    .filter(({ protocol, direction }) => protocol === HOP_PROTOCOL && direction === 'inbound').length
+    .filter(({ protocol, direction }) => protocol === limits.HOP_PROTOCOL && direction === 'inbound').length
 }
 
 /** All that arrives over one relay shares the relay's allowance. */

@@ -1,12 +1,11 @@
 import { identify, identifyPush } from '@libp2p/identify'
 import type { ConnectionEncrypter, ConnectionGater } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
-import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
 import type { AddressRanges } from './address-range.ts'
 import * as limits from './limits.ts'
 import { nodeMuxer } from './muxer.ts'
-import { coalescingTcp } from './tcp.ts'
+import { coalescingTcp, type SocketHooks } from './tcp.ts'
 import type { NetworkConfig } from './types.ts'
 import { boundedWebSockets } from './web-sockets.ts'
 
@@ -17,26 +16,25 @@ export interface OptionsInit {
   encrypters: ((components: never) => ConnectionEncrypter)[]
   gater: ConnectionGater
   trusted: AddressRanges
+  sockets?: SocketHooks
 }
 
 /** The part of libp2p's configuration that no role changes: transports, limits, nothing public. */
-export function libp2pOptions({ config, encrypters, gater, trusted }: OptionsInit) {
+export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: OptionsInit) {
   const maxConnections = config.maxConnections + limits.MAX_PENDING
   return {
     start: false,
-    addresses: {
-      listen: config.listen,
-      announce: config.announce,
-      // libp2p tells nobody a public address until others have verified it; the operator has said so.
-      appendAnnounce: config.announce.length > 0 ? [] : config.listen.filter(isConcrete),
-    },
+    addresses: { listen: config.listen },
     transports: [
-      coalescingTcp({
-        backlog: 64,
-        maxConnections,
-        inboundSocketInactivityTimeout: 120_000,
-        outboundSocketInactivityTimeout: 120_000,
-      }),
+      coalescingTcp(
+        {
+          backlog: 64,
+          maxConnections,
+          inboundSocketInactivityTimeout: 120_000,
+          outboundSocketInactivityTimeout: 120_000,
+        },
+        sockets,
+      ),
       boundedWebSockets({ maxConnections, trusted }),
     ],
     connectionEncrypters: encrypters as EncrypterFactory[],
@@ -80,13 +78,4 @@ function pushingAfter(started: Promise<void>): ReturnType<typeof identifyPush> {
     service.push = () => started.then(push)
     return service
   }
-}
-
-/** An address that means one socket: no wildcard, no port to be chosen, no relay to be found. */
-function isConcrete(address: string): boolean {
-  const components = multiaddr(address).getComponents()
-  return components.every(
-    ({ name, value }) =>
-      name !== 'p2p-circuit' && !(name === 'tcp' && value === '0') && value !== '0.0.0.0' && value !== '::',
-  )
 }

@@ -51,6 +51,8 @@ export const MAX_VALUE_RECORDS_PER_PEER = 2_048
 export const MAX_VALUE_RECORDS = 16_384
 
 export const MAX_RESERVATIONS_PER_HOST = 4
+/** A member opens one stream of this protocol for each reservation and each circuit. */
+export const HOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/hop'
 export const MAX_CIRCUITS_PER_SOURCE = 16
 
 /**

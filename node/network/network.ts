@@ -1,17 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import type { GossipSub } from '@libp2p/gossipsub'
-import type { Connection, PeerId } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { isMultiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { CID } from 'multiformats/cid'
 import { refusalFrom } from '../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { PROTOCOL_VERSION, type PeerStatus } from '../../protocols/status/index.ts'
 import type { Service } from '../host/service.ts'
 import type { AddressBook } from './address-book.ts'
-import { AddressRanges, hostOf, isRelayed, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
-import { scopeOf } from './address-scope.ts'
+import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
 import { createGater } from './gater.ts'
@@ -20,18 +18,21 @@ import { PeerScores } from './peer-score.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
 import { askForNeighbours, dhtProtocol } from './dht.ts'
 import { DhtDiscovery } from './dht-discovery.ts'
-import { OwnAddresses } from './own-addresses.ts'
 import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
 import { PeerStoreSweep } from './peer-store-sweep.ts'
 import { countPeers, listPeers } from './peers.ts'
+import { OwnAddresses } from './reach/own-addresses.ts'
+import { Reach } from './reach/reach.ts'
+import { hasPlaceFor } from './reach/relay-policy.ts'
 import { readAddress } from './read-address.ts'
 import { Reconnect } from './reconnect.ts'
 import { recoveryServices } from './recovery.ts'
-import { reservationsOf } from './relay.ts'
+import { releaseReservation, reservationsOf } from './relay.ts'
 import { ReplayWindow } from './replay-window.ts'
 import { ProviderRecords } from './provider-records.ts'
 import { StatusService } from './status-service.ts'
+import type { SocketHooks } from './tcp.ts'
 import { TwinWatch } from './twins.ts'
 import { ValueRecords } from './value-records.ts'
 import type {
@@ -47,8 +48,6 @@ import type {
 import { LedgerShare, Watchdog } from './watchdog.ts'
 
 const REPLAY_KEY = 'replay-windows'
-/** Of the ten seconds that most callers have. */
-const BEFORE_RELAYS_MS = 4_000
 
 /**
  * Builds the node's network: libp2p with its limits, gossip, DHT, relay as the role says. Nothing is
@@ -66,23 +65,32 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
   const windows = await init.store.get(REPLAY_KEY)
   if (windows !== undefined) replay.restore(windows)
   let libp2p: MeshLibp2p | undefined
+  let network: MeshNetwork | undefined
   const gater = createGater({
     trusted,
     ledger,
     now: Date.now,
     connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
-    reservations: () => reservationsOf(libp2p?.services['relay' as 'pubsub']),
+    reservations: () => reservationsOf(libp2p?.services.relay),
+    hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)]),
   })
-  const own = new OwnAddresses(init.config)
-  const assembled = await assembleLibp2p(init, { gater, trusted, own, score: (peerId) => share.tell(peerId) })
+  const own = new OwnAddresses(init.config.announce)
+  const sockets: SocketHooks = {
+    localPort: (target) => network?.reach.localPort(target),
+    portTaken: () => network?.reach.portTaken(),
+    takesSocket: (bytes) => network?.reach.takesSocket(bytes) === true,
+  }
+  const assembled = await assembleLibp2p(init, { gater, trusted, own, sockets, score: (peerId) => share.tell(peerId) })
   libp2p = assembled.libp2p
-  return new MeshNetwork(init, { ...assembled, ledger, share, memory, replay })
+  network = new MeshNetwork(init, { ...assembled, own, ledger, share, memory, replay })
+  return network
 }
 
 interface Made {
   libp2p: MeshLibp2p
   datastore: DhtDatastore
   addressBook: AddressBook
+  own: OwnAddresses
   ledger: PeerScores
   share: LedgerShare
   memory: PeerMemory
@@ -95,6 +103,7 @@ class MeshNetwork implements Network {
   readonly events = new EventEmitter<NetworkEvents>()
   readonly knowsPeers: boolean
   readonly records: ValueRecords
+  readonly reach: Reach
   /** Tells this run of the node from others with its key. */
   readonly #run = randomBytes(8).toString('hex')
   readonly #twins = new TwinWatch()
@@ -125,6 +134,7 @@ class MeshNetwork implements Network {
       onStatus: (peerId, status) => this.#onStatus(peerId, status),
       onRefused: (peerId, { side, refusal }) => this.events.emit('refused', { peerId, side, ...refusal }),
     })
+    this.reach = new Reach({ ...init, libp2p, own: made.own, status: this.#status })
     this.#watchdog = new Watchdog({
       pubsub: this.pubsub,
       share,
@@ -138,11 +148,7 @@ class MeshNetwork implements Network {
       bootstrap: init.config.bootstrap,
       remembered: memory.all(),
       isBanned: (peerId) => ledger.isBanned(peerId),
-      // The relay of a light node may have been replaced: its old addresses then lead nowhere.
-      dial: (peerId, signal) =>
-        membership.member(peerId.toString())?.role === 'light'
-          ? this.#dialOrRelay(peerId, signal)
-          : libp2p.dial(peerId, { signal }),
+      dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
     })
     this.#roots = new ProviderRecords({
       libp2p,
@@ -160,7 +166,16 @@ class MeshNetwork implements Network {
     })
     const sweep = new PeerStoreSweep(libp2p, logger)
     const recovery = recoveryServices({ libp2p, logger, membership, reconnect: this.#reconnect })
-    this.#parts = [this.#status, ...recovery, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
+    this.#parts = [
+      this.#status,
+      this.reach,
+      ...recovery,
+      this.#watchdog,
+      this.#roots,
+      sweep,
+      neighbourhood,
+      this.#reconnect,
+    ]
   }
 
   get twins(): string[] {
@@ -172,9 +187,7 @@ class MeshNetwork implements Network {
   }
 
   get reachability(): Reachability {
-    const addresses = this.libp2p.getMultiaddrs().filter((address) => !isRelayed(address))
-    if (addresses.length === 0) return 'hidden'
-    return addresses.some((address) => scopeOf(address) === 'internet') ? 'unknown' : 'local'
+    return this.reach.reachability
   }
 
   addresses(): string[] {
@@ -182,10 +195,11 @@ class MeshNetwork implements Network {
   }
 
   link(peerId: string): Link | undefined {
-    const connections = this.libp2p.getConnections(peerIdFromString(peerId))
-    const best = connections.find(({ direct }) => direct) ?? connections[0]
-    if (best === undefined) return undefined
-    return { kind: best.direct ? 'direct' : 'relayed', roundTripMs: best.rtt ?? null, reachability: 'unknown' }
+    return this.reach.link(peerId)
+  }
+
+  relays(): string[] {
+    return this.reach.relays()
   }
 
   async start(): Promise<void> {
@@ -211,12 +225,14 @@ class MeshNetwork implements Network {
       this.events.emit('connected', { peerId: detail.toString() })
     })
     this.libp2p.addEventListener('peer:disconnect', ({ detail }) => {
+      releaseReservation(this.libp2p.services.relay, detail)
       this.#watchdog.left(detail.toString())
       this.events.emit('disconnected', { peerId: detail.toString() })
     })
     const [status, ...later] = this.#parts
     const steps = [
       () => status?.start(),
+      () => this.reach.prepare(),
       () => this.#listen(),
       () => this.#init.topics.forEach(({ topic }) => this.pubsub.subscribe(topic)),
       ...later.map((part) => () => part.start()),
@@ -260,9 +276,7 @@ class MeshNetwork implements Network {
       throw new CodedError('E_PEER_BANNED', `${peerId} is banned by this node`, { hint: 'a ban ends by itself' })
     }
     try {
-      const connection = isMultiaddr(destination)
-        ? await this.libp2p.dial(destination, { signal })
-        : await this.#dialOrRelay(destination, signal)
+      const connection = await this.libp2p.dial(destination, { signal })
       return connection.remotePeer.toString()
     } catch (cause) {
       throw (
@@ -275,24 +289,12 @@ class MeshNetwork implements Network {
     }
   }
 
-  /** Nobody tells where a node is that only a relay can reach: the DHT lists those who serve it. So the relays are asked. */
-  async #dialOrRelay(peerId: PeerId, signal: AbortSignal): Promise<Connection> {
-    const relays = this.libp2p.getPeers().filter((peer) => this.status(peer.toString())?.role === 'relay')
-    if (relays.length === 0 || relays.some((relay) => relay.equals(peerId))) return this.libp2p.dial(peerId, { signal })
-    try {
-      const first = AbortSignal.any([signal, AbortSignal.timeout(BEFORE_RELAYS_MS)])
-      return await this.libp2p.dial(peerId, { signal: first })
-    } catch (error) {
-      const addresses = relays.map((relay) => multiaddr(`/p2p/${relay}/p2p-circuit/p2p/${peerId}`))
-      return this.libp2p.dial(addresses, { signal }).catch(() => Promise.reject(error))
-    }
-  }
-
   peers(): Promise<NetworkPeer[]> {
     return listPeers({
       libp2p: this.libp2p,
       members: () => this.#init.membership.members(),
       status: (peerId) => this.#status.latest(peerId),
+      link: (peerId) => this.link(peerId),
       scores: () => this.#watchdog.scores(),
     })
   }
@@ -320,12 +322,13 @@ class MeshNetwork implements Network {
   #ownStatus(): PeerStatus {
     const { cell, name } = this.#init.membership.self
     const { role, version } = this.#init
-    const heads = { ...this.#init.heads?.(), run: this.#run }
+    const heads = { ...this.#init.heads?.(), run: this.#run, reach: this.reachability }
     return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: Date.now() }
   }
 
   #onStatus(peerId: string, status: PeerStatus): void {
     this.events.emit('status', { peerId, status })
+    this.reach.changed()
     if (this.#twins.heard(peerId, status.heads['run']))
       this.#init.logger.forComponent('kairos:network').error('two machines use the key of %s (%s)', status.name, peerId)
     void this.#remember(peerIdFromString(peerId)).catch((error: unknown) => this.#logFailure('remember a peer', error))

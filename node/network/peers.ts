@@ -4,12 +4,13 @@ import { memberId } from '../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../protocols/status/index.ts'
 import { unlessNotFound } from './address-book.ts'
 import { isRelayed } from './address-range.ts'
-import type { NetworkPeer, PeerCounts } from './types.ts'
+import type { Link, NetworkPeer, PeerCounts } from './types.ts'
 
 export interface PeersInit {
   libp2p: Libp2p
   members(): Member[]
   status(peerId: string): PeerStatus | undefined
+  link(peerId: string): Link | undefined
   scores(): (peerId: string) => number
 }
 
@@ -26,6 +27,7 @@ export async function listPeers(init: PeersInit): Promise<NetworkPeer[]> {
   return others.map((member, at) =>
     row(member, {
       status: init.status(member.peerId),
+      link: init.link(member.peerId),
       score: score(member.peerId),
       connections: open.get(member.peerId) ?? [],
       stored: stored[at],
@@ -47,12 +49,14 @@ function othersOf({ libp2p, members }: Pick<PeersInit, 'libp2p' | 'members'>): M
 
 interface Known {
   status: PeerStatus | undefined
+  link: Link | undefined
   score: number
   connections: Connection[]
   stored: Peer | undefined
 }
 
-function row({ peerId, name, role, cell }: Member, { status, score, connections, stored }: Known): NetworkPeer {
+function row({ peerId, name, role, cell }: Member, known: Known): NetworkPeer {
+  const { status, link, score, connections, stored } = known
   // A direct connection says more than a relayed one.
   const best = connections.find(({ direct }) => direct) ?? connections[0]
   return {
@@ -64,6 +68,8 @@ function row({ peerId, name, role, cell }: Member, { status, score, connections,
     connected: best !== undefined,
     direction: best?.direction ?? null,
     relayed: best !== undefined && isRelayed(best.remoteAddr),
+    link: link?.kind ?? null,
+    reachability: link?.reachability ?? 'unknown',
     addresses: stored?.addresses.map(({ multiaddr }) => multiaddr.toString()) ?? [],
     roundTripMs: best?.rtt ?? null,
     score,

@@ -1,69 +1,74 @@
-import { setTimeout as delay } from 'node:timers/promises'
-import type { Transport, Upgrader } from '@libp2p/interface'
-import type { CircuitRelayTransportComponents, RelayReservation } from '@libp2p/circuit-relay-v2'
+import type { Connection, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import type {
+  CircuitRelayServerComponents,
+  CircuitRelayService,
+  CircuitRelayTransportComponents,
+} from '@libp2p/circuit-relay-v2'
 import { hostOf } from './address-range.ts'
 import { MAX_CIRCUITS_PER_SOURCE } from './limits.ts'
+import { isAnswering } from './liveness.ts'
+import { replacing } from './reach/internals.ts'
 import type { RelayConfig } from './types.ts'
 
 type RelayComponents = CircuitRelayTransportComponents & { upgrader: Upgrader }
 
-/** Found relays are told apart by nothing: a relay that comes back must be reserved again. */
-const REMEMBER_NOTHING = { has: () => false, add: () => undefined, remove: () => undefined }
+/** The library takes every relay for one that it has seen, and so chooses none itself (reach/reservations.ts does). */
+const SEEN_ALL = { has: () => true, add: () => undefined, remove: () => undefined }
 
 /**
- * libp2p looks for a relay by walking the DHT, and where the mesh has none it would do nothing else: half a
- * core on both sides. Relays that join are found without it, as every member is.
- */
-const WALK_PAUSE_MS = 5_000
-
-/**
- * Dials through relays, and where the node listens on `/p2p-circuit` keeps a reservation on one.
+ * Dials through relays, and accepts connections that come through them.
  *
  * The relay cuts a connection at its limits whatever we call it here. Called "limited", libp2p would dial a
  * new circuit for each stream to such a peer, and could not answer one that has no address (adr/0001).
  */
 export async function relayTransport(): Promise<(components: RelayComponents) => Transport> {
   const { circuitRelayTransport } = await import('@libp2p/circuit-relay-v2')
-  const make = circuitRelayTransport({ discoveryFilter: REMEMBER_NOTHING, reservationCompletionTimeout: 10_000 })
-  return (components) => make(adapted(components))
-}
-
-/** libp2p fills its components in as it goes, so they cannot be copied. */
-function adapted(components: RelayComponents): RelayComponents {
-  const own = { upgrader: unlimited(components.upgrader), randomWalk: paced(components) }
-  return new Proxy(components, {
-    get: (target, name) => Reflect.get(Object.hasOwn(own, name) ? own : target, name),
+  const make = circuitRelayTransport({
+    discoveryFilter: SEEN_ALL,
+    reservationCompletionTimeout: 10_000,
+    // The library drops the requests that wait whenever one of them succeeds.
+    reservationConcurrency: 8,
   })
-}
-
-function paced(components: RelayComponents): RelayComponents['randomWalk'] {
-  return {
-    async *walk(options) {
-      for await (const peer of components.randomWalk.walk(options)) {
-        yield peer
-        await delay(WALK_PAUSE_MS, undefined, options?.signal === undefined ? {} : { signal: options.signal })
-      }
-    },
-  }
+  return (components) =>
+    make(
+      replacing(components, {
+        upgrader: unlimited(components.upgrader),
+        connectionManager: bestFirst(components.connectionManager),
+        // The library would add a listener for each circuit from a member at which this node has no reservation.
+        transportManager: replacing(components.transportManager, { listen: async () => undefined }),
+      }),
+    )
 }
 
 function unlimited(upgrader: Upgrader): Upgrader {
-  return new Proxy(upgrader, {
-    get(target, name) {
-      if (name === 'upgradeInbound' || name === 'upgradeOutbound') {
-        return (connection: never, options: object) =>
-          target[name](connection, { ...options, limits: undefined } as never)
-      }
-      const value: unknown = Reflect.get(target, name)
-      return typeof value === 'function' ? value.bind(target) : value
-    },
+  return replacing(upgrader, {
+    upgradeInbound: (connection: never, options: object) =>
+      upgrader.upgradeInbound(connection, { ...options, limits: undefined } as never),
+    upgradeOutbound: (connection: never, options: object) =>
+      upgrader.upgradeOutbound(connection, { ...options, limits: undefined } as never),
   })
 }
 
-/** Serves members only, since admission lets nobody else in; the gater adds limits per address and source. */
-export async function relayServer(config: RelayConfig) {
+/** The library builds a circuit on a peer's oldest connection, which may be dead or be relayed itself. */
+function bestFirst<Manager extends { getConnections(peer?: PeerId): Connection[] }>(manager: Manager): Manager {
+  const getConnections = (peer?: PeerId): Connection[] =>
+    manager
+      .getConnections(peer)
+      .filter(({ direct }) => direct)
+      .reverse()
+      .sort((a, b) => Number(isAnswering(b)) - Number(isAnswering(a)))
+  return replacing(manager, { getConnections })
+}
+
+/**
+ * Serves members only, since admission lets nobody else in; the gater adds limits per address and source. The server never
+ * dials: a circuit leads only to a member that is connected and has reserved a place.
+ */
+export async function relayServer(
+  config: RelayConfig,
+): Promise<(components: CircuitRelayServerComponents) => CircuitRelayService> {
   const { circuitRelayServer } = await import('@libp2p/circuit-relay-v2')
-  return circuitRelayServer({
+  const make = circuitRelayServer({
     hopTimeout: 10_000,
     maxInboundHopStreams: 2 * MAX_CIRCUITS_PER_SOURCE,
     maxOutboundStopStreams: 4 * MAX_CIRCUITS_PER_SOURCE,
@@ -75,10 +80,29 @@ export async function relayServer(config: RelayConfig) {
       defaultDataLimit: BigInt(config.maxDataBytes),
     },
   })
+  return (components) => {
+    // A renewal becomes a new reservation: the library cannot cancel the timer of one that it has renewed twice.
+    const denyInboundRelayReservation = async (peerId: PeerId): Promise<boolean> => {
+      const isDenied = (await components.connectionGater.denyInboundRelayReservation?.(peerId)) === true
+      releaseReservation(service, peerId)
+      return isDenied
+    }
+    const connectionGater = replacing(components.connectionGater, { denyInboundRelayReservation })
+    const connectionManager = bestFirst(components.connectionManager)
+    const service: CircuitRelayService = make(replacing(components, { connectionGater, connectionManager }))
+    return service
+  }
+}
+
+/** Frees the place of a member that has left. The library would keep it for the rest of its hour. */
+export function releaseReservation(service: CircuitRelayService | undefined, peerId: PeerId): void {
+  service?.reservations.get(peerId)?.signal.clear()
+  service?.reservations.delete(peerId)
 }
 
 /** The server's reservations as the gater counts them. */
-export function* reservationsOf(service: unknown): Generator<{ peerId: string; host: string | undefined }> {
-  const { reservations } = (service ?? {}) as { reservations?: Iterable<[{ toString(): string }, RelayReservation]> }
-  for (const [peerId, { addr }] of reservations ?? []) yield { peerId: peerId.toString(), host: hostOf(addr) }
+export function* reservationsOf(
+  service: CircuitRelayService | undefined,
+): Generator<{ peerId: string; host: string | undefined }> {
+  for (const [peerId, { addr }] of service?.reservations ?? []) yield { peerId: peerId.toString(), host: hostOf(addr) }
 }

@@ -2,6 +2,12 @@ import { z } from 'zod'
 import { roleSchema } from '../../protocols/admission/names.ts'
 import { errorDocument } from '../http/shapes.ts'
 
+export const reachability = z
+  .enum(['public', 'hidden', 'local', 'unknown'])
+  .describe('Whether members can dial the node: from anywhere, through a relay only, or from its LAN or machine only')
+
+export const linkKind = z.enum(['direct', 'punched', 'relayed'])
+
 export const peerRow = z
   .object({
     peerId: z.string(),
@@ -12,6 +18,8 @@ export const peerRow = z
     connected: z.boolean(),
     direction: z.enum(['inbound', 'outbound']).nullable(),
     relayed: z.boolean(),
+    link: linkKind.nullable().describe('null while the peer is not connected'),
+    reachability,
     addresses: z.array(z.string()),
     roundTripMs: z.number().nullable(),
     score: z.number(),

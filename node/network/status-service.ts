@@ -64,6 +64,14 @@ export class StatusService implements Service {
     await libp2p.unhandle(STATUS_PROTOCOL)
   }
 
+  /** Tells all peers at once that this node's status has changed. */
+  announce(): void {
+    for (const connection of this.#init.libp2p.getConnections()) {
+      this.#heardMs.set(connection, 0)
+      void this.#ask(connection)
+    }
+  }
+
   latest(peerId: string): PeerStatus | undefined {
     return this.#latest.get(peerId)
   }

@@ -3,10 +3,11 @@ import type { ComponentLogger, Ed25519PrivateKey, Libp2p, Metrics, PeerId } from
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
+import type { z } from 'zod'
 import type { Role } from '../../protocols/admission/index.ts'
 import type { PeerStatus } from '../../protocols/status/index.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
-import type { PeerRow } from './schemas.ts'
+import type { linkKind, PeerRow, reachability } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { DhtNamespace } from './dht-datastore.ts'
@@ -28,7 +29,7 @@ export interface NetworkConfig {
 }
 
 export interface RelayConfig {
-  /** Serve (relay role) or use (light role); what the role says when absent. */
+  /** False turns off both relaying for others and reserving a place at a relay. */
   enabled?: boolean
   maxReservations: number
   maxDurationMs: number
@@ -87,10 +88,10 @@ export type NetworkPeer = Omit<PeerRow, 'reportAgeSeconds'>
  * - `local`: the node has only addresses of its machine or its LAN, and no member has failed to dial it there.
  * - `unknown`: no member has tried yet.
  */
-export type Reachability = 'public' | 'hidden' | 'local' | 'unknown'
+export type Reachability = z.output<typeof reachability>
 
 /** A `punched` link is a direct one that two hidden nodes opened through their routers. */
-export type LinkKind = 'direct' | 'punched' | 'relayed'
+type LinkKind = z.output<typeof linkKind>
 
 /** The best connection to a peer. */
 export interface Link {
@@ -130,6 +131,8 @@ export interface Network extends Service {
   readonly reachability: Reachability
   /** The addresses that others should dial, best first, circuit addresses included. Each ends in this node's peer id. */
   addresses(): string[]
+  /** The peer ids of the members at which this node has reserved a place. */
+  relays(): string[]
   /** @returns undefined while the peer is not connected */
   link(peerId: string): Link | undefined
   /** @throws {CodedError} E_GOSSIP_TOPIC for a topic that is not in `topics` */

@@ -88,8 +88,8 @@ describe('roles', () => {
   it('give each service as the table of roles has it', () => {
     expect(Object.keys(ROLES)).to.deep.equal(['full', 'light', 'witness', 'relay'])
     expect(Object.entries(ROLES).filter(([, { dht }]) => dht === 'client')).to.have.length(1)
-    expect(ROLES.light).to.include({ master: false, emissary: true, relay: 'use', dht: 'client', content: 'cache' })
-    expect(ROLES.relay).to.include({ relay: 'serve', phaseGossip: 'forward', clock: false })
+    expect(ROLES.light).to.include({ master: false, emissary: true, relay: 'none', dht: 'client', content: 'cache' })
+    expect(ROLES.relay).to.include({ relay: 'mesh', phaseGossip: 'forward', clock: false })
     expect(ROLES.witness).to.include({ phaseGossip: 'listen', emissary: false })
     expect(ROLES.full).to.include({ cellConsensus: 'voter', phaseGossip: 'publish', master: true })
   })

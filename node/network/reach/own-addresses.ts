@@ -1,0 +1,65 @@
+import type { Libp2p } from '@libp2p/interface'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { isRelayed } from '../address-range.ts'
+import { scopeOf, withoutPeer } from '../address-scope.ts'
+import { MAX_ADDRESSES_PER_PEER } from '../limits.ts'
+import { componentsOf } from './internals.ts'
+
+/** A host with many interfaces must leave room for its circuit addresses. */
+const MAX_DIRECT_ADDRESSES = MAX_ADDRESSES_PER_PEER - 4
+
+/** What the node has found out about itself while it runs. */
+export interface Learnt {
+  isHidden: boolean
+  /** Addresses at which a member has dialled this node back. */
+  confirmed: Multiaddr[]
+  /** Addresses that the router has mapped. */
+  mapped: Multiaddr[]
+  circuits: Multiaddr[]
+}
+
+/**
+ * The addresses that this node tells others. libp2p withholds the public address of an interface until strangers have
+ * verified it, and a mesh has no strangers, so this list replaces libp2p's own.
+ */
+export class OwnAddresses {
+  /** From `network.announce`. */
+  readonly configured: Multiaddr[]
+  learnt: Learnt = { isHidden: false, confirmed: [], mapped: [], circuits: [] }
+  #libp2p: Libp2p | undefined
+
+  constructor(announce: string[]) {
+    this.configured = announce.map((address) => withoutPeer(multiaddr(address)))
+  }
+
+  attach(libp2p: Libp2p): void {
+    this.#libp2p = libp2p
+  }
+
+  /** The addresses of the bound sockets, one for each interface. */
+  listening(): Multiaddr[] {
+    return this.#bound().filter((address) => !isRelayed(address))
+  }
+
+  /** Best first, each with this node's peer id at its end. */
+  all(): Multiaddr[] {
+    const { confirmed, mapped, circuits } = this.learnt
+    const bound = this.#bound()
+    const found = [...confirmed, ...mapped, ...bound.filter((address) => !isRelayed(address))]
+    const direct = this.#ranked(this.configured.length > 0 ? this.configured : found).slice(0, MAX_DIRECT_ADDRESSES)
+    return this.#ranked([...direct, ...circuits, ...bound.filter(isRelayed)])
+      .slice(0, MAX_ADDRESSES_PER_PEER)
+      .map((address) => address.encapsulate(`/p2p/${this.#libp2p?.peerId}`))
+  }
+
+  #bound(): Multiaddr[] {
+    return this.#libp2p === undefined ? [] : componentsOf(this.#libp2p).transportManager.getAddrs()
+  }
+
+  #ranked(addresses: Multiaddr[]): Multiaddr[] {
+    const rankOf = (address: Multiaddr): number =>
+      2 * ['internet', 'lan', 'machine'].indexOf(scopeOf(address)) + Number(isRelayed(address) !== this.learnt.isHidden)
+    const distinct = new Map(addresses.map((address) => [address.toString(), address]))
+    return [...distinct.values()].sort((a, b) => rankOf(a) - rankOf(b))
+  }
+}

@@ -1,0 +1,169 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { randomBytes } from 'node:crypto'
+import { isIP } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import type { Connection } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import {
+  askDialBack,
+  DIAL_BACK_TIMEOUT_MS,
+  MAX_DIAL_BACK_PORTS,
+  NONCE_BYTES,
+  readDialBackLine,
+} from '../../../protocols/reach/index.ts'
+import { AddressRanges, hostOf } from '../address-range.ts'
+import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../address-scope.ts'
+import { dialBackHostOf, isDialBackPort } from './dial-back.ts'
+import type { OwnAddresses } from './own-addresses.ts'
+import type { Evidence } from './verdict.ts'
+
+const MEMBERS_OF_EACH_KIND = 2
+const ASK_AGAIN_MS = 60_000
+/** The wait after a request that was declined or not answered. */
+const RETRY_MS = 15_000
+
+interface Probe extends Omit<Evidence, 'outcome'> {
+  family: number
+  /** Undefined while the member has given no usable answer. */
+  outcome: Evidence['outcome'] | undefined
+  dueMs: number
+  /** Of the latest request. */
+  nonce: string
+  ports: number[]
+  /** The ports on which the latest nonce has arrived. */
+  arrived: Set<number>
+  /** This node's address as the member sees it. */
+  host: string | undefined
+  confirmed: Multiaddr[]
+}
+
+export interface ProbesInit {
+  own: OwnAddresses
+  signal: AbortSignal
+  isPunched(connection: Connection): boolean
+  onChange(): void
+}
+
+/** Asks a few members to dial this node back, and keeps what came of it for as long as they are connected. */
+export class Probes {
+  readonly #init: ProbesInit
+  readonly #probes = new Map<Connection, Probe>()
+
+  constructor(init: ProbesInit) {
+    this.#init = init
+  }
+
+  evidence(): Evidence[] {
+    return [...this.#probes.values()].flatMap(({ scope, isNeighbour, outcome }) =>
+      outcome === undefined ? [] : [{ scope, isNeighbour, outcome }],
+    )
+  }
+
+  confirmed(): Multiaddr[] {
+    return [...this.#probes.values()].flatMap(({ confirmed }) => confirmed)
+  }
+
+  /** Forgets closed connections, and sends the requests that are due. */
+  update(connections: Connection[]): void {
+    for (const connection of this.#probes.keys()) if (connection.status !== 'open') this.#probes.delete(connection)
+    let subnets: AddressRanges | undefined
+    for (const connection of connections) {
+      if (this.#probes.has(connection) || connection.status !== 'open' || !connection.direct) continue
+      if (scopeOf(connection.remoteAddr) !== 'machine') this.#consider(connection, (subnets ??= ownSubnets()))
+    }
+    for (const [connection, probe] of this.#probes) {
+      if (probe.dueMs <= performance.now()) void this.#ask(connection, probe).finally(this.#init.onChange)
+    }
+  }
+
+  /** Makes all requests due, because the node has a new address. */
+  expire(): void {
+    for (const probe of this.#probes.values()) if (probe.dueMs < Infinity) probe.dueMs = 0
+  }
+
+  /** @returns whether the first bytes of an inbound socket were a dial-back, whoever asked for it */
+  arrived(bytes: Uint8Array): boolean {
+    const line = readDialBackLine(bytes)
+    if (line === undefined) return false
+    const probe = [...this.#probes.values()].find(({ nonce }) => nonce === line.nonce)
+    if (probe?.ports.includes(line.port) === true) {
+      probe.arrived.add(line.port)
+      confirm(probe)
+      this.#init.onChange()
+    }
+    return true
+  }
+
+  #consider(connection: Connection, subnets: AddressRanges): void {
+    const host = hostOf(connection.remoteAddr) ?? ''
+    const scope = scopeOf(connection.remoteAddr) === 'lan' ? 'lan' : 'internet'
+    const kind = { scope, isNeighbour: subnets.has(host), family: isIP(host) } as const
+    const alike = [...this.#probes.values()].filter(
+      (other) => other.scope === scope && other.isNeighbour === kind.isNeighbour && other.family === kind.family,
+    )
+    if (alike.length >= MEMBERS_OF_EACH_KIND) return
+    const unasked = { nonce: '', ports: [], arrived: new Set<number>(), host: undefined, confirmed: [] }
+    this.#probes.set(connection, { ...kind, ...unasked, outcome: 'pending', dueMs: 0 })
+  }
+
+  async #ask(connection: Connection, probe: Probe): Promise<void> {
+    const nonce = randomBytes(NONCE_BYTES)
+    const ports = this.#ports()
+    Object.assign(probe, { nonce: nonce.toString('hex'), ports, arrived: new Set(), dueMs: Infinity })
+    const canAsk = ports.length > 0 && (probe.family === 0 || dialBackHostOf(connection) !== undefined)
+    const request = canAsk ? askDialBack(connection, { nonce, ports }, this.#init.signal) : undefined
+    const answer = await request?.catch(() => undefined)
+    if (answer?.type !== 'dialling' || isIP(answer.host) === 0 || answer.host.includes('%')) {
+      if (probe.confirmed.length === 0) probe.outcome = this.#guess(connection, probe)
+      probe.dueMs = performance.now() + RETRY_MS
+      return
+    }
+    probe.host = answer.host
+    confirm(probe)
+    this.#init.onChange()
+    await delay(DIAL_BACK_TIMEOUT_MS, undefined, { signal: this.#init.signal }).catch(() => undefined)
+    if (probe.arrived.size === 0) {
+      probe.confirmed = []
+      probe.outcome = this.#isVouchedFor(probe) ? 'reached' : 'failed'
+    }
+    probe.dueMs = performance.now() + ASK_AGAIN_MS
+  }
+
+  #ports(): number[] {
+    const { own } = this.#init
+    const addresses = [...own.configured, ...own.learnt.mapped, ...own.listening()]
+    const ports = addresses.filter((address) => scopeOf(address) !== 'machine').map(tcpPortOf)
+    return [...new Set(ports.filter((port) => port !== undefined).filter(isDialBackPort))].slice(0, MAX_DIAL_BACK_PORTS)
+  }
+
+  /** Judges by the addresses alone, for a member that does not dial back, such as one of an older release. */
+  #guess(connection: Connection, probe: Probe): Probe['outcome'] {
+    const { own, isPunched } = this.#init
+    if ((connection.direction === 'inbound' && !isPunched(connection)) || this.#isVouchedFor(probe)) return 'reached'
+    const scopes = [...own.configured, ...own.learnt.mapped, ...own.listening()].map(scopeOf)
+    return scopes.includes('internet') || scopes.includes(probe.scope) ? undefined : 'failed'
+  }
+
+  /** A dial-back cannot test a DNS name or a load balancer in `network.announce`, so the operator is believed. */
+  #isVouchedFor({ scope, host }: Probe): boolean {
+    const announced = this.#init.own.configured.filter((address) => scopeOf(address) === scope)
+    const isTested = (address: Multiaddr): boolean =>
+      host !== undefined && hostOf(address) === host && isDialBackPort(tcpPortOf(address) ?? 0)
+    return announced.length > 0 && !announced.some(isTested)
+  }
+}
+
+/** The line may arrive before the answer, or after its time is up. */
+function confirm(probe: Probe): void {
+  const { host, arrived } = probe
+  if (arrived.size === 0) return
+  probe.outcome = 'reached'
+  if (host !== undefined && scopeOfHost(host) === probe.scope)
+    probe.confirmed = [...arrived].map((port) => tcpAddress(host, port))
+}
+
+function ownSubnets(): AddressRanges {
+  return new AddressRanges(
+    Object.values(networkInterfaces()).flatMap((all) => all?.flatMap(({ cidr }) => cidr ?? []) ?? []),
+  )
+}
