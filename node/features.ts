@@ -1,4 +1,5 @@
 import { admin } from './admin/feature.ts'
+import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
 import { clock } from './clock/feature.ts'
@@ -27,6 +28,7 @@ export const FEATURES: readonly Feature[] = [
   monitoring,
   network,
   cell,
+  backup,
   query,
   content,
   pins,

@@ -3,6 +3,7 @@ import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { cidText } from '../consensus/light/text.ts'
 import type { Verdict } from '../protocols/shared/verdict.ts'
+import { finishRestore } from './backup/commit.ts'
 import { announcedHeads } from './cell/command-versions.ts'
 import type { NodeCell } from './cell/service.ts'
 import type { NodeMesh } from './chain/service.ts'
@@ -178,6 +179,11 @@ class Core {
       'lock',
       () => prepareDirectories(paths).then(() => acquireLock(paths.lock)),
       (lock) => lock.release(),
+    )
+    await life.hold(
+      'restore',
+      () => finishRestore(paths.root),
+      async () => undefined,
     )
     this.#database = await life.hold(
       'database',

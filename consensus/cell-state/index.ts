@@ -40,6 +40,7 @@ export type {
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
+export { takeOver } from './take-over.ts'
 export { blocks, linksOf, load, type Block } from './tree-blocks.ts'
 export {
   del,

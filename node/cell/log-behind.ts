@@ -1,6 +1,8 @@
-import { configurationOf } from '../../consensus/cell-state/index.ts'
-import { CodedError } from '../../protocols/shared/errors.ts'
-import type { Database } from '../storage/database.ts'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { configurationOf, type Tree } from '../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
+import { openDatabase, type Database } from '../storage/database.ts'
 import type { DurableLog } from './log.ts'
 import { standing } from './membership-queries.ts'
 import { StateStore } from './state-store.ts'
@@ -28,6 +30,27 @@ export async function openStateBeside(log: DurableLog, database: Database, peerI
   throw new CodedError('E_CELL_LOG_CORRUPT', `the Raft log has lost entries: ${what}`, {
     hint: 'this node is the only voter of its cell: run `kairos cell recover`, which continues from the stored state',
   })
+}
+
+/**
+ * Reads the stored state of a stopped node without its log.
+ *
+ * @param directory - `<store>/cell`
+ * @returns undefined when there is none, or it is damaged
+ */
+export async function readStoredState(directory: string): Promise<Tree | undefined> {
+  if (!existsSync(join(directory, 'state'))) return undefined
+  let database: Database | undefined
+  try {
+    database = await openDatabase(join(directory, 'state'), { onFatal: () => undefined })
+    const incarnation = await StateStore.incarnationIn(database)
+    return incarnation && (await (await StateStore.open(database, incarnation)).tree())
+  } catch (error) {
+    if (['E_STORAGE_CORRUPT', 'E_CELL_STATE_CORRUPT'].includes(codeOf(error))) return undefined
+    throw error
+  } finally {
+    await database?.close()
+  }
 }
 
 async function isOnlyVoter(state: StateStore, peerId: string): Promise<boolean> {

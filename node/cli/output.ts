@@ -3,6 +3,7 @@ import { lstat, realpath, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { syncDirectory } from '../storage/files.ts'
 import { isMissing } from '../storage/storage-error.ts'
 import type { Io } from './io.ts'
 
@@ -16,6 +17,8 @@ export interface OutputOptions {
   mode?: number
   /** Text may go to a terminal. Binary data may not. */
   isText?: boolean
+  /** The file is synced to the disk before it appears. */
+  isDurable?: boolean
   /** A file that exists is replaced, once the new one is complete. */
   replaces?: boolean
 }
@@ -42,7 +45,10 @@ export async function writeOutput(
     return false
   }
   if (await isPipeOrDevice(target)) await pipeline(chunks, createWriteStream(target), { signal: io.signal })
-  else await createWhole(target, (place) => writeNew(place, chunks, options.mode), options)
+  else {
+    await createWhole(target, (place) => writeNew(place, chunks, options.mode, options.isDurable), options)
+    if (options.isDurable === true) await syncDirectory(dirname(resolve(target)))
+  }
   return true
 }
 
@@ -84,8 +90,8 @@ export async function createWhole(
 }
 
 /** Writes a file that must not exist yet. */
-export async function writeNew(file: string, content: Chunks, mode = 0o666): Promise<void> {
-  await pipeline(content, createWriteStream(file, { flags: 'wx', mode }))
+export async function writeNew(file: string, content: Chunks, mode = 0o666, flush = false): Promise<void> {
+  await pipeline(content, createWriteStream(file, { flags: 'wx', mode, flush }))
 }
 
 const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const

@@ -144,6 +144,6 @@ function isEmptyScalar(node: unknown): boolean {
 
 function invalid(message: string): CodedError {
   return new CodedError('E_CONFIG_INVALID', message, {
-    hint: 'mend the line; kairos config validate checks the file again',
+    hint: 'mend the line; kairos config validate checks the file again. If it is beyond repair, move the file away',
   })
 }

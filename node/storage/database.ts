@@ -1,6 +1,7 @@
 import { ClassicLevel, type OpenOptions } from 'classic-level'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { checkFiles } from './check-files.ts'
+import { unseal } from './checksum.ts'
 import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
@@ -21,8 +22,45 @@ export interface Database {
   sublevel(name: string, options?: SublevelOptions): Sublevel
   /** One atomic batch over several sublevels. */
   batch(parts: { sublevel: Sublevel; writes: Write[] }[], options?: WriteOptions): Promise<void>
+  /**
+   * All rows as of the first one, for a backup; {@link loadRows} writes them. Their checksums are checked, so a database
+   * with a `selfChecked` sublevel cannot be read in this way.
+   *
+   * @param prefix - how the names of the sublevels begin; a whole name ends in `!`
+   */
+  rows(prefix?: string): AsyncIterable<DatabaseRow>
   /** Waits for accepted writes. Idempotent. */
   close(): Promise<void>
+}
+
+/** The key is `!SUBLEVEL!KEY`. */
+type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array]
+
+const SEPARATOR = 0x21
+/** The open databases of this process, by directory. */
+const OPENED = new Map<string, Database>()
+
+/** A database that another part of the node has opened, and will close. @throws {CodedError} E_STORAGE_CLOSED */
+export function openedAt(directory: string): Pick<Database, 'rows'> {
+  const database = OPENED.get(directory)
+  if (database === undefined) throw new CodedError('E_STORAGE_CLOSED', `the database in ${directory} is not open`)
+  return database
+}
+
+/** Writes rows that `rows` has read from another database. */
+export function loadRows(database: Database, rows: readonly DatabaseRow[]): Promise<void> {
+  const parts = Map.groupBy(rows, ([key]) => splitKey(key).name)
+  return database.batch(
+    Array.from(parts, ([name, own]) => ({
+      sublevel: database.sublevel(name),
+      writes: own.map(([key, value]): Write => ({ type: 'put', key: splitKey(key).key, value })),
+    })),
+  )
+}
+
+function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
+  const end = prefixed.indexOf(SEPARATOR, 1)
+  return { name: Buffer.from(prefixed.subarray(1, end)).toString(), key: prefixed.subarray(end + 1) }
 }
 
 /** LevelDB maps each open table of 2 MiB into memory; of its own 1000, those of a large database would be most of it. */
@@ -65,6 +103,7 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     const database = new LevelDatabase(level, mark, { explain, onFatal })
     await checkVersion(level, database, directory)
     opened = true
+    OPENED.set(directory, database)
     return database
   } catch (error) {
     await level.close()
@@ -117,7 +156,18 @@ class LevelDatabase implements Database {
     })
   }
 
+  async *rows(prefix = ''): AsyncGenerator<DatabaseRow> {
+    const gte = Buffer.from(`!${prefix}`)
+    try {
+      for await (const [key, sealed] of this.#level.iterator({ gte, lt: Buffer.concat([gte, Buffer.of(0xff)]) }))
+        yield [key as Uint8Array, unseal(splitKey(key as Uint8Array).key, sealed)]
+    } catch (error) {
+      throw this.#readFailed(error)
+    }
+  }
+
   async close(): Promise<void> {
+    if (OPENED.get(this.#level.location) === this) OPENED.delete(this.#level.location)
     await this.#group.close()
     await this.#level.close()
     await this.#mark.close()

@@ -19,6 +19,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,
   pins: async () => (await import('./pins.ts')).benchPins,
+  backup: async () => (await import('./backup.ts')).benchBackup,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */

@@ -1,0 +1,26 @@
+import { takeOver, pins, unpin, type Draft, type Tree } from '../../consensus/cell-state/index.ts'
+import { publications, secrets } from '../names/ipns/commands.ts'
+import type { Identity } from './identity.ts'
+
+/**
+ * The state that the restored cell starts from.
+ *
+ * @param hasBlocks - whether the blocks of the pins can be here
+ */
+export function restoredState(tree: Tree, { kind, peerId }: Identity, hasBlocks: boolean): Tree {
+  const isNewMesh = kind === 'new'
+  return takeOver(tree, { peerId, isNewMesh }, (draft) => {
+    if (isNewMesh) forgetNameKeys(draft)
+    if (isNewMesh || !hasBlocks) unpinEpochs(draft)
+  })
+}
+
+/** They are sealed for the keys of the old members. The cell makes new ones when a name is published again. */
+function forgetNameKeys(draft: Draft): void {
+  for (const map of [secrets, publications]) for (const key of map.keys(draft.tree)) map.delete(draft, key)
+}
+
+/** The node pinned these by itself, and nobody could supply their blocks again. The chain has its own store. */
+function unpinEpochs(draft: Draft): void {
+  for (const { cid, metadata } of pins(draft.tree)) if (metadata['kind'] === 'epochs') unpin(draft, cid)
+}
