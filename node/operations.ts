@@ -4,7 +4,8 @@ import type { RunningFeature } from './host/feature.ts'
 import type { Parts } from './host/node-context.ts'
 import { version } from './host/version.ts'
 import { peerIdNamed } from './membership/named-peer.ts'
-import { connectTo, dialable, peersOf, ping } from './network/operations.ts'
+import { invite } from './membership/invite.ts'
+import { connectTo, peersOf, ping } from './network/operations.ts'
 import { pinningContent } from './pins/add-pinned.ts'
 import { NO_PINS } from './pins/unavailable.ts'
 import { askMesh } from './query/ask.ts'
@@ -164,7 +165,7 @@ export function createOperations(parts: Parts, features: readonly RunningFeature
       reports: pool.rows(),
     }),
     coherenceHistory: (options) => history.points(options),
-    invite: (request) => membership.invite({ ...request, addresses: dialable(network) }),
+    invite: (request) => invite(parts, request),
     cell: createCellOperations(parts),
     mesh: createMeshOperations(parts),
     content: pinningContent(parts),

@@ -10,6 +10,7 @@ import {
 } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
+import { addressAdvice, configuredScope } from './address-advice.ts'
 import { writeMembership } from './files.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
@@ -57,6 +58,9 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
   if (flags.founder !== undefined) return io.document(entry, () => JSON.stringify(entry))
   if (mesh !== undefined) await writeMembership(place.paths, { genesis: mesh, chain: [] })
   await announce(io, place, { ...entry, mesh })
+  const advice = mesh && addressAdvice(configuredScope(config.network), config.network, false)
+  if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
+  advise(io, `next: kairos ${mesh === undefined ? 'join TICKET' : 'run'}`)
 }
 
 /** Only a full node can be a mesh by itself; others wait for a ticket. */
@@ -90,5 +94,4 @@ async function announce(io: Io, { paths }: Workplace, made: Founder & { mesh: Ge
       ['config', paths.config],
     ]),
   )
-  advise(io, `next: kairos ${meshId === null ? 'join TICKET' : 'run'}`)
 }

@@ -2,6 +2,7 @@ import { Option } from 'commander'
 import { inviteMember } from './routes.ts'
 import type { Right, Role } from '../../protocols/admission/types.ts'
 import { createClient } from '../cli/client.ts'
+import { advise } from '../cli/io.ts'
 import { countArgument, durationArgument, examples, type Register } from '../cli/program.ts'
 import { spelled } from '../cli/typed-words.ts'
 
@@ -29,6 +30,7 @@ export const register: Register = (program, io) => {
       const { ticket, role, cell, uses } = document
       io.note(`${role} of cell ${cell}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
       await io.document(document, () => ticket)
+      if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
     })
   examples(command, 'kairos invite --role light', 'kairos invite --role full --expires 2h --uses 3')
 }

@@ -11,11 +11,12 @@ interface Flags extends ProfileFlags {
 export const register: Register = (program, io) => {
   const command = program
     .command('join <ticket...>')
-    .description(
-      'trade a ticket for membership of a mesh; the node that signed it must be running, or --at another of its cell',
-    )
+    .description('trade a ticket for membership of a mesh; a node that the ticket names must be running')
     .option('--name <name>', 'name of this node; by default the machine’s')
-    .option('--listen <address...>', 'multiaddrs to listen on')
+    .option(
+      '--listen <address...>',
+      'multiaddrs to listen on; by default all addresses, or loopback for a loopback ticket',
+    )
     .option('--at <address...>', 'multiaddrs, with /p2p/, of full nodes of the cell that may invite as its signer may')
     .addOption(profileOption())
     // More than one where a ticket was pasted with its line breaks and without quote marks.
@@ -24,21 +25,37 @@ export const register: Register = (program, io) => {
 }
 
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
-  const [{ meshIdOf, parseTicket }, { readPeerAddress }, { redeemTicket }, { ticketIn }, { writeMembership }, setup] =
-    await Promise.all([
-      import('../../protocols/admission/index.ts'),
-      import('../network/read-address.ts'),
-      import('./join.ts'),
-      import('./invitation.ts'),
-      import('./files.ts'),
-      import('./setup.ts'),
-    ])
+  const [
+    { meshIdOf, parseTicket },
+    { readPeerAddress },
+    { isLoopbackOnly, redeemTicket },
+    { ticketIn },
+    { writeMembership },
+    setup,
+  ] = await Promise.all([
+    import('../../protocols/admission/index.ts'),
+    import('../network/read-address.ts'),
+    import('./join.ts'),
+    import('./invitation.ts'),
+    import('./files.ts'),
+    import('./setup.ts'),
+  ])
   const ticket = ticketIn(pasted)
-  const { mesh, role, cell } = parseTicket(ticket)
+  const parsed = parseTicket(ticket)
+  const { mesh, role, cell } = parsed
   const at = (flags.at ?? []).map(readPeerAddress)
   await setup.atWorkplace(io, async (place) => {
     await setup.requireFree(place, (files) => meshIdOf(files.genesis) === mesh)
-    const wanted = { ...profileSettings(flags), name: flags.name, 'node.role': role, 'node.cell': cell }
+    const isChosen =
+      (flags.profile ?? flags.listen) !== undefined || (await setup.isConfigured(place, 'network.listen'))
+    // A node whose mesh spans machines must listen beyond loopback, or its neighbours could not dial it.
+    const opensUp = !isChosen && !isLoopbackOnly(parsed, at)
+    const wanted = {
+      ...profileSettings(opensUp ? { profile: 'server' } : flags),
+      name: flags.name,
+      'node.role': role,
+      'node.cell': cell,
+    }
     const { config, changes } = await setup.planConfig(place, wanted)
     const { key, peerId } = await setup.ensureKey(place)
     const { name } = config
@@ -57,6 +74,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
         ['peer', peerId],
       ]),
     )
+    if (opensUp) io.note('The node will listen on port 18789 of all addresses. Only members can connect to it.')
     advise(io, 'next: kairos run')
   })
 }

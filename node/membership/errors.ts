@@ -26,6 +26,9 @@ export const ERRORS: ErrorTable = {
   E_TICKET_NOT_ISSUER: denied(
     'Only the node that signed a ticket redeems it, or a full node of its cell that may give the same.',
   ),
+  E_PASS_INVALID: denied('A relay does not accept the pass in the ticket.'),
+  E_PASS_NO_ROUTE: unreachable('A relay cannot forward the joining node to a member that redeems its ticket.'),
+  E_PASS_BUSY: unhealthy('A relay has reached its limit of joining nodes for this ticket or cell.'),
   E_NAME_TAKEN: refused('Another node of the mesh has the name under which this one would join.'),
   E_ISSUER_UNREACHABLE: unreachable('Nobody who takes the ticket answers.'),
   E_ADMISSION_TIMEOUT: late('The admission exchange took too long.'),

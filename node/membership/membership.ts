@@ -12,6 +12,7 @@ import {
   founderOf,
   foundersOf,
   issueCertificate,
+  issuePass,
   issueTicket,
   MAX_CHAIN_DEPTH,
   MAX_TICKET_ADDRESSES,
@@ -20,6 +21,7 @@ import {
   meshIdOf,
   optionalExpiry,
   parseGenesis,
+  passEntry,
   refuse,
   strictKeyOf,
   TICKET_NONCE_BYTES,
@@ -68,7 +70,7 @@ export interface MembershipEvents {
   revoked: CustomEvent<Revoked>
 }
 
-/** Addresses under which this node can be dialled now. */
+/** `addresses` says where the ticket can be redeemed. With a circuit address among them, the ticket gets a pass. */
 export type Invitation = InviteRequest & { addresses: string[] }
 
 const DEFAULT_EXPIRY_SECONDS = 86_400
@@ -155,14 +157,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     requireWhole('the expiry in seconds', seconds, MAX_TICKET_SECONDS)
     const grant = { cell, role, rights }
     this.#requireToGive(grant)
+    const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#now() + seconds * 1000 }
+    const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
+    const pass = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
     const ticket = await issueTicket(this.#key, {
-      mesh: this.meshId,
-      issuer: this.self.peerId,
+      ...terms,
       ...grant,
-      expires: this.#now() + seconds * 1000,
       uses,
       nonce: randomBytes(TICKET_NONCE_BYTES),
-      addresses: addresses.slice(0, MAX_TICKET_ADDRESSES),
+      addresses: [...addresses.slice(0, MAX_TICKET_ADDRESSES - pass.length), ...pass],
       chain: this.#chain,
     })
     const expires = new Date(ticket.expires).toISOString()

@@ -1,9 +1,10 @@
 import { Option } from 'commander'
+import { SERVER_LISTEN } from './listen-addresses.ts'
 
 /** Settings for a purpose, as in kubo. */
 const PROFILES = {
   local: {},
-  server: { 'network.listen': '/ip4/0.0.0.0/tcp/18789,/ip6/::/tcp/18789,/ip4/127.0.0.1/tcp/0/ws' },
+  server: { 'network.listen': SERVER_LISTEN },
   test: { 'network.listen': '/ip4/127.0.0.1/tcp/0', 'api.port': '0' },
 } satisfies Record<string, Record<string, string>>
 

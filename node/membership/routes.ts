@@ -22,6 +22,11 @@ const inviteDocument = z
     rights: z.array(rightSchema),
     expires: isoTime,
     uses: z.number().int(),
+    addresses: z.array(z.string()).exactOptional().describe('Where the ticket can be redeemed'),
+    warning: z
+      .object({ message: z.string(), remedy: z.string() })
+      .exactOptional()
+      .describe('Present if only this machine or this LAN can use the addresses'),
   })
   .meta({ id: 'InviteDocument' })
 export type InviteDocument = z.output<typeof inviteDocument>

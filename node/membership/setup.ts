@@ -65,6 +65,11 @@ export async function planConfig(
   return { config, changes }
 }
 
+/** @returns whether the configuration file or the environment sets this key */
+export async function isConfigured({ paths, env }: Workplace, key: string): Promise<boolean> {
+  return (await loadConfig({ path: paths.config, env })).sources[key] !== 'default'
+}
+
 /** Writes values into the configuration file, which is made when it is missing. */
 export async function writeConfig({ paths }: Workplace, changes: Changes): Promise<void> {
   const document = (await exists(paths.config))

@@ -24,11 +24,6 @@ export async function connectTo(
   return row
 }
 
-/** Addresses that a guest can dial; the port alone tells where, the ticket names the key. */
-export function dialable({ libp2p }: Network): string[] {
-  return libp2p.getMultiaddrs().map((address) => address.toString().replace(/\/p2p\/[^/]+$/, ''))
-}
-
 interface Ping {
   count: number
   signal: AbortSignal

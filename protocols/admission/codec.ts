@@ -17,7 +17,7 @@ import {
 } from './constants.ts'
 import { SIGNATURE_BYTES } from '../shared/signature.ts'
 import { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
-import type { Certificate, Founder, Genesis, Hello, Ticket } from './types.ts'
+import type { Certificate, ForwardRequest, Founder, Genesis, Hello, Ticket } from './types.ts'
 
 const exactly = (length: number) =>
   z.instanceof(Uint8Array).refine((bytes) => bytes.byteLength === length, `must be ${length} bytes`)
@@ -97,11 +97,22 @@ const helloSchema = z.object({
   welcome: z.strictObject({ certificate: chainSchema, genesis: genesisSchema }).exactOptional(),
 }) satisfies z.ZodType<Hello>
 
+const forwardSchema = z.strictObject({
+  pass: z.strictObject({
+    mesh: meshIdSchema,
+    issuer: peerIdSchema,
+    expires: timeSchema,
+    signature: exactly(SIGNATURE_BYTES),
+  }),
+  to: peerIdSchema,
+}) satisfies z.ZodType<ForwardRequest>
+
 /** One frame of the exchange. A refusal carries its code and nothing else: the refused is a stranger. */
-export type AdmissionMessage = { hello: Hello } | { accepted: true } | { refused: string }
+export type AdmissionMessage = { hello: Hello } | { forward: ForwardRequest } | { accepted: true } | { refused: string }
 
 const messageSchema: z.ZodType<AdmissionMessage> = z.union([
   z.strictObject({ hello: helloSchema }),
+  z.strictObject({ forward: forwardSchema }),
   z.strictObject({ accepted: z.literal(true) }),
   z.strictObject({ refused: z.string().regex(/^E_[A-Z0-9_]{1,40}$/) }),
 ])

@@ -4,6 +4,9 @@ import { fromString } from 'uint8arrays/from-string'
 export const NOISE_ADMISSION_PROTOCOL = '/kairos/noise/1.0.0'
 export const TLS_ADMISSION_PROTOCOL = '/kairos/tls/1.0.0'
 
+/** The stream on which a relay forwards a guest to a hidden member. */
+export const GUEST_PROTOCOL = '/kairos/guest/1.0.0'
+
 /**
  * Noise prologue of both ends. Multistream runs before encryption, so in an open mesh somebody in
  * the middle could talk two members down to plain `/noise`; with the id in the transcript that fails.
@@ -28,6 +31,10 @@ export const MAX_WELCOME_BYTES = 49_152
 /** Bytes held while a check runs: early muxer data of the dialer; beyond it the connection is cut. */
 export const MAX_BUFFERED_BYTES = 262_144
 
+/** What a relay forwards for one guest: a handshake and a hello in one direction, and a welcome in the other. */
+export const MAX_BYTES_FROM_GUEST = 16_384
+export const MAX_BYTES_TO_GUEST = 65_536
+
 export const MAX_CHAIN_DEPTH = 4
 /** Decoded so that a chain over the depth is refused as such and not as garbage. */
 export const MAX_DECODED_CHAIN = 8
@@ -51,6 +58,7 @@ export const MAX_TOTAL_WEIGHT = 2 ** 33
 /** Signature domains: a signature for one purpose is worth nothing for another. */
 export const CERTIFICATE_DOMAIN = 'kairos/certificate/1'
 export const TICKET_DOMAIN = 'kairos/ticket/1'
+export const PASS_DOMAIN = 'kairos/pass/1'
 
 export const DEFAULT_OMEGA = 2 * Math.PI
 export const DEFAULT_COLLAPSE_THRESHOLD = 0.95

@@ -10,6 +10,7 @@ import { codeOf, messageOf } from '../shared/errors.ts'
 import { messageCodec, welcomeCodec } from './codec.ts'
 import { ADMISSION_TIMEOUT_MS, REFUSAL_LINGER_MS } from './constants.ts'
 import { introduce, receive } from './exchange.ts'
+import { askToForward, GuestForwarded } from './forward.ts'
 import { MessageChannel, PeerRefused } from './message-channel.ts'
 import { refusalError, REFUSALS, refuse } from './refusals.ts'
 import type { Admission, AdmissionHost } from './types.ts'
@@ -67,7 +68,23 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     })
   }
 
-  secureOutbound(connection: MessageStream, options: SecureConnectionOptions = {}): Promise<SecuredConnection> {
+  async secureOutbound(connection: MessageStream, options: SecureConnectionOptions = {}): Promise<SecuredConnection> {
+    const { via } = this.#host
+    if (via === undefined) return this.#introduce(connection, options)
+    // Two handshakes, one inside the other: the outer one with the relay and the inner one with the member.
+    const bare = { ...options, skipStreamMuxerNegotiation: true }
+    const secure: Secure = (connection, options) => this.#inner.secureOutbound(connection, options)
+    const outer = await this.#secure(secure, connection, bare, (secured, signal) => {
+      const line = new MessageChannel(secured.connection, messageCodec, signal)
+      const asked = askToForward(line, { pass: via.pass, to: via.to.toString() })
+      return { line, admission: asked.then(() => undefined) }
+    })
+    const inner = await this.#introduce(outer.connection, { ...bare, remotePeer: via.to })
+    await hangUp(inner.connection, this.#lingerMs)
+    throw new GuestForwarded('the exchange through the relay is over')
+  }
+
+  #introduce(connection: MessageStream, options: SecureConnectionOptions): Promise<SecuredConnection> {
     const secure: Secure = (connection, options) => this.#inner.secureOutbound(connection, options)
     return this.#secure(secure, connection, options, (secured, signal) => {
       const hello = this.#host.hello()
@@ -84,7 +101,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     exchange: (
       secured: SecuredConnection,
       signal: AbortSignal,
-    ) => { line: MessageChannel; admission: Promise<Admission> },
+    ) => { line: MessageChannel; admission: Promise<Admission | undefined> },
   ): Promise<SecuredConnection> {
     const timeout = AbortSignal.timeout(this.#timeoutMs)
     const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
@@ -97,9 +114,10 @@ class AdmissionEncrypter implements ConnectionEncrypter {
     }
     const { line, admission } = exchange(secured, signal)
     try {
-      const { remotePeer } = secured
-      this.#host.accepted(remotePeer, await admission)
+      const admitted = await admission
+      if (admitted !== undefined) this.#host.accepted(secured.remotePeer, admitted)
     } catch (error) {
+      if (error instanceof GuestForwarded) throw error
       // The dial was cancelled, or the upgrader gave up: no judgement of the peer.
       if (options.signal?.aborted === true && !timeout.aborted) throw error
       throw await this.#end(line, secured, timeout.aborted ? refuse('E_ADMISSION_TIMEOUT') : error)

@@ -1,7 +1,9 @@
 import type { PeerId } from '@libp2p/interface'
+import { forwardGuest } from './forward.ts'
 import { PeerRefused, type MessageChannel } from './message-channel.ts'
 import { REFUSALS, refuse } from './refusals.ts'
 import { decodeTicket } from './ticket.ts'
+import { routesOf } from './ticket-addresses.ts'
 import type { Admission, AdmissionHost, Hello } from './types.ts'
 
 /**
@@ -26,7 +28,10 @@ export async function introduce(
 
 /** The listener's half. It says nothing of itself before the dialer has proven what it is. */
 export async function receive(line: MessageChannel, host: AdmissionHost, remote: PeerId): Promise<Admission> {
-  const hello = await receiveHello(line)
+  const first = await line.receive()
+  if ('forward' in first) return forwardGuest(line, host, first.forward)
+  if (!('hello' in first)) throw refuse('E_ADMISSION_MALFORMED', 'no hello')
+  const { hello } = first
   if (hello.welcome !== undefined) throw refuse('E_ADMISSION_MALFORMED', 'a dialer welcomes nobody')
   const admission = await line.until(host.admit(remote, hello))
   const { ticket: _, ...own } = host.hello()
@@ -45,7 +50,10 @@ async function receiveHello(line: MessageChannel): Promise<Hello> {
 function explained(error: unknown, hello: Hello): unknown {
   const wrongNode = error instanceof PeerRefused && error.code === 'E_TICKET_NOT_ISSUER'
   if (!wrongNode || hello.ticket === undefined) return error
-  const { issuer, addresses } = decodeTicket(hello.ticket)
+  const ticket = decodeTicket(hello.ticket)
+  const { issuer } = ticket
+  const ending = `/p2p/${issuer}`
+  const addresses = routesOf(ticket).flatMap((route) => (route.endsWith(ending) ? route.slice(0, -ending.length) : []))
   const where = addresses.length === 0 ? '' : ` at ${addresses.join(', ')}`
   return new PeerRefused(error.code, `${REFUSALS.E_TICKET_NOT_ISSUER.message}: its issuer is ${issuer}${where}`)
 }

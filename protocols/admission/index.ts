@@ -15,17 +15,21 @@ export { brokenBy, type Grant } from './grant.ts'
 export { checkVersion, joinHost, optionalExpiry, type Joined, type JoinHostInit } from './join-host.ts'
 export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'
+export { isPassSigned, issuePass } from './pass.ts'
 export { refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
 export { decodeTicket, formatTicket, issueTicket, parseTicket } from './ticket.ts'
+export { passEntry, passOf, routesOf } from './ticket-addresses.ts'
 export type {
   Admission,
   AdmissionHost,
   Certificate,
+  ForwardRequest,
   Founder,
   Genesis,
   GenesisOperator,
   Hello,
   Member,
+  Pass,
   RefusalInfo,
   Right,
   Role,

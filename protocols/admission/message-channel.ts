@@ -29,7 +29,8 @@ export class MessageChannel {
   readonly #connection: MessageStream
   readonly #frames: ReturnType<typeof lpStream<MessageStream>>
   readonly #codec: Codec<AdmissionMessage>
-  readonly #signal: AbortSignal
+  /** Aborts when the time of the whole exchange is over. */
+  readonly signal: AbortSignal
 
   /** @param codec - bounds what is read */
   constructor(connection: MessageStream, codec: Codec<AdmissionMessage>, signal: AbortSignal) {
@@ -37,11 +38,11 @@ export class MessageChannel {
     // The default buffer is 4 MiB; whatever overflows ours during a check cuts the connection.
     this.#frames = lpStream(connection, { maxDataLength: codec.maxBytes, maxBufferSize: MAX_BUFFERED_BYTES })
     this.#codec = codec
-    this.#signal = signal
+    this.signal = signal
   }
 
   async send(message: AdmissionMessage): Promise<void> {
-    await this.#frames.write(welcomeCodec.encode(message), { signal: this.#signal })
+    await this.#frames.write(welcomeCodec.encode(message), { signal: this.signal })
   }
 
   /** @throws {PeerRefused}, {CodedError} E_ADMISSION_MALFORMED, or what broke the connection */
@@ -53,12 +54,12 @@ export class MessageChannel {
 
   /** Waits for work of ours, but no longer than for the peer. */
   until<T>(work: Promise<T>): Promise<T> {
-    return unlessAborted(work, this.#signal)
+    return unlessAborted(work, this.signal)
   }
 
   /** Gives the connection back to the upgrader, with any muxer data that came early still in it. */
-  release(): void {
-    this.#frames.unwrap()
+  release(): MessageStream {
+    return this.#frames.unwrap()
   }
 
   /**
@@ -78,7 +79,7 @@ export class MessageChannel {
 
   async #read(): Promise<Uint8Array> {
     try {
-      return (await this.#frames.read({ signal: this.#signal })).subarray()
+      return (await this.#frames.read({ signal: this.signal })).subarray()
     } catch (error) {
       if (FRAMING_ERRORS.has(codeOf(error))) throw refuse('E_ADMISSION_MALFORMED', 'a frame over the limit')
       throw error

@@ -80,6 +80,21 @@ export const REFUSALS = {
     'dial the issuer that the ticket names, or such a node of its cell',
     'the ticket is for its issuer, and for full nodes of its cell that may give the same',
   ),
+  E_PASS_INVALID: refusal(
+    'the relay does not know the issuer of the ticket as a full node of the mesh, or the pass was altered',
+    'check that the inviting node is running and connected, or ask for a new ticket',
+    'nothing to do: the peer was not forwarded',
+  ),
+  E_PASS_NO_ROUTE: refusal(
+    'the relay cannot forward to the node that redeems the ticket',
+    'check that the inviting node is running and connected, then try again; the ticket is not used up',
+    'nothing to do, unless the peer is a guest of yours: then connect the inviting node to this one',
+  ),
+  E_PASS_BUSY: refusal(
+    'the relay has reached its limit of guests for this ticket or cell',
+    'try again in a minute; the ticket is not used up',
+    'nothing to do: the limit protects this node',
+  ),
   E_NAME_TAKEN: refusal(
     'another node of the mesh has this name',
     'choose another one: `kairos join TICKET --name NAME`; the ticket is not used up',

@@ -1,4 +1,4 @@
-import type { PeerId } from '@libp2p/interface'
+import type { MessageStream, PeerId } from '@libp2p/interface'
 
 /** What a node does in the mesh; `node/host/roles.ts` lists the services of each. */
 export type Role = 'full' | 'light' | 'witness' | 'relay'
@@ -74,11 +74,27 @@ export interface Ticket {
   expires: number
   uses: number
   nonce: Uint8Array
-  /** Where the issuer can be dialled, multiaddrs without `/p2p`. */
+  /** Where the ticket can be redeemed, and its pass. `routesOf` and `passOf` read them. */
   addresses: string[]
   /** The issuer's own chain, empty for a founder. */
   chain: Certificate[]
   signature: Uint8Array
+}
+
+/** Asks relays to forward its holder to the cell of `issuer`. It admits nobody. */
+export interface Pass {
+  mesh: string
+  issuer: string
+  /** Unix milliseconds, the same as in the ticket. */
+  expires: number
+  signature: Uint8Array
+}
+
+/** What a guest sends to a relay instead of a hello. */
+export interface ForwardRequest {
+  pass: Pass
+  /** The peer id of the member that is to redeem the ticket. */
+  to: string
 }
 
 /** What the two ends of a new connection tell each other. */
@@ -132,4 +148,12 @@ export interface AdmissionHost {
   /** Called on both sides when both have agreed, before the muxer starts. */
   accepted(remote: PeerId, admission: Admission): void
   refused(info: RefusalInfo): void
+  /**
+   * Only on a node that forwards guests: checks the pass and opens a stream to the member.
+   *
+   * @throws {CodedError} as `admit` does
+   */
+  forward?(request: ForwardRequest, signal: AbortSignal): Promise<MessageStream>
+  /** Only on a guest that dials a relay: the relay gets the pass, and the member `to` gets the hello. */
+  via?: { pass: Pass; to: PeerId }
 }
