@@ -345,6 +345,7 @@ class Core {
         judge: this.#judge,
         onRecord: this.#cellRecord.resolve,
         onRevoked: this.#hangUp,
+        onSuperseded: (error) => void this.started.promise.then(() => this.stop(error)),
         onFatal: this.#fatal,
       })
       pinsetIndex.follow(cell.state)

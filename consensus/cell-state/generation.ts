@@ -10,7 +10,7 @@ import { grantIssue } from './grants.ts'
 import { MAX_VALUE_BYTES } from './limits.ts'
 import { applyEntry, type State } from './machine.ts'
 import { removeMember } from './members.ts'
-import { configurationOf, memberOf, members } from './readers.ts'
+import { configurationOf, memberOf, members, revocationOf } from './readers.ts'
 import {
   appliedRecord,
   configurationRecord,
@@ -24,6 +24,7 @@ import { takeSeat } from './seats.ts'
 import { stateOf } from './state.ts'
 import type { Tree } from './tree.ts'
 
+const LEFT_BEHIND = 'left behind by generation'
 const GENERATION_KEY = 'meta/generation'
 /** The old cell may have gone on without the survivor, but not by this many entries or members. */
 const INDEX_GAP = 1_000_000_000
@@ -59,6 +60,11 @@ export function generationOf(tree: Tree): Generation | undefined {
   return readRecord(tree, GENERATION_KEY, generationRecord)
 }
 
+/** Whether a new generation took this node's vote, and the node has neither rejoined nor been revoked since. */
+export function isLeftBehind(tree: Tree, peerId: string): boolean {
+  return memberOf(tree, peerId)?.reason?.startsWith(LEFT_BEHIND) === true && revocationOf(tree, peerId) === undefined
+}
+
 export interface GenerationStart extends Pick<Generation, 'by' | 'cause' | 'time'> {
   /** 16 random bytes. */
   readonly id: Uint8Array
@@ -88,7 +94,7 @@ export function nextGeneration({ tree, applied }: State, start: GenerationStart)
   const unused = draft.get(KEY.nextRaftId, counterRecord) ?? 1
   const raftId = Math.ceil(unused / RANGE_SIZE) * RANGE_SIZE + RAFT_ID_GAP + offset + 1
   becomeVoter(draft, by, raftId, incarnation)
-  const reason = `left behind by generation ${number}`
+  const reason = `${LEFT_BEHIND} ${number}`
   for (const { peerId } of members(tree)) if (peerId !== by) removeMember(draft, peerId, reason)
   for (const peerId of revoke) certificateRevoke.apply(draft, { peerId, by, reason })
   grantIssue(draft, by, by)

@@ -1,22 +1,32 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Cell } from '../../consensus/raft/index.ts'
-import { memberByRaftId } from '../../consensus/cell-state/index.ts'
+import {
+  generationOf,
+  isGranted,
+  isLeftBehind,
+  memberByRaftId,
+  memberGrant,
+  members,
+  requestOf,
+} from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { clock } from './clock.ts'
 import type { Commands } from './commands.ts'
 import { memberRows } from './documents.ts'
 import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './machine.ts'
+import { isOutdated } from './outdated.ts'
 import type { CellStores } from './open.ts'
-import { certifiedName, hasVote, standing } from './membership-queries.ts'
-import type { CellMemberRow } from './schemas.ts'
+import { certifiedName, certifiedRights, hasVote, standing } from './membership-queries.ts'
+import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Addressee } from './transport.ts'
 
 export const READ_TIMEOUT_MS = 5_000
 
 export interface CellAdminInit {
-  membership: Pick<CellServiceInit['membership'], 'self' | 'member'>
+  membership: Pick<CellServiceInit['membership'], 'self' | 'member' | 'genesis'>
+  headsOf: CellServiceInit['headsOf']
   machine: CellMachine
   stores: Pick<CellStores, 'blocks'>
   /** Undefined while this node has no raft id. */
@@ -38,7 +48,26 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   async members({ stale = false }: { stale?: boolean } = {}): Promise<CellMemberRow[]> {
     const { cell, membership, running } = this.#init
     if (!stale) await running().cell.read(READ_TIMEOUT_MS)
-    return memberRows(cell(), this.#tree, membership.self.peerId, (peerId) => this.#nameOf(peerId))
+    return memberRows(cell(), this.#tree, membership.self.peerId, (peerId) => ({
+      name: this.#nameOf(peerId),
+      mayInvite:
+        isGranted(this.#tree, peerId) || certifiedRights(membership.genesis, this.#tree, peerId).includes('issue'),
+    }))
+  }
+
+  leftBehind(): CellStatusDocument['leftBehind'] {
+    const peerIds = [...members(this.#tree)].map(({ peerId }) => peerId).filter((id) => isLeftBehind(this.#tree, id))
+    return peerIds.map((peerId) => ({ peerId, name: this.#nameOf(peerId) || peerId }))
+  }
+
+  async grant(peerId: string): Promise<void> {
+    const { cell, commands } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    if (!this.#members().some((member) => member.peerId === peerId))
+      throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
+        hint: 'only a full node that `kairos members` lists can get a right',
+      })
+    await commands.submit(requestOf(memberGrant, { peerId, by: this.#init.membership.self.peerId }))
   }
 
   async transfer(to?: string): Promise<{ leader: string }> {
@@ -69,7 +98,8 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
     const isMember = this.#members().some((member) => member.peerId === peerId)
-    if (!isMember && membership.member(peerId) === undefined) throw unknownMember(peerId)
+    const isKnown = isMember || isLeftBehind(this.#tree, peerId) || membership.member(peerId) !== undefined
+    if (!isKnown) throw unknownMember(peerId)
     const by = membership.self.peerId
     // Once revoked it is hung up on, and of two that decide together it can no longer give its vote away.
     if (isMember) await this.#takeVote(peerId, reason)
@@ -94,8 +124,20 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     // The first to join gets the founder's id, and its vote.
     if (this.#members().length === 0)
       throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
+    if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString())
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
+  }
+
+  /** An earlier release would redeem void tickets, and would not stop for the next generation. */
+  #requireCurrent(peerId: string): void {
+    const heads = this.#init.headsOf(peerId)
+    if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
+    if (isOutdated(heads))
+      throw new CodedError(
+        'E_MEMBER_OUTDATED',
+        `${this.#nameOf(peerId) || peerId} needs an upgrade: the cell was recovered, and an earlier release cannot follow that`,
+      )
   }
 
   get #tree() {

@@ -1,7 +1,10 @@
-import { examples, type Register } from '../cli/program.ts'
+import type { Command } from 'commander'
+import type { Io } from '../cli/io.ts'
+import { examples, listArgument, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
+import type { RecoverFlags } from './recover.ts'
 import { showCell, takeSnapshot, transferLeadership } from './routes.ts'
 import { cellText } from './text.ts'
 
@@ -29,4 +32,25 @@ export const register: Register = (program, io) => {
     examples: ['kairos cell snapshot'],
     text: ({ root, index }) => `${root} at ${index}`,
   })
+  registerRecovery(cell, io)
+}
+
+/** These verbs open the stores of a stopped node, so their code is loaded only when one of them runs. */
+function registerRecovery(cell: Command, io: Io): void {
+  const recover = cell
+    .command('recover')
+    .description('make this stopped node the only voter of a cell that has lost its majority for good')
+    .option('-y, --yes', 'do not ask')
+    .option('--dry-run', 'show what would be kept and what may be lost, and change nothing')
+    .option('--rm <peers>', 'also revoke these lost or stolen nodes; peer ids or names, between commas', listArgument)
+    .action(async (flags: RecoverFlags) => (await import('./recover.ts')).recoverCell(io, flags))
+  examples(recover, 'kairos cell recover --dry-run', 'kairos cell recover --yes --rm alpha-2,alpha-3')
+  const rejoin = cell
+    .command('rejoin')
+    .description(
+      'set the cell’s state on this stopped node aside, so that the node joins its cell again when it starts',
+    )
+    .option('-y, --yes', 'do not ask')
+    .action(async (flags: { yes?: true }) => (await import('./recover.ts')).rejoinCell(io, flags))
+  examples(rejoin, 'kairos cell rejoin --yes')
 }

@@ -5,8 +5,8 @@ import { examples, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
-import { drainMember, labelMember, listMembers, removeMember, undrainMember } from './routes.ts'
-import { drainText, membersText, removalText } from './text.ts'
+import { drainMember, grantRight, labelMember, listMembers, removeMember, undrainMember } from './routes.ts'
+import { drainText, grantText, membersText, removalText } from './text.ts'
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
@@ -27,6 +27,13 @@ export const register: Register = (program, io) => {
     description: 'take a member’s vote and revoke its certificate, for good; peer id or name',
     examples: [`kairos members rm ${PEER}`, 'kairos members rm alpha-2 --reason "disk stolen"'],
     text: removalText,
+  })
+  routeVerb(members, io, grantRight, {
+    name: 'grant',
+    arguments: ['peer', 'right'],
+    description: 'let a member invite other nodes into the cell; a majority of the cell must be running',
+    examples: ['kairos members grant alpha-2 issue'],
+    text: grantText,
   })
   registerLabel(members, io)
   routeVerb(members, io, drainMember, {

@@ -1,5 +1,12 @@
 import type { Cell } from '../../consensus/raft/index.ts'
-import { isDraining, labelsOf, memberByRaftId, pinsHeldBy, type Tree } from '../../consensus/cell-state/index.ts'
+import {
+  generationOf,
+  isDraining,
+  labelsOf,
+  memberByRaftId,
+  pinsHeldBy,
+  type Tree,
+} from '../../consensus/cell-state/index.ts'
 import type { Member } from '../../protocols/admission/index.ts'
 import type { CodedError } from '../../protocols/shared/errors.ts'
 import { standing } from './membership-queries.ts'
@@ -17,7 +24,7 @@ export interface CellView {
 
 export function cellDocument(
   view: CellView,
-): Omit<CellStatusDocument, 'counters' | 'renewed' | 'stateRoot' | 'wasRestored'> {
+): Omit<CellStatusDocument, 'counters' | 'leftBehind' | 'renewed' | 'stateRoot' | 'wasRestored'> {
   const { cell, tree, self, raftId, connected, problem } = view
   const { voters = [], learners = [] } = cell?.configuration ?? {}
   const peerOf = (id: number): string => memberByRaftId(tree, id)?.peerId ?? `raft id ${id}`
@@ -28,6 +35,7 @@ export function cellDocument(
     role: roleOf(cell, voters.includes(raftId)),
     raftId,
     leader: leader === 0 ? null : peerOf(leader),
+    generation: generationOf(tree)?.number ?? 0,
     term: cell?.status.term ?? 0,
     commitIndex: cell?.status.commit ?? 0,
     appliedIndex: cell?.applied ?? 0,
@@ -56,7 +64,7 @@ export function memberRows(
   cell: Cell | undefined,
   tree: Tree,
   self: string,
-  nameOf: (peerId: string) => string,
+  describe: (peerId: string) => Pick<CellMemberRow, 'name' | 'mayInvite'>,
 ): CellMemberRow[] {
   const { voters = [], learners = [] } = cell?.configuration ?? {}
   const leads = cell?.status.role === 'leader'
@@ -64,7 +72,7 @@ export function memberRows(
     const progress = leads ? cell.status.progress.find((one) => one.id === id) : undefined
     return {
       peerId,
-      name: nameOf(peerId),
+      ...describe(peerId),
       raftId: id,
       status,
       counts: voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'none',

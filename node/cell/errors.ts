@@ -9,6 +9,7 @@ export const ERRORS: ErrorTable = {
   E_CELL_NOT_LEADER: refused('Only the leader of the cell can do this.'),
   E_CELL_FULL: refused('The cell has as many members as it may.'),
   E_CELL_SUPERSEDED: refused('The cell was recovered without this node, which stays stopped until it rejoins.'),
+  E_CELL_NO_STATE: refused('This node has no copy of the state of its cell.'),
   E_GRANTS_FULL: refused('The cell has granted the right `issue` to as many nodes as it may.'),
   E_CELL_LOG_CORRUPT: io('The Raft log is damaged or half-written; the node does not vote and rejoins under a new id.'),
   E_CELL_LOG_FOREIGN: io('The Raft log is that of another mesh, node or cell.'),

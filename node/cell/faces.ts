@@ -1,8 +1,10 @@
+import { generationOf } from '../../consensus/cell-state/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
+import { checkGeneration } from './generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
 import * as route from './routes.ts'
@@ -16,12 +18,17 @@ export function create(node: NodeContext): RunningFeature {
   }
   const links = node.cell && createCellLinks(node, node.cell)
   return {
-    start: async () => links?.start(),
+    async start() {
+      // Peers that connected before the cell was opened were not told its generation.
+      if (node.cellState !== undefined && generationOf(node.cellState.tree) !== undefined) node.network.refreshStatus()
+      await links?.start()
+    },
     stop: async () => links?.stop(),
     handlers: [
       serve(route.listMembers, async ({ params }) => ({ members: await cell.members(params) })),
       serve(route.removeMember, ({ params: { peer, reason } }) => cell.remove(peer, reason)),
       serve(route.removePeer, ({ params: { peer, reason } }) => cell.remove(peer, reason)),
+      serve(route.grantRight, ({ params }) => cell.grant(params.peer)),
       serve(route.labelMember, ({ params: { peer, key, value } }) => cell.label(peer, key, value)),
       serve(route.drainMember, ({ params }) => cell.drain(params.peer, true)),
       serve(route.undrainMember, ({ params }) => cell.drain(params.peer, false)),
@@ -30,6 +37,6 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.takeSnapshot, () => cell.snapshot()),
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
     ],
-    checks: async () => checkCell(node, await links?.survey()),
+    checks: async () => [...(await checkCell(node, await links?.survey())), ...checkGeneration(node)],
   }
 }

@@ -25,6 +25,8 @@ export interface CellServiceInit {
   onRecord: (record: CellRecord) => void
   /** A key whose membership was taken back: hang up. */
   onRevoked: (peerId: string) => void
+  /** The cell was recovered without this node, which has written that down: the node stops. */
+  onSuperseded: (error: unknown) => void
   /** The disk failed or the state diverged: the node stops. */
   onFatal: (error: unknown) => void
 }

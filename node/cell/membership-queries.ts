@@ -2,6 +2,10 @@ import { CID } from 'multiformats/cid'
 import type { Configuration, DesiredMember } from '../../consensus/raft/index.ts'
 import {
   certificateOf,
+  generationOf,
+  isGranted,
+  memberGrant,
+  requestOf,
   memberOf,
   members,
   revocationOf,
@@ -9,13 +13,24 @@ import {
   type CellMember,
   type Tree,
 } from '../../consensus/cell-state/index.ts'
-import { certificateCodec, refuse, type Certificate, type Ticket } from '../../protocols/admission/index.ts'
+import {
+  certificateCodec,
+  founderOf,
+  refuse,
+  type Certificate,
+  type Genesis,
+  type Right,
+  type Ticket,
+} from '../../protocols/admission/index.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { CellRecord } from '../membership/cell-record.ts'
 import type { Commands } from './commands.ts'
+import type { CellState } from './types.ts'
 
 /** Within the handshake's own limit of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
+/** The nonce of a ticket ends with this many bytes of the generation's id. */
+const TICKET_MARK_BYTES = 6
 /** Refusals of the state machine that admission knows. */
 const TICKET_CODES = new Set([
   'E_TICKET_USED',
@@ -26,7 +41,13 @@ const TICKET_CODES = new Set([
 ] as const)
 
 /** What admission asks of the cell's agreed state. */
-export function cellRecord(tree: () => Tree, commands: Commands, issuer: string): CellRecord {
+export function cellRecord(
+  state: Pick<CellState, 'tree' | 'applied' | 'read'>,
+  commands: Commands,
+  issuer: string,
+): CellRecord {
+  const tree = (): Tree => state.tree
+  const markOfTickets = (): Uint8Array => generationOf(tree())?.id.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
   const committedFor = (peerId: string): Uint8Array | undefined => certificateOf(tree(), peerId)?.certificate
   return {
     isRevoked: (peerId) => revocationOf(tree(), peerId) !== undefined,
@@ -38,7 +59,18 @@ export function cellRecord(tree: () => Tree, commands: Commands, issuer: string)
       const committed = committedFor(certificate.subject)
       return committed !== undefined && Buffer.from(certificateCodec.encode(certificate)).equals(committed)
     },
+    isGranted: (peerId) => isGranted(tree(), peerId),
+    grantSelf: async () => void (await commands.submit(requestOf(memberGrant, { peerId: issuer, by: issuer }))),
+    async ticketMark() {
+      // A member that has just joined does not know its generation before the first snapshot.
+      if (state.applied === 0) await state.read().catch(() => undefined)
+      return markOfTickets()
+    },
     async issue(ticket, certificate, name) {
+      if (state.applied === 0) await state.read().catch(() => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE')))
+      const mark = markOfTickets()
+      if (Buffer.compare(ticket.nonce.subarray(ticket.nonce.length - mark.length), mark) !== 0)
+        throw refuse('E_TICKET_VOID')
       try {
         return await commit(commands, { ticket, certificate, issuer, name })
       } catch (error) {
@@ -107,6 +139,12 @@ export function hasVote({ voters, votersOutgoing }: Configuration, id: number): 
 export function certifiedName(tree: Tree, peerId: string): string {
   const committed = certificateOf(tree, peerId)?.certificate
   return committed === undefined ? '' : certificateCodec.decode(committed).name
+}
+
+/** The rights that the genesis or its committed certificate gives a node, without any grant. */
+export function certifiedRights(genesis: Genesis, tree: Tree, peerId: string): readonly Right[] {
+  const committed = certificateOf(tree, peerId)?.certificate
+  return (founderOf(genesis, peerId) ?? (committed && certificateCodec.decode(committed)))?.rights ?? []
 }
 
 /** Who is to be in the configuration, and who is in it though nobody holds the id any more. */

@@ -2,7 +2,8 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/named-peer.ts'
 import { leaveCell } from './leave.ts'
-import type { CellDocument, CellStatusDocument, CellSummary } from './schemas.ts'
+import { isOutdated } from './outdated.ts'
+import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
 import type { CellOperations, CellService } from './types.ts'
 import type { Parts } from '../host/node-context.ts'
 
@@ -22,9 +23,15 @@ export function createCellOperations(parts: CellParts): CellOperations {
     async remove(member, reason) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
-      const removal = { peerId, name: nameOf(peerId), reason }
+      const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
+      const removal = { peerId, name, reason }
       await cell().remove(peerId, reason)
       return removal
+    },
+    async grant(member) {
+      const peerId = await find(cell(), parts, member)
+      await cell().grant(peerId)
+      return { peerId, name: nameOf(peerId), right: 'issue', needUpgrade: outdatedPeers(parts) }
     },
     async label(member, key, value) {
       const peerId = await find(cell(), parts, member)
@@ -47,6 +54,11 @@ export function createCellOperations(parts: CellParts): CellOperations {
       yield* leaveCell(parts, cell(), options, signal)
     },
   }
+}
+
+function outdatedPeers({ membership, network }: CellParts): GrantDocument['needUpgrade'] {
+  const outdated = membership.members().filter(({ peerId }) => isOutdated(network.status(peerId)?.heads))
+  return outdated.map(({ peerId, name }) => ({ peerId, name }))
 }
 
 /** One on a node of a cell, none on another. */
@@ -97,7 +109,7 @@ function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {
  */
 async function find(cell: CellService, { membership }: CellParts, text: string): Promise<string> {
   if (membership.member(text) !== undefined || isPeerId(text)) return text
-  for (const members of [await cell.members({ stale: true }), membership.members()]) {
+  for (const members of [await cell.members({ stale: true }), cell.status.leftBehind, membership.members()]) {
     const found = peerIdNamed(members, text)
     if (found !== undefined) return found
   }

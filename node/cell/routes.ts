@@ -5,6 +5,7 @@ import {
   cellDocument,
   cellMemberRow,
   drainDocument,
+  grantDocument,
   labelDocument,
   leaderDocument,
   leaveOptions,
@@ -45,6 +46,15 @@ export const removePeer = defineRoute({
   summary: 'Revokes the certificate of a node of the mesh, member of the cell or not, for good.',
   params: removal,
   answers: { document: removalDocument },
+})
+
+export const grantRight = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/grant',
+  policy: 'admin',
+  summary: 'Gives a member the right to invite nodes into the cell, until the member is removed.',
+  params: z.strictObject({ peer, right: z.enum(['issue']).describe('Only `issue`: a cell cannot grant `found`') }),
+  answers: { document: grantDocument },
 })
 
 export const labelMember = defineRoute({

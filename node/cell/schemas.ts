@@ -5,6 +5,8 @@ import { count, errorDocument, isoTime, names } from '../http/shapes.ts'
 const cellRole = z.enum(['leader', 'follower', 'candidate', 'learner', 'none'])
 const problem = errorDocument.nullable().describe('Why the cell does not work here, with what to do; null when it does')
 
+const member = z.object({ peerId: z.string(), name: z.string() })
+
 export const cellMemberRow = z
   .object({
     peerId: z.string(),
@@ -17,6 +19,7 @@ export const cellMemberRow = z
     behind: z.number().nullable().describe('Entries behind the leader’s log; null where this node does not lead'),
     isActive: z.boolean().nullable().describe('Answers the leader; null where this node does not lead'),
     since: isoTime,
+    mayInvite: z.boolean().describe('Has the right `issue`, as a founder, by its certificate or by a grant'),
     draining: z.boolean().describe('Gets no more copies, and those that it has move elsewhere'),
     copies: count.describe('That are allocated to it'),
     labels: z.record(z.string(), z.string()).describe('In the order of their keys, at most 64'),
@@ -30,6 +33,8 @@ const cellStatus = z.object({
   role: cellRole,
   raftId: z.number(),
   leader: z.string().nullable().describe('Peer id; null when there is none'),
+  generation: count.describe('Grows with each recovery or restore of the cell; 0 before the first'),
+  leftBehind: z.array(member).describe('Members of an earlier generation that have neither rejoined nor been removed'),
   term: count,
   commitIndex: count,
   appliedIndex: count,
@@ -79,7 +84,13 @@ export const cellSummary = z
 /** The cell of a node in its status: people, not peer ids. */
 export type CellSummary = z.output<typeof cellSummary>
 
-const member = z.object({ peerId: z.string(), name: z.string() })
+export const grantDocument = member
+  .extend({
+    right: z.literal('issue'),
+    needUpgrade: z.array(member).describe('Connected nodes of an earlier release, which refuse whom the member admits'),
+  })
+  .meta({ id: 'GrantDocument' })
+export type GrantDocument = z.output<typeof grantDocument>
 export const removalDocument = member.extend({ reason: z.string() }).meta({ id: 'RemovalDocument' })
 export type RemovalDocument = z.output<typeof removalDocument>
 export const labelDocument = member

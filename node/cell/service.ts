@@ -15,6 +15,8 @@ import { MemberClocks, refuseAhead } from './clocks.ts'
 import { CommandVersions } from './command-versions.ts'
 import { Commands } from './commands.ts'
 import { finishSwap } from './directory-swap.ts'
+import { GenerationWatch } from './generation-watch.ts'
+import { generationHeads } from './succession.ts'
 import { refuseSuperseded } from './superseded.ts'
 import { cellDocument } from './documents.ts'
 import { LeaderTasks } from './leader-tasks.ts'
@@ -52,6 +54,7 @@ export class NodeCell implements CellService {
   readonly #acquaintance
   readonly #peers
   readonly #versions
+  readonly #generations
   readonly #counters = { leaderChanges: 0, traps: 0, refusedMessages: 0, slowFlushes: 0 }
   #stores!: CellStores
   #machine!: CellMachine
@@ -72,6 +75,7 @@ export class NodeCell implements CellService {
     this.#init = init
     this.#log = init.log.forComponent('kairos:cell')
     this.#peers = new CellPeers({ membership: init.membership, machine: () => this.#machine })
+    this.#generations = new GenerationWatch({ ...init, machine: () => this.#machine, peers: this.#peers })
     const { store, headsOf, membership } = init
     this.#versions = new CommandVersions({
       store,
@@ -112,7 +116,7 @@ export class NodeCell implements CellService {
     // Whoever follows the state from its beginning.
     this.state.tellReplaced()
     this.#verbs = new CellAdmin({
-      membership,
+      ...this.#init,
       machine: this.#machine,
       stores: this.#stores,
       cell: () => this.#cell,
@@ -143,10 +147,12 @@ export class NodeCell implements CellService {
   /** Told of the mesh's record, as it goes on: where it names this node as the first of a cell, the cell begins. */
   recorded(state: Pick<MeshState, 'operators'>): void {
     this.#beginning.recorded(state)
+    this.#generations.recorded(state.operators)
   }
 
   /** Told of each status of a peer: what a member announces is kept for when it is away. @param time - by its clock */
   heard(peerId: string, time: number): void {
+    this.#generations.heard(peerId)
     if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
     const member = standing(this.#machine.tree).find((one) => one.peerId === peerId)
     if (member === undefined) return
@@ -156,7 +162,7 @@ export class NodeCell implements CellService {
 
   /** What this node's status tells its peers about the cell. */
   heads(): Record<string, string> {
-    return this.#versions.heads()
+    return { ...this.#versions.heads(), ...generationHeads(this.#machine.tree) }
   }
 
   #keepVersions(...peerIds: string[]): void {
@@ -194,6 +200,7 @@ export class NodeCell implements CellService {
         raftId: this.#stores.log.raftId,
         problem: this.#problem,
       }),
+      leftBehind: this.#verbs.leftBehind(),
       stateRoot: rootOf(this.#machine.tree),
       wasRestored: this.#wasRestored,
       renewed: this.#stores.renewed.map(({ message }) => message),
@@ -205,6 +212,7 @@ export class NodeCell implements CellService {
   readonly transfer: CellService['transfer'] = (to) => this.#verbs.transfer(to)
   readonly snapshot: CellService['snapshot'] = () => this.#verbs.snapshot()
   readonly remove: CellService['remove'] = (peerId, reason) => this.#verbs.remove(peerId, reason)
+  readonly grant: CellService['grant'] = (peerId) => this.#verbs.grant(peerId)
   readonly leave: CellService['leave'] = () => this.#verbs.leave()
   readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#verbs.setLabel(peerId, key, value)
   readonly drain: CellService['drain'] = (peerId, on) => this.#verbs.drain(peerId, on)
@@ -275,7 +283,7 @@ export class NodeCell implements CellService {
     // What the log offers is of long ago, and the state has gone on. A failure has stopped the cell already.
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
-    this.#init.onRecord(cellRecord(() => this.#machine.tree, this.#commands, peerId))
+    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId))
     // Admission knew nothing of the cell's word until now.
     for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
   }

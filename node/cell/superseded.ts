@@ -46,8 +46,8 @@ function superseded({ number, source }: Successor): CodedError {
     `the cell was recovered without this node: ${source} reports generation ${number}, so this node has stopped`,
     {
       hint:
-        'run `kairos cell rejoin` and start this node again to join the new generation. If the recovery was not yours, ' +
-        'run `kairos cell recover --rm NODE` here instead, with the name of the node that made it',
+        'run `kairos cell rejoin` and start this node again to join that generation. To continue from this node instead, ' +
+        'run `kairos cell recover` here, with `--rm NODE` if a stolen node started the other generation',
     },
   )
 }

@@ -1,4 +1,11 @@
-import type { CellDocument, CellMemberRow, CellSummary, DrainDocument, RemovalDocument } from './schemas.ts'
+import type {
+  CellDocument,
+  CellMemberRow,
+  CellSummary,
+  DrainDocument,
+  GrantDocument,
+  RemovalDocument,
+} from './schemas.ts'
 import { narrowTable } from '../cli/narrow.ts'
 import { list, printable } from '../cli/text.ts'
 
@@ -21,6 +28,7 @@ export function cellText(cell: CellDocument, width?: number): string {
       ['cell', cell.cell],
       ['this node', cell.role === 'none' ? 'not a member yet' : `${cell.role}, raft id ${cell.raftId}`],
       ['leader', leader === null ? 'none' : names([leader])],
+      ...(cell.generation === 0 ? [] : [['generation', String(cell.generation)] as [string, string]]),
       ['term', String(cell.term)],
       ['committed', `${cell.commitIndex}, of which ${cell.appliedIndex} are applied here`],
       ['snapshot', `up to ${cell.snapshotIndex}`],
@@ -50,12 +58,13 @@ const HEADER = [
   'ANSWERS',
   'COPIES',
   'SINCE',
+  'INVITES',
   'LABELS',
 ]
 
 const NARROW = {
   ids: ['PEER'],
-  drop: ['SINCE', 'RAFT ID', 'COUNTS AS', 'ANSWERS', 'LABELS', 'PEER', 'COPIES', 'BEHIND'],
+  drop: ['SINCE', 'RAFT ID', 'INVITES', 'COUNTS AS', 'ANSWERS', 'LABELS', 'PEER', 'COPIES', 'BEHIND'],
 }
 
 export function membersText(members: CellMemberRow[], width?: number): string {
@@ -74,6 +83,7 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
     isActive === null ? '-' : isActive ? 'yes' : 'no',
     String(member.copies),
     member.since,
+    member.mayInvite ? 'yes' : 'no',
     Object.entries(member.labels)
       .map(([key, value]) => `${key}=${value}`)
       .join(' '),
@@ -82,6 +92,13 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
 
 export function removalText({ peerId, name }: RemovalDocument): string {
   return `removed ${printable(name === peerId ? peerId : `${name} (${peerId})`)}; its key can no longer connect`
+}
+
+export function grantText({ name, needUpgrade }: GrantDocument): string {
+  const granted = printable(`${name} has the right issue and may invite`)
+  if (needUpgrade.length === 0) return granted
+  const outdated = needUpgrade.map((node) => node.name).join(', ')
+  return `${granted}\n${printable(`These nodes need an upgrade before they accept whom ${name} admits: ${outdated}`)}`
 }
 
 export function drainText({ name, draining, copies }: DrainDocument): string {

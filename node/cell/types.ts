@@ -6,6 +6,7 @@ import type {
   CellMemberRow,
   CellStatusDocument,
   DrainDocument,
+  GrantDocument,
   LabelDocument,
   LeaderDocument,
   LeaveOptions,
@@ -24,6 +25,8 @@ export interface CellService extends Service {
   snapshot(): Promise<{ index: number; root: string }>
   /** Takes a member's vote and revokes its certificate: it is hung up on and refused. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST */
   remove(peerId: string, reason: string): Promise<void>
+  /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED, E_GRANTS_FULL */
+  grant(peerId: string): Promise<void>
   /** This node's own vote goes to the others; its leadership first. @throws CodedError as remove */
   leave(): Promise<void>
   /** Sets or (null) drops a label of a member. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_LABELS_FULL */
@@ -82,6 +85,8 @@ export interface CellOperations {
    * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node itself, which leaves
    */
   remove(member: string, reason: string): Promise<RemovalDocument>
+  /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
+  grant(member: string): Promise<GrantDocument>
   /** @param value - null drops the label */
   label(member: string, key: string, value: string | null): Promise<LabelDocument>
   /** Gives it no more copies and has those that it has moved elsewhere (`on`), or takes that back. */

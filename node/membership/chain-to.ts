@@ -1,7 +1,7 @@
 import { founderOf, MAX_CHAIN_DEPTH, refuse, type Certificate, type Genesis } from '../../protocols/admission/index.ts'
 
 /**
- * From a founder to a member, by certificates that are known here; nothing of them is checked.
+ * From a founder or a grantee to a member, by certificates that are known here; nothing of them is checked.
  *
  * @throws {CodedError} E_ADMISSION_UNAVAILABLE when one is missing
  */
@@ -9,9 +9,10 @@ export function chainTo(
   genesis: Genesis,
   member: string,
   certificateOf: (peerId: string) => Certificate | undefined,
+  isGranted: (peerId: string) => boolean,
 ): Certificate[] {
   const chain: Certificate[] = []
-  for (let peerId = member; founderOf(genesis, peerId) === undefined; peerId = chain[0]!.issuer) {
+  for (let peerId = member; founderOf(genesis, peerId) === undefined && !isGranted(peerId); peerId = chain[0]!.issuer) {
     const certificate = certificateOf(peerId)
     if (certificate === undefined || chain.length === MAX_CHAIN_DEPTH) throw refuse('E_ADMISSION_UNAVAILABLE')
     chain.unshift(certificate)

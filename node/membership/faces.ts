@@ -3,13 +3,18 @@ import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { Guests } from './guests.ts'
 import { checkAddresses } from './invite.ts'
+import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { inviteMember } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const guests = new Guests(node)
   return {
-    start: () => guests.start(),
+    async start() {
+      node.membership.useNetwork(issuerNetwork(node))
+      await guests.start()
+    },
     stop: () => guests.stop(),
+    answers: { issuers: () => answerIssuers(node) },
     handlers: [serve(inviteMember, ({ params }) => node.operations.invite(params))],
     checks: async () => [await checkAddresses(node)],
   }

@@ -38,6 +38,7 @@ export async function openIdentity({ paths, config, store, now, cell, fatal }: I
     store,
     now,
     fatal,
+    asksPeers: true,
     revocations: await MeshRevocations.open(store),
     ...(ROLES[config.node.role].cellConsensus === 'voter' ? { cell } : {}),
   })

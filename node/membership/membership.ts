@@ -11,6 +11,7 @@ import {
   formatTicket,
   founderOf,
   foundersOf,
+  granteeIn,
   issueCertificate,
   issuePass,
   issueTicket,
@@ -31,16 +32,20 @@ import {
   type Genesis,
   type Grant,
   type Hello,
+  type IsGranted,
   type Member,
+  type Right,
   type RefusalInfo,
   type Ticket,
 } from '../../protocols/admission/index.ts'
-import { messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { shellWord } from '../cli/text.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
 import { folded, requireFree } from './free-name.ts'
 import { readable, requireWhole } from './invitation.ts'
+import { Issuers, type IssuerNetwork } from './issuers.ts'
 import { KnownMembers } from './known-members.ts'
 import type { MeshRevocations, MeshView, Revoked } from './revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
@@ -61,6 +66,8 @@ export interface MembershipInit {
   cell?: Promise<CellRecord>
   /** Whom other cells have put out. Without it this node knows of its own cell's alone. */
   revocations?: MeshRevocations
+  /** `useNetwork` will be called, so that this node can ask other cells whom they have granted the right `issue`. */
+  asksPeers?: boolean
 }
 
 export interface MembershipEvents {
@@ -95,6 +102,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #revocations: MeshRevocations | undefined
   readonly #fatal: (error: unknown) => void
   readonly #known: KnownMembers
+  readonly #issuers: Issuers
+  readonly #network = Promise.withResolvers<IssuerNetwork>()
 
   constructor(init: MembershipInit) {
     super()
@@ -104,13 +113,22 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#now = init.now ?? Date.now
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
-    this.self = checkChain(this.genesis, init.chain, peerIdFromPrivateKey(init.privateKey), this.#now())
+    this.self = checkChain(this.genesis, init.chain, peerIdFromPrivateKey(init.privateKey), this.#now(), () => true)
     this.#fatal = init.fatal ?? (() => undefined)
     this.#ledger = new TicketLedger(init.store, this.#fatal)
     this.#revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)
     this.#known = new KnownMembers([...foundersOf(this.genesis), this.self])
+    this.#issuers = new Issuers({
+      store: init.store,
+      chain: founderOf(this.genesis, init.chain[0]?.issuer ?? '') === undefined ? init.chain : [],
+      self: this.self,
+      isGranted: (peerId) => this.#record?.isGranted(peerId) === true,
+      member: (peerId) => this.member(peerId),
+      isRevoked: (peerId, cell) => this.#isRevoked(peerId, cell),
+      network: init.asksPeers === true ? this.#network.promise : undefined,
+    })
     this.host = {
       hello: () => this.#hello(),
       admit: (remote, hello) => this.#admit(remote, hello),
@@ -122,6 +140,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
         this.safeDispatchEvent('refused', { detail: info })
       },
     }
+  }
+
+  /** The rights of this node, including one that its cell has granted it. */
+  get rights(): Right[] {
+    return this.#withGrant(this.self).rights
+  }
+
+  useNetwork(network: IssuerNetwork): void {
+    this.#network.resolve(network)
   }
 
   /** @returns the founder or admitted member with this id; undefined for strangers, expired and revoked ones */
@@ -137,6 +164,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** Takes over what the mesh's record says of who was put out: at the start, and with each epoch. */
   noteRecord(record: MeshView): void {
+    this.#issuers.noteRecord(record)
     const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
     stored.catch(this.#fatal)
     for (const detail of added) {
@@ -156,7 +184,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     requireWhole('uses', uses, MAX_TICKET_USES)
     requireWhole('the expiry in seconds', seconds, MAX_TICKET_SECONDS)
     const grant = { cell, role, rights }
-    this.#requireToGive(grant)
+    const mark = await this.#prepareToGive(grant)
     const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#now() + seconds * 1000 }
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
     const pass = needsPass ? [passEntry(await issuePass(this.#key, terms))] : []
@@ -164,12 +192,25 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       ...terms,
       ...grant,
       uses,
-      nonce: randomBytes(TICKET_NONCE_BYTES),
+      nonce: Buffer.concat([randomBytes(TICKET_NONCE_BYTES - mark.length), mark]),
       addresses: [...addresses.slice(0, MAX_TICKET_ADDRESSES - pass.length), ...pass],
       chain: this.#chain,
     })
     const expires = new Date(ticket.expires).toISOString()
     return { ticket: readable(formatTicket(ticket)), meshId: this.meshId, ...grant, expires, uses }
+  }
+
+  /** @returns the mark that the ticket's nonce must end with */
+  async #prepareToGive(grant: Grant): Promise<Uint8Array> {
+    const record = this.#cell && (await this.#recordSoon(this.#cell).catch(() => undefined))
+    const mark = (await record?.ticketMark()) ?? new Uint8Array()
+    const isGrantable = brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined
+    if (isGrantable && this.self.role === 'full' && !this.rights.includes('issue')) throw mayNotInvite(this.self.name)
+    // This node has the right but no room for another link. With a grant, its guests' chains start from it.
+    if (isGrantable && this.#chain.length >= MAX_CHAIN_DEPTH && record?.isGranted(this.self.peerId) === false)
+      await record.grantSelf()
+    this.#requireToGive(grant)
+    return mark
   }
 
   #hello(): Hello {
@@ -186,12 +227,42 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const chain = hello.chain ?? []
     this.#requireStanding(remote.toString(), chain)
     if (ticket === undefined || founderOf(this.genesis, remote.toString()) !== undefined) {
-      return { member: checkChain(this.genesis, chain, remote, this.#now()), ...optionalExpiry(chain) }
+      return { member: await this.#memberBy(chain, remote), ...optionalExpiry(chain) }
     }
     const issued = await this.#redeem(ticket, remote, hello.name)
-    const certificate = [...this.#chainTo(issued.issuer, ticket), issued]
-    const member = checkChain(this.genesis, certificate, remote, this.#now())
+    const certificate = [...this.#chainAbove(issued, ticket), issued]
+    const member = checkChain(this.genesis, certificate, remote, this.#now(), this.#isGranted)
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
+  }
+
+  /** As `checkChain`; about a first issuer that is neither a founder nor a known grantee, its cell is asked. */
+  async #memberBy(chain: readonly Certificate[], remote: PeerId): Promise<Member> {
+    const check = (isGranted: IsGranted) => checkChain(this.genesis, chain, remote, this.#now(), isGranted)
+    try {
+      return check(this.#isGranted)
+    } catch (error) {
+      const [first] = chain
+      const isUnknown = first !== undefined && founderOf(this.genesis, first.issuer) === undefined
+      if (codeOf(error) !== 'E_CERT_NOT_FROM_GENESIS' || !isUnknown) throw error
+      const member = orUndefined(() => check(() => true))
+      if (member === undefined) throw error
+      const { peerId, cell, role } = member
+      const isRooted = () => this.#isGranted(first.issuer, cell)
+      const isVouchedFor = () =>
+        role === 'full' && (this.#isGranted(peerId, cell) || this.#issuers.membersOf(cell).includes(peerId))
+      if (!isVouchedFor()) await this.#issuers.learn(cell, () => isRooted() || isVouchedFor())
+      if (isRooted()) return member
+      if (isVouchedFor()) return { ...member, rights: [] }
+      throw error
+    }
+  }
+
+  readonly #isGranted: IsGranted = (peerId, cell) => this.#issuers.has(peerId, cell)
+
+  /** @param member - of this node's cell */
+  #withGrant(member: Member): Member {
+    const isGranted = !member.rights.includes('issue') && this.#record?.isGranted(member.peerId) === true
+    return isGranted ? { ...member, rights: ['issue', ...member.rights] } : member
   }
 
   #requireStanding(peerId: string, chain: readonly Certificate[]): void {
@@ -210,7 +281,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
    */
   #isVoid(chain: readonly Certificate[], at: number): boolean {
     const certificate = chain[at]!
-    const issuerCell = at === 0 ? founderOf(this.genesis, certificate.issuer)?.cell : chain[at - 1]!.cell
+    // The cell has forgotten the certificate of a revoked member. The next link, which that member signed, decides.
+    if (at < chain.length - 1 && this.#isRevoked(certificate.subject, certificate.cell)) return false
+    const issuerCell =
+      (at === 0 ? founderOf(this.genesis, certificate.issuer) : chain[at - 1])?.cell ?? certificate.cell
     const isDoubtful =
       this.#record?.isRevoked(certificate.issuer) === true ||
       this.#revocations?.isVoid(certificate, issuerCell) === true
@@ -262,35 +336,63 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (ticket.issuer === this.self.peerId) return
     const issuer = this.#cell === undefined ? undefined : this.#issuerOf(ticket)
     const isOfCell = issuer?.role === 'full' && issuer.cell === this.self.cell
-    if (!isOfCell || brokenBy(this.genesis, this.self, ticket) !== undefined)
+    if (!isOfCell || brokenBy(this.genesis, this.#withGrant(this.self), ticket) !== undefined)
       throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
-    if (brokenBy(this.genesis, issuer, ticket) !== undefined) throw refuse('E_TICKET_RIGHTS')
+    if (brokenBy(this.genesis, this.#withGrant(issuer), ticket) !== undefined) throw refuse('E_TICKET_RIGHTS')
   }
 
   /** @throws {CodedError} E_TICKET_RIGHTS: whoever is no member any more, or never was, has nothing to give */
   #issuerOf({ issuer, chain }: Ticket): Member {
     try {
       this.#requireStanding(issuer, chain)
-      return checkChain(this.genesis, chain, peerIdFromString(issuer), this.#now())
+      return checkChain(this.genesis, chain, peerIdFromString(issuer), this.#now(), this.#isGranted)
     } catch (error) {
       throw refuse('E_TICKET_RIGHTS', `its issuer: ${messageOf(error)}`)
     }
   }
 
-  /** Who issued is another node of the cell where the key has come with its ticket before. */
-  #chainTo(issuer: string, ticket: Ticket): Certificate[] {
+  /**
+   * The certificates above a new one: its issuer's own chain, or none if the issuer needs its grant for it. The issuer
+   * is another node of the cell if the key has come with its ticket before.
+   */
+  #chainAbove(issued: Certificate, ticket: Ticket): Certificate[] {
+    const { issuer } = issued
     if (this.#isRevoked(issuer, ticket.cell)) throw refuse('E_CERT_REVOKED')
     const shown = [...this.#chain, ...ticket.chain]
-    return chainTo(this.genesis, issuer, (peerId) => {
-      return shown.find(({ subject }) => subject === peerId) ?? this.#record?.certificateOf(peerId)
-    })
+    const certificateOf = (peerId: string) =>
+      shown.find(({ subject }) => subject === peerId) ?? this.#record?.certificateOf(peerId)
+    const isGranted = (peerId: string) => this.#isGranted(peerId, this.self.cell)
+    const chain = issuer === this.self.peerId ? this.#chain : chainTo(this.genesis, issuer, certificateOf, isGranted)
+    return isGranted(issuer) && !this.#allows(chain, issued) ? [] : chain
+  }
+
+  /** Whether the last node of a chain can add a link that gives this. */
+  #allows(chain: readonly Certificate[], grant: Grant): boolean {
+    const last = chain.at(-1)
+    return chain.length < MAX_CHAIN_DEPTH && (last === undefined || brokenBy(this.genesis, last, grant) === undefined)
   }
 
   /** Also proves that this node is itself still a member: what a lapsed one signs is worth nothing. */
   #requireToGive(grant: Grant): void {
-    checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#now())
+    checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#now(), () => true)
+    const isGranted = this.#record?.isGranted(this.self.peerId) === true
+    if (isGranted && brokenBy(this.genesis, granteeIn(this.self.cell), grant) === undefined) return
     if (brokenBy(this.genesis, this.self, grant) !== undefined) throw refuse('E_TICKET_RIGHTS')
     if (this.#chain.length >= MAX_CHAIN_DEPTH) throw refuse('E_CERT_DEPTH')
+  }
+}
+
+function mayNotInvite(name: string): CodedError {
+  return new CodedError('E_TICKET_RIGHTS', 'this node may not invite, because it does not have the right `issue`', {
+    hint: `have the cell grant it with \`kairos members grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
+  })
+}
+
+function orUndefined<T>(attempt: () => T): T | undefined {
+  try {
+    return attempt()
+  } catch {
+    return undefined
   }
 }
 

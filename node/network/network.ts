@@ -307,6 +307,10 @@ class MeshNetwork implements Network {
     return this.#status.latest(peerId)
   }
 
+  refreshStatus(): void {
+    this.#status.refresh()
+  }
+
   penalise(peerId: string, points: number): void {
     this.#made.ledger.penalise(peerId, points)
   }

@@ -76,6 +76,11 @@ export class StatusService implements Service {
     return this.#latest.get(peerId)
   }
 
+  /** Exchanges statuses with all peers now. */
+  refresh(): void {
+    for (const connection of this.#init.libp2p.getConnections()) void this.#ask(connection)
+  }
+
   readonly #onConnection = ({ detail }: CustomEvent<Connection>): void => {
     if (detail.direction === 'outbound') void this.#ask(detail)
   }

@@ -147,6 +147,8 @@ export interface Network extends Service {
   peers(): Promise<NetworkPeer[]>
   peerCounts(): PeerCounts
   status(peerId: string): PeerStatus | undefined
+  /** Tells all connected peers this node's status now, instead of within the next 30 s. */
+  refreshStatus(): void
   /** A member that is heard, and may not be connected. */
   spoke(peerId: PeerId): void
   /** Takes points (> 0) from a peer's score for what one of our own protocols saw; −80 in all is a ban. */

@@ -65,10 +65,10 @@ function ofCluster(pin: Fields): Fields {
   }
 }
 
-/** `pin ls` tells two things that a pin is not asked for. */
+/** `pin ls` tells some things that a pin is not asked for. */
 function ofOurDocument(pin: unknown): unknown {
   if (!isFields(pin) || !('owner' in pin && 'names' in pin)) return pin
-  const { owner: _owner, names: _names, ...row } = pin
+  const { owner: _owner, names: _names, stale: _stale, ...row } = pin
   return row
 }
 

@@ -19,6 +19,7 @@ export async function* answer(operations: Operations, { what, params, signal }: 
   if (what === 'peers') yield* await operations.peers()
   if (what === 'coherence') yield ownCoherence(operations, Number(params['history'] ?? 0))
   if (what === 'journal' || what === 'witness' || what === 'practice') yield* operations.answersOf(what)
+  if (what === 'issuers') yield* operations.answersOf(what)
   if (what === 'names') yield* operations.answersOf(what, params)
   if (what === 'epochs') yield* operations.mesh.epochs(epochsOf(params))
   if (what === 'pins') yield* localStatuses(operations.pins, params, signal)

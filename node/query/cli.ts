@@ -21,6 +21,7 @@ const OWN: Record<QueryTopic, readonly string[]> = {
   journal: [],
   witness: [],
   practice: [],
+  issuers: [],
 }
 
 type Params = GivenParams<typeof queryMesh>

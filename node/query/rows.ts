@@ -104,6 +104,7 @@ const COLUMNS: Readonly<Record<QueryTopic, readonly Column[]>> = {
     ['CID', 60, (name) => name.at('cid').text()],
     ['SINCE', 0, (name) => name.at('time').text()],
   ],
+  issuers: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   journal: [
     ['ENTRIES', 10, (journal) => journal.at('size').text()],
     ['FROM', 25, (journal) => journal.at('from').text()],

@@ -14,7 +14,8 @@ const OPERATORS_FOR_ONE_FAULT = 4
 const OMEGA_TOLERANCE = 1e-9
 
 export function identityOf({ membership, network }: Parts): NodeDocument {
-  const { peerId, name, role, cell, rights } = membership.self
+  const { peerId, name, role, cell } = membership.self
+  const rights = membership.rights
   return {
     peerId,
     name,

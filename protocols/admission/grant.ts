@@ -26,3 +26,8 @@ export function brokenBy(
   if (grant.role !== 'full' && grant.rights.length > 0) return 'E_CERT_RIGHTS'
   return grant.rights.every((right) => issuer.rights.includes(right)) ? undefined : 'E_CERT_RIGHTS'
 }
+
+/** What a node may give that its cell has granted the right `issue`, whatever its own certificate says. */
+export function granteeIn(cell: string): Grant {
+  return { cell, role: 'full', rights: ['issue'] }
+}

@@ -68,9 +68,12 @@ function checkWelcome(
   const genesis = parseGenesis(hello.welcome.genesis)
   if (meshIdOf(genesis) !== ticket.mesh) throw refuse('E_MESH_MISMATCH', 'the genesis is not the one of the ticket')
   const chain = hello.chain ?? []
-  const member = checkChain(genesis, chain, remote, now)
+  // The joiner cannot know the cell's grants. It believes the nodes that its user or the ticket named.
+  const member = checkChain(genesis, chain, remote, now, () => true)
+  const isGranted = (peerId: string): boolean =>
+    [member.peerId, chain[0]?.issuer, ticket.issuer, ticket.chain[0]?.issuer].includes(peerId)
   if (!redeems(member, ticket, genesis, now)) throw refuse('E_TICKET_NOT_ISSUER', `its issuer is ${ticket.issuer}`)
-  const given = checkChain(genesis, hello.welcome.certificate, self, now)
+  const given = checkChain(genesis, hello.welcome.certificate, self, now, isGranted)
   if (!isGrantOf(ticket, given)) throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
   return { admission: { member, ...optionalExpiry(chain) }, mine: { genesis, chain: hello.welcome.certificate } }
 }
@@ -83,7 +86,7 @@ function isGrantOf({ cell, role, rights }: Ticket, given: Member): boolean {
 /** Its issuer does, and any full node of the issuer's cell: they agree on who has used it. */
 function redeems(member: Member, ticket: Ticket, genesis: Genesis, now: number): boolean {
   if (member.peerId === ticket.issuer) return true
-  const issuer = checkChain(genesis, ticket.chain, peerIdFromString(ticket.issuer), now)
+  const issuer = checkChain(genesis, ticket.chain, peerIdFromString(ticket.issuer), now, () => true)
   return member.role === 'full' && member.cell === issuer.cell
 }
 

@@ -34,7 +34,7 @@ export const REFUSALS = {
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(
     'the certificate chain is longer than 4',
-    'ask a node nearer to a founder for a ticket',
+    'run `kairos members grant NODE issue` for the inviting node, or ask a node nearer to a founder for a ticket',
     'invite the peer from a node nearer to a founder',
   ),
   E_CERT_CROSSES_CELLS: refusal(
@@ -43,7 +43,7 @@ export const REFUSALS = {
     ATTACK,
   ),
   E_CERT_NOT_FROM_GENESIS: refusal(
-    'the certificate chain does not start at a founder of this mesh',
+    'the certificate chain does not start at a founder of this mesh, or at a node that is known to be granted the right to invite',
     NEW_TICKET,
     ATTACK,
   ),
@@ -60,6 +60,11 @@ export const REFUSALS = {
   ),
   E_TICKET_USED: refusal('the ticket has been used up', NEW_TICKET, THEIR_TICKET),
   E_TICKET_EXPIRED: refusal('the ticket has expired', NEW_TICKET, THEIR_TICKET),
+  E_TICKET_VOID: refusal(
+    'the ticket is void, because the cell was recovered or restored after it was made',
+    NEW_TICKET,
+    THEIR_TICKET,
+  ),
   E_TICKET_MESH: refusal(
     'the ticket is for another mesh',
     'use a ticket of this mesh',

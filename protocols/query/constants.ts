@@ -11,6 +11,7 @@ export const QUERY_TOPICS = [
   'journal',
   'witness',
   'practice',
+  'issuers',
 ] as const
 
 export const MAX_REQUEST_BYTES = 4_096

@@ -57,6 +57,8 @@ const cellSummary: CellSummary = {
   name: 'home',
   role: 'leader',
   leader: 'fake',
+  generation: 0,
+  leftBehind: [],
   term: 3,
   commitIndex: 12,
   appliedIndex: 12,
@@ -90,6 +92,7 @@ const member: CellMemberRow = {
   behind: 0,
   isActive: true,
   since: '2026-01-01T00:00:00.000Z',
+  mayInvite: true,
   draining: false,
   copies: 3,
   labels: {},
@@ -192,6 +195,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
         said(`cell.label ${name} ${key} ${value}`, { peerId: FAKE_PEER, name, key, value }),
       transfer: async (to = 'fake') => said(`cell.transfer ${to}`, { leader: FAKE_PEER, name: to }),
       snapshot: async () => said('cell.snapshot', { index: 12, root: FAKE_CID }),
+      grant: async (name) => said(`cell.grant ${name}`, { peerId: FAKE_PEER, name, right: 'issue', needUpgrade: [] }),
       drain: async (name, draining) =>
         said(`cell.${draining ? '' : 'un'}drain ${name}`, { peerId: FAKE_PEER, name, draining, copies: 3 }),
       async *leave(options) {

@@ -87,6 +87,7 @@ async function featuresOf(
       meshId: 'm'.repeat(59),
       self: { peerId: FAKE_PEER, role: 'witness', cell: 'home' },
       members: () => [],
+      useNetwork: () => undefined,
       member: () => undefined,
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },

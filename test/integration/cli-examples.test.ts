@@ -15,6 +15,8 @@ const run = promisify(execFile)
 /** Need a real node, ticket, epoch, glyph or journal: the tests of these run them. */
 const ELSEWHERE = [
   'kairos cat @site',
+  'kairos cell recover',
+  'kairos cell rejoin',
   'kairos coherence history --from 7d --svg',
   'kairos glyph',
   'kairos run',

@@ -28,6 +28,14 @@ class AgreedCell implements CellRecord {
     return this.certificates.get(peerId)
   }
 
+  isGranted(): boolean {
+    return false
+  }
+
+  async ticketMark(): Promise<Uint8Array> {
+    return new Uint8Array()
+  }
+
   isCommitted(): boolean {
     return true
   }

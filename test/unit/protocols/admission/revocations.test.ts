@@ -128,6 +128,7 @@ describe('admission: revocations of other cells, by the record of the mesh', () 
     const of = (isCommitted: boolean): CellRecord => ({
       isRevoked: () => false,
       certificateOf: () => undefined,
+      isGranted: () => false,
       isCommitted: () => isCommitted,
       issue: async (_ticket, certificate) => certificate,
     })
