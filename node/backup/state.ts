@@ -22,5 +22,6 @@ function forgetNameKeys(draft: Draft): void {
 
 /** The node pinned these by itself, and nobody could supply their blocks again. The chain has its own store. */
 function unpinEpochs(draft: Draft): void {
-  for (const { cid, metadata } of pins(draft.tree)) if (metadata['kind'] === 'epochs') unpin(draft, cid)
+  for (const { cid, name, metadata } of pins(draft.tree))
+    if (metadata['kind'] === 'epochs' && /^epochs \d+-\d+$/.test(name)) unpin(draft, cid)
 }

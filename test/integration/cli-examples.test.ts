@@ -14,6 +14,8 @@ const run = promisify(execFile)
 
 /** Need a real node, ticket, epoch, glyph or journal: the tests of these run them. */
 const ELSEWHERE = [
+  'kairos backup',
+  'kairos restore',
   'kairos cat @site',
   'kairos cell recover',
   'kairos cell rejoin',
