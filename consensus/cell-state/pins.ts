@@ -9,6 +9,7 @@ import type { PinRecord } from './pin-records.ts'
 import type { Result } from './records.ts'
 
 type Refusal = Extract<Result, { ok: false }>
+type Asked = Pick<PinRecord, 'min' | 'max'>
 
 const somePeers = z.array(peerIdSchema).max(MAX_MEMBERS)
 /** How many pins there are, and how many each member holds. */
@@ -50,7 +51,7 @@ function setPin(time: number, book: PinBook, spec: PinSpec): Refusal | undefined
 }
 
 /** Where a new bound contradicts an earlier one, the new one wins and the other becomes the default. */
-function askedOf(spec: PinSpec, before: PinRecord | undefined): Pick<PinRecord, 'min' | 'max'> {
+export function askedOf(spec: Asked, before: Asked | undefined): Asked {
   const { min = before?.min, max = before?.max } = spec
   if (min === undefined || max === undefined || max === EVERYWHERE || (min !== EVERYWHERE && min <= max))
     return { min, max }

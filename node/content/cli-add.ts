@@ -10,7 +10,7 @@ import type { Io } from '../cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../http/route.ts'
 import { localEntries, type FilesOptions } from './local-files.ts'
 import type { AddEntry } from './types.ts'
-import { replicationFlags, waitFlags, type WaitFlags } from '../pins/cli-flags.ts'
+import { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from '../pins/cli-flags.ts'
 import { showWaiting } from '../pins/cli-waiting.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { createProgress, type Progress } from '../cli/progress.ts'
@@ -29,6 +29,7 @@ interface Flags extends WaitFlags {
   pin?: true
   rmin?: number
   rmax?: number
+  expireIn?: number | 'never'
 }
 
 export const register: Register = (program, io) => {
@@ -42,8 +43,8 @@ export const register: Register = (program, io) => {
     .option('-n, --only-hash', 'print the CIDs and store nothing; no node need run')
     .option('--car', 'the file is a CAR archive: store its blocks')
     .option('--name <name>', 'name of the one file, for - or in place of its own; with --pin also of the pin')
-    .option('--pin', 'agree that it is kept, while it is added')
-  waitFlags(replicationFlags(command)).action((paths: string[], flags: Flags) => add(io, paths, flags))
+    .option('--pin', 'agree that it is kept, while it is added; for good unless --expire-in is given')
+  waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
     'kairos add hello.txt',
@@ -103,8 +104,8 @@ function checkFlags(paths: string[], flags: Flags): void {
   }
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
-  if (pin === undefined && [flags.rmin, flags.rmax, flags.wait].some((flag) => flag !== undefined))
-    refuse('--rmin, --rmax and --wait go with --pin')
+  if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
+    refuse('--rmin, --rmax, --expire-in and --wait go with --pin')
   if (onlyHash !== undefined && (pin ?? car) !== undefined)
     refuse('--only-hash stores nothing, so nothing can be pinned')
   if (car !== undefined && wrapWithDirectory !== undefined)
@@ -130,10 +131,19 @@ async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<Ad
     yield row
 }
 
-function pinParams({ pin, name, rmin, rmax, wait, waitLimit, waitTimeout }: Flags) {
+function pinParams({ pin, name, rmin, rmax, expireIn, wait, waitLimit, waitTimeout }: Flags) {
   if (pin === undefined) return {}
   const waitTimeoutMs = waitTimeout === undefined ? undefined : Math.ceil(waitTimeout * 1000)
-  return { pin, pinName: name, replicationMin: rmin, replicationMax: rmax, wait, waitCopies: waitLimit, waitTimeoutMs }
+  return {
+    pin,
+    pinName: name,
+    replicationMin: rmin,
+    replicationMax: rmax,
+    expiresInSeconds: expireIn,
+    wait,
+    waitCopies: waitLimit,
+    waitTimeoutMs,
+  }
 }
 
 interface Body {

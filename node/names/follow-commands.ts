@@ -2,22 +2,22 @@ import { z } from 'zod'
 import { defineCommand, defineFeatureMap, pinCidSchema, unpin, type Draft } from '../../consensus/cell-state/index.ts'
 
 /** A name of the own cell, or CELL/NAME. */
-const followedSchema = z.string().regex(/^([a-z0-9-]{1,32}\/)?[a-z0-9._-]{1,64}$/)
+export const followedSchema = z.string().regex(/^([a-z0-9-]{1,32}\/)?[a-z0-9._-]{1,64}$/)
 
 /**
  * What a pin that follows a name has got to. `held`: the version that is kept until the next is; `isOurs`: it was pinned
  * for this, so it goes with it; `next`: the version that is being pinned for it.
  */
-const followSchema = z.strictObject({ held: pinCidSchema, isOurs: z.boolean(), next: pinCidSchema.nullable() })
+export const followSchema = z.strictObject({ held: pinCidSchema, isOurs: z.boolean(), next: pinCidSchema.nullable() })
 export type Follow = z.output<typeof followSchema>
 
-/** By name. */
-export const follows = defineFeatureMap<Follow>('name-pins', followSchema, { maxKeys: 1024, maxBytes: 1_048_576 })
+export const MAX_FOLLOWS = 1024
 
-/** Whether a pin is there only since a name is followed; then it goes when none needs it any more. */
-export function isPinnedFor(tree: Draft['tree'], cid: string): boolean {
-  return [...follows.entries(tree)].some(([, follow]) => pinnedFor(follow).includes(cid))
-}
+/** By name. */
+export const follows = defineFeatureMap<Follow>('name-pins', followSchema, {
+  maxKeys: MAX_FOLLOWS,
+  maxBytes: 1_048_576,
+})
 
 function pinnedFor({ held, isOurs, next }: Follow): (string | null)[] {
   return isOurs ? [held, next] : [next]

@@ -1,10 +1,13 @@
-import { pinOf, requestOf } from '../../consensus/cell-state/index.ts'
+import { pinOf } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { notInCell } from '../cell/operations.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
-import { follows, isPinnedFor, nameFollow, nameUnfollow } from './follow-commands.ts'
+import { claimsOn } from '../pins/claim-edit.ts'
+import { editClaims } from '../pins/claim-writer.ts'
+import { claimDocumentOf } from '../pins/documents.ts'
+import { follows } from './follow-commands.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import type { Resolver } from './resolver.ts'
@@ -42,11 +45,7 @@ export function createFollowing(
         await cell().read()
         const name = resolver.called(asked)
         const [[cid]] = await resolver.read(asked, signal)
-        const { tree } = cell()
-        const isOurs = pinOf(tree, cid) === undefined || isPinnedFor(tree, cid)
-        const pin = await pins.add(cid, options, signal)
-        await cell().submit(requestOf(nameFollow, { name, held: pin.cid, isOurs, next: null }))
-        return pin
+        return pins.add(cid, { ...options, follows: name }, signal)
       }),
       serve(route.unfollowName, async ({ params: { name: asked } }) => {
         await cell().read()
@@ -56,9 +55,16 @@ export function createFollowing(
           throw new CodedError('E_NAME_NOT_FOLLOWED', `no pin follows ${name}`, {
             hint: '`kairos name followed` lists the names that pins follow',
           })
-        await cell().submit(requestOf(nameUnfollow, { name }))
-        const isPinned = pinOf(cell().tree, follow.held) !== undefined
-        return { name: typedName(name), held: follow.held, next: follow.next, isPinned }
+        await editClaims({ cell: cell(), self: membership.self.peerId }, (edit) => edit.unfollow(name))
+        const pin = pinOf(cell().tree, follow.held)
+        const remaining = pin && { remaining: claimsOn(cell().tree, pin).map(claimDocumentOf) }
+        return {
+          name: typedName(name),
+          held: follow.held,
+          next: follow.next,
+          isPinned: pin !== undefined,
+          ...remaining,
+        }
       }),
     ],
   }

@@ -1,11 +1,13 @@
-import { pinOf, requestOf } from '../../consensus/cell-state/index.ts'
+import { pinOf } from '../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { CellState } from '../cell/types.ts'
+import type { ClaimEdit } from '../pins/claim-edit.ts'
+import { editClaims } from '../pins/claim-writer.ts'
 import { PeriodicTasks } from '../pins/periodic-tasks.ts'
 import type { PinStatusDocument } from '../pins/schemas.ts'
 import type { PinOperations } from '../pins/types.ts'
 import type { Log } from '../telemetry/log.ts'
-import { follows, isPinnedFor, nameFollow, nameUnfollow, type Follow } from './follow-commands.ts'
+import { follows, type Follow } from './follow-commands.ts'
 
 const EVERY_MS = 2_000
 /** Another cell is asked for one of its names so often; names of the own cell are at hand. */
@@ -68,24 +70,21 @@ export class Follower {
     return cid
   }
 
-  async #step(name: string, { held, isOurs, next }: Follow, signal: AbortSignal): Promise<void> {
-    const { cell, self } = this.#init
-    const set = (follow: Follow) => cell.submit(requestOf(nameFollow, { name, was: held, ...follow }))
-    // Somebody has unpinned it, or its time is over.
-    if (pinOf(cell.tree, held) === undefined) {
-      await cell.submit(requestOf(nameUnfollow, { name }))
-      return
-    }
+  async #step(name: string, { held, next }: Follow, signal: AbortSignal): Promise<void> {
+    const { cell, self, pins } = this.#init
+    // Somebody may have changed what is followed while this step was waiting.
+    const change = (plan: (edit: ClaimEdit) => void) =>
+      editClaims({ cell, self }, (edit) => {
+        if (edit.follow(name)?.held === held) plan(edit)
+      })
+    // Somebody has unpinned it, or it has expired.
+    if (pinOf(cell.tree, held) === undefined) return change((edit) => edit.unfollow(name))
     const cid = (await this.#newest(name, signal)) ?? held
-    if (cid === held) {
-      if (next !== null) await set({ held, isOurs, next: null })
-      return
-    }
-    if (pinOf(cell.tree, cid) === undefined) {
-      if (next !== cid) await set({ held, isOurs, next: cid })
-      await cell.submit({ type: 'pin-replace', from: held, to: cid, keep: true, owner: self })
-    } else if (isHeld(await this.#init.pins.status(cid, { local: false }, signal)))
-      await set({ held: cid, isOurs: next === cid || isPinnedFor(cell.tree, cid), next: null })
+    if (cid === held && next === null) return
+    const wasPinned = pinOf(cell.tree, cid) !== undefined
+    if (cid !== next || !wasPinned) await change((edit) => edit.aimAt(name, cid))
+    if (cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, signal)))
+      await change((edit) => edit.moveTo(name, cid))
   }
 }
 

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, names, staleMark } from '../http/shapes.ts'
+import { pinClaim } from '../pins/schemas.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
 /** `@NAME` is how a name stands among CIDs. */
@@ -82,7 +83,10 @@ export const followRow = z
   .meta({ id: 'FollowRow' })
 
 export const unfollowDocument = followRow
-  .extend({ isPinned: z.boolean().describe('Still: somebody had pinned it by itself, or another name needs it') })
+  .extend({
+    isPinned: z.boolean().describe('Still: somebody had pinned it by itself, or another name needs it'),
+    remaining: z.array(pinClaim).exactOptional().describe('The claims that keep it pinned'),
+  })
   .meta({ id: 'UnfollowDocument' })
 
 /** A name in the file that `state export` writes: `type` tells it from a pin. */

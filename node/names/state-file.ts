@@ -2,6 +2,7 @@ import type { Client } from '../cli/client.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { utf8Of } from '../pins/import-lines.ts'
 import type { PinRefusedRow } from '../pins/schemas.ts'
+import { usualTime } from '../pins/usual-time.ts'
 import { exportNames, IMPORT_BATCH, importNames } from './routes.ts'
 import { nameExportRow, type NameExportRow, type NameImportDocument } from './schemas.ts'
 
@@ -66,7 +67,7 @@ export class NameImport {
   #isName(text: string): boolean {
     const row = MAY_BE_NAME.test(text) ? jsonOf(text) : undefined
     if (row?.type !== 'name') return false
-    const parsed = nameExportRow.safeParse(row)
+    const parsed = nameExportRow.safeParse(withUsualTimes(row))
     if (parsed.success) this.#batch.push({ line: this.#line, row: parsed.data })
     else {
       const [issue] = parsed.error.issues
@@ -102,7 +103,15 @@ export class NameImport {
   }
 }
 
-function jsonOf(text: string): { type?: unknown } | undefined {
+function withUsualTimes(row: { versions?: unknown }): object {
+  if (!Array.isArray(row.versions)) return row
+  const versions = (row.versions as ({ time?: unknown } | null)[]).map((version) =>
+    typeof version?.time === 'string' ? { ...version, time: usualTime(version.time) } : version,
+  )
+  return { ...row, versions }
+}
+
+function jsonOf(text: string): { type?: unknown; versions?: unknown } | undefined {
   try {
     return JSON.parse(
       Buffer.from(text, 'latin1')

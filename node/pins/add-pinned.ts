@@ -61,7 +61,8 @@ async function* addPinned(
     }
     await pushes.finish()
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
-    const placed = allocations.length === 0 ? pin : { ...pin, allocations }
+    // Whoever adds content without an expiry wants it kept, whatever expiry an earlier pin of it had.
+    const placed: PinOptions = { expiresInSeconds: 'never', ...pin, ...(allocations.length > 0 && { allocations }) }
     yield* pinAll(pins, roots, { pin: placed, wait }, signal)
   } finally {
     pushes.abort()

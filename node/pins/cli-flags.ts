@@ -9,7 +9,7 @@ export interface PinFlags {
   rmin?: number
   rmax?: number
   allocations?: string[]
-  expireIn?: number
+  expireIn?: number | 'never'
   metadata?: Record<string, string>
   priority?: number
 }
@@ -38,16 +38,17 @@ export function replicationFlags(command: Command): Command {
   return command
 }
 
-export function pinFlags(command: Command): Command {
-  return replicationFlags(
-    spelled(command, { expiresInSeconds: '--expire-in' }).option(
-      '--replication <n>',
-      'both --rmin and --rmax',
-      copiesArgument,
-    ),
+export function expiryFlag(command: Command): Command {
+  return spelled(command, { expiresInSeconds: '--expire-in' }).option(
+    '--expire-in <duration>',
+    'your claim ends after this (12h, 30d); never lifts an expiry',
+    (text) => (text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text))),
   )
+}
+
+export function pinFlags(command: Command): Command {
+  return expiryFlag(replicationFlags(command.option('--replication <n>', 'both --rmin and --rmax', copiesArgument)))
     .option('--allocations <peers>', 'peer ids or names that hold it before others, between commas', listArgument)
-    .option('--expire-in <duration>', 'pinned no more after this (12h, 30d)', durationArgument)
     .addOption(metadataOption('kept with the pin; may be given again'))
     .option('--priority <n>', '0 to 9, higher is fetched first', priorityArgument)
 }
@@ -78,7 +79,7 @@ export function optionsOf(flags: PinFlags): PinOptions {
     ...(rmin === undefined ? {} : { replicationMin: rmin }),
     ...(rmax === undefined ? {} : { replicationMax: rmax }),
     ...(allocations === undefined ? {} : { allocations }),
-    ...(expireIn === undefined ? {} : { expiresInSeconds: Math.ceil(expireIn) }),
+    ...(expireIn === undefined ? {} : { expiresInSeconds: expireIn }),
     ...(metadata === undefined ? {} : { metadata }),
     ...(priority === undefined ? {} : { priority }),
   }

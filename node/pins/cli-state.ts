@@ -112,8 +112,15 @@ function namesText(count: number): string {
 
 function importText(row: PinImportRow): string {
   if (row.type === 'refused') return printable(`line ${row.line}: ${row.cid} ${row.code}: ${row.message}`)
-  const refused = row.type === 'end' && row.refused > 0 ? `, ${row.refused} refused` : ''
-  const indirect = row.type === 'end' ? (row.indirect ?? 0) : 0
-  const leftOut = indirect === 0 ? '' : `, ${indirect} indirect left out: pins above them keep them`
-  return `${row.imported} imported${refused}${leftOut}`
+  if ('line' in row) return printable(`line ${row.line}: ${row.cid} ${row.type}: ${row.message}`)
+  if (row.type === 'progress') return `${row.imported} imported`
+  const others = [
+    [row.replaced, 'of them over a pin that was there'],
+    [row.skipped, 'skipped as expired'],
+    [row.refused, 'refused'],
+    [row.indirect, 'indirect left out: pins above them keep them'],
+  ] as const
+  return [`${row.imported} imported`, ...others.flatMap(([count, what]) => (count ? [`${count} ${what}`] : []))].join(
+    ', ',
+  )
 }

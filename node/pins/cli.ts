@@ -25,13 +25,13 @@ import type {
 } from './schemas.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { advise, widthOf, type Io } from '../cli/io.ts'
-import { pinText, pinsText, statusText, planText } from './text.ts'
+import { pinText, pinsText, remainingText, statusText, planText } from './text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { isNamed } from '../content/path.ts'
 import { followName, unfollowName } from '../names/routes.ts'
 import { contentMeant } from './meant.ts'
-import type { DocumentOf, GivenParams } from '../http/route.ts'
+import type { GivenParams } from '../http/route.ts'
 import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
@@ -90,8 +90,18 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
   const client = createClient(io)
   const meant = await contentMeant(client, text)
   const options = { name, mode, origins, ...optionsOf(flags) }
-  const path = flags.follow === undefined ? meant : (await followed(client, meant, options as PinOptions)).cid
-  const request = { path, local, ...options }
+  if (flags.follow !== undefined) {
+    if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
+    const pin = await followed(client, meant, options as PinOptions)
+    if (wait === undefined) return told(io, pin, show)
+    // Waiting through `addPin` would add a claim of the owner, and this version would stay for good.
+    const { untilPinned } = await import('./wait.ts')
+    return showWaiting(
+      io,
+      untilPinned(() => client.ask(showPinStatus, { path: pin.cid }), wait, io.signal),
+    )
+  }
+  const request = { path: meant, local, ...options }
   if (wait === undefined) return told(io, await client.ask(addPin, request), show)
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }
@@ -105,23 +115,30 @@ async function followed(client: Client, path: string, pin: PinOptions): Promise<
 function registerRm(pin: Command, io: Io): void {
   const command = pin
     .command('rm <cid...>')
-    .description('agree that they are kept no more, by CID or name; their blocks go with the next `repo gc`')
-    .action((texts: string[]) =>
-      each(io, texts, async (text, show) => {
-        const client = createClient(io)
-        const path = await contentMeant(client, text)
-        const follow = isNamed(path) ? await unfollowed(client, path) : undefined
-        if (follow !== undefined)
-          return show(follow, () => (io.flags.quiet === undefined ? unfollowText(follow) : follow.held))
-        const document = await client.ask(removePin, { path })
-        await show(document, () => (io.flags.quiet === undefined ? `unpinned ${document.cid}` : document.cid))
-      }),
+    .description('end your claim, by CID or name; what nobody else claims goes with the next `repo gc`')
+    .option('--all-claims', 'also end the claims of followed names, glyphs and tokens')
+    .action((texts: string[], { allClaims }: { allClaims?: true }) =>
+      each(io, texts, (text, show) => remove(io, text, allClaims, show)),
     )
   examples(command, `kairos pin rm ${CID}`, 'kairos pin rm photos')
 }
 
-function unfollowText({ name, held, isPinned }: DocumentOf<typeof unfollowName>): string {
-  return isPinned ? `${name} is followed no more; ${held} stays pinned by itself` : `unpinned ${held}`
+async function remove(io: Io, text: string, allClaims: true | undefined, show: Show): Promise<void> {
+  const client = createClient(io)
+  const path = await contentMeant(client, text)
+  const follow = isNamed(path) ? await unfollowed(client, path) : undefined
+  const isDone = follow !== undefined && !(follow.isPinned && allClaims)
+  const document = isDone ? follow : await client.ask(removePin, { path: follow?.held ?? path, allClaims })
+  const cid = 'cid' in document ? document.cid : document.held
+  const stays = 'isPinned' in document && document.isPinned
+  const said = isDone && stays ? `${follow.name} is followed no more; ` : ''
+  const { remaining = [] } = document
+  await show(document, () => {
+    if (io.flags.quiet !== undefined) return cid
+    return stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
+  })
+  if (remaining.length > 0 && io.flags.json === undefined)
+    advise(io, `\`kairos pin rm ${cid} --all-claims\` ends these claims, too`)
 }
 
 /** @returns undefined where no pin follows the name: then the content that it stands for is meant */
@@ -142,7 +159,11 @@ function registerUpdate(pin: Command, io: Io): void {
     .action(async (before: string, after: string, { keep }: { keep?: true }) => {
       const client = createClient(io)
       const [from, to] = [await contentMeant(client, before), await contentMeant(client, after)]
-      await told(io, await client.ask(updatePin, { from, to, keep }), io.document)
+      const pin = await client.ask(updatePin, { from, to, keep })
+      await told(io, pin, io.document)
+      if (keep !== undefined || io.flags.json !== undefined || io.flags.quiet !== undefined) return
+      const left = await client.ask(getPin, { path: from }).catch(() => undefined)
+      if (left?.claims !== undefined && left.cid !== pin.cid) io.note(remainingText(left.cid, left.claims))
     })
   examples(command, `kairos pin update ${CID} ${OTHER}`, `kairos pin update ${CID} ${OTHER} --keep`)
 }

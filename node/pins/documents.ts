@@ -1,10 +1,11 @@
 import type { CID } from 'multiformats/cid'
-import type { AgreedPin, PinSpec } from '../../consensus/cell-state/index.ts'
+import type { AgreedPin, Claim } from '../../consensus/cell-state/index.ts'
 import { parseCid } from '../content/path.ts'
-import type { PinDocument, PinExportRow, PinOptions, PinRewrite } from './schemas.ts'
+import { claimantOf, isImplied, OWNER, type PinRequest } from './claims.ts'
+import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
 /** What all of a pin that people see. */
-export function documentOf(pin: AgreedPin, nameOf: (peerId: string) => string): PinDocument {
+export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (peerId: string) => string): PinDocument {
   return {
     cid: pin.cid,
     name: pin.name,
@@ -19,6 +20,33 @@ export function documentOf(pin: AgreedPin, nameOf: (peerId: string) => string): 
     priority: pin.priority,
     created: timeOf(pin.created),
     names: namesOf([...pin.allocations, pin.owner], nameOf),
+    ...shownClaims(claims),
+  }
+}
+
+/** The field `claims` of a document. */
+export function shownClaims(claims: readonly Claim[]): Pick<PinDocument, 'claims'> {
+  return claims.every(({ by }) => by === OWNER) ? {} : { claims: claims.map(claimDocumentOf) }
+}
+
+/** The field `claims` of an exported line. Earlier releases can import the lines that need none. */
+export function exportedClaims(
+  cid: string,
+  metadata: AgreedPin['metadata'],
+  claims: readonly Claim[],
+): Pick<PinExportRow, 'claims'> {
+  return isImplied(cid, { metadata, claims }) ? {} : { claims: claims.map(claimDocumentOf) }
+}
+
+export function claimDocumentOf({ by, mode, min, max, expires }: Claim): PinClaim {
+  const { kind, id } = claimantOf(by)
+  return {
+    kind: kind as PinClaim['kind'],
+    ...(id !== undefined && { id }),
+    expires: expires === undefined ? null : timeOf(expires),
+    mode,
+    ...(min !== undefined && { replicationMin: min }),
+    ...(max !== undefined && { replicationMax: max }),
   }
 }
 
@@ -27,22 +55,18 @@ export function namesOf(peerIds: Iterable<string>, nameOf: (peerId: string) => s
 }
 
 /** Options that are absent stay as they are; a new pin gets the cell's defaults. */
-export function specOf(
-  cid: string,
-  options: PinOptions,
-  { owner, peerIdOf, now }: { owner: string; peerIdOf: (member: string) => string; now: number },
-): PinSpec {
+export function pinRequestOf(options: PinOptions, now: number, peerIdOf = (member: string) => member): PinRequest {
   const { name, mode, replicationMin, replicationMax, allocations, expiresInSeconds, metadata, origins, priority } =
     options
   return {
-    cid,
-    owner,
     ...(name !== undefined && { name }),
     ...(mode !== undefined && { mode }),
     ...(replicationMin !== undefined && { min: replicationMin }),
     ...(replicationMax !== undefined && { max: replicationMax }),
     ...(allocations !== undefined && { allocations: allocations.map(peerIdOf) }),
-    ...(expiresInSeconds !== undefined && { expires: now + Math.round(expiresInSeconds * 1000) }),
+    ...(expiresInSeconds !== undefined && {
+      expires: expiresInSeconds === 'never' ? null : now + Math.round(expiresInSeconds * 1000),
+    }),
     ...(metadata !== undefined && { metadata }),
     ...(origins !== undefined && { origins: [...origins] }),
     ...(priority !== undefined && { priority }),
@@ -50,7 +74,7 @@ export function specOf(
 }
 
 /** Numbers of copies are exported only where they were asked for: another cell has its own defaults. */
-export function exportRowOf(pin: AgreedPin): PinExportRow {
+export function exportRowOf(pin: AgreedPin, claims: readonly Claim[]): PinExportRow {
   return {
     cid: pin.cid,
     ...(pin.name !== '' && { name: pin.name }),
@@ -63,27 +87,7 @@ export function exportRowOf(pin: AgreedPin): PinExportRow {
     ...(pin.origins.length > 0 && { origins: [...pin.origins] }),
     ...(pin.priority !== 0 && { priority: pin.priority }),
     created: timeOf(pin.created),
-  }
-}
-
-export function importSpecOf(row: PinExportRow, rewrite: PinRewrite, owner: string): PinSpec {
-  const { name, mode, metadata, origins, priority, expires, created } = row
-  const min = rewrite.replicationMin ?? row.replicationMin
-  const max = rewrite.replicationMax ?? row.replicationMax
-  const allocations = rewrite.allocations ?? row.allocations
-  return {
-    cid: pinCidOfText(row.cid),
-    owner,
-    ...(name !== undefined && { name }),
-    ...(mode !== undefined && { mode }),
-    ...(min !== undefined && { min }),
-    ...(max !== undefined && { max }),
-    ...(allocations !== undefined && { allocations: [...allocations] }),
-    ...(expires !== undefined && { expires: expires === null ? null : Date.parse(expires) }),
-    ...(metadata !== undefined && { metadata }),
-    ...(origins !== undefined && { origins }),
-    ...(priority !== undefined && { priority }),
-    ...(created !== undefined && { created: Date.parse(created) }),
+    ...exportedClaims(pin.cid, pin.metadata, claims),
   }
 }
 

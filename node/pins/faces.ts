@@ -24,7 +24,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.addPin, ({ params: { path, wait, ...options }, signal }) =>
         wait === undefined ? pins.add(path, options, signal) : pins.addAndWait(path, options, wait, signal),
       ),
-      serve(route.removePin, ({ params, signal }) => pins.remove(params.path, signal)),
+      serve(route.removePin, ({ params: { path, ...which }, signal }) => pins.remove(path, signal, which)),
       serve(route.updatePin, ({ params: { from, to, keep }, signal }) => pins.update(from, to, { keep }, signal)),
       serve(route.showPinStatus, ({ params: { path, local, stale }, signal }) =>
         reads(stale).status(path, { local }, signal),

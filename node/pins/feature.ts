@@ -13,5 +13,6 @@ export const pins = defineFeature({
     'snapshot restore': 'state import FILE',
   },
   routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
   service: () => import('./faces.ts'),
 })

@@ -1,5 +1,6 @@
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { isCid } from '../content/path.ts'
+import { usualTime } from './usual-time.ts'
 
 /** Go writes a time that is not set as this year. */
 const NO_TIME = '0001-'
@@ -15,7 +16,18 @@ type Fields = Record<string, unknown>
  */
 export function importedRows(text: string): (unknown | 'indirect')[] {
   const entry = ofKuboText(text) ?? parsed(text)
-  return Array.isArray(entry) && entry.length > 0 ? entry.flatMap(rowsOf) : rowsOf(entry)
+  return (Array.isArray(entry) && entry.length > 0 ? entry.flatMap(rowsOf) : rowsOf(entry)).map(withUsualTimes)
+}
+
+function withUsualTimes(row: unknown): unknown {
+  if (!isFields(row)) return row
+  const { expires, created, claims } = row
+  return {
+    ...row,
+    ...(typeof expires === 'string' && { expires: usualTime(expires) }),
+    ...(typeof created === 'string' && { created: usualTime(created) }),
+    ...(Array.isArray(claims) && { claims: claims.map(withUsualTimes) }),
+  }
 }
 
 function rowsOf(entry: unknown): (unknown | 'indirect')[] {

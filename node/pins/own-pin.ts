@@ -1,9 +1,11 @@
 import { z } from 'zod'
+import { pinChangeSchema, strongestTerms } from '../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 import type { PinFilter } from './routes.ts'
-import { timeOf } from './documents.ts'
+import { impliedClaim, isImplied, type ClaimedPin } from './claims.ts'
+import { exportedClaims, shownClaims, timeOf } from './documents.ts'
 
 export const ownPinCodec = defineCodec(
   'own pin',
@@ -16,23 +18,24 @@ export const ownPinCodec = defineCodec(
     priority: z.int().min(0).max(9),
     expires: z.int().nullable(),
     created: z.int(),
+    /** Absent if the pin has one ordinary claim. */
+    claims: pinChangeSchema.shape.claims.exactOptional(),
   }),
 )
 /** A pin of a node that is in no cell. `created`, `expires`: Unix milliseconds. */
 export type OwnPin = ReturnType<typeof ownPinCodec.decode>
 
-/** What is absent stays as the pin has it. */
-export function merged(known: OwnPin | undefined, options: PinOptions, now: number): OwnPin {
-  const { name, mode, metadata, origins, priority, expiresInSeconds } = options
-  return {
-    name: name ?? known?.name ?? '',
-    mode: mode ?? known?.mode ?? 'recursive',
-    metadata: metadata ?? known?.metadata ?? {},
-    origins: [...(origins ?? known?.origins ?? [])],
-    priority: priority ?? known?.priority ?? 0,
-    expires: expiresInSeconds === undefined ? (known?.expires ?? null) : now + Math.round(expiresInSeconds * 1000),
-    created: known?.created ?? now,
-  }
+export function claimedOf(cid: string, { mode, expires, claims, ...pin }: OwnPin): ClaimedPin {
+  return { ...pin, claims: claims ?? [impliedClaim(cid, pin.metadata, { mode, ...(expires !== null && { expires }) })] }
+}
+
+/** This node keeps one copy, whatever a claim asks for. */
+export function ownPinOf(cid: string, pin: ClaimedPin, now: number): OwnPin {
+  const { name, metadata, origins, priority, created = now } = pin
+  const claims = pin.claims.map(({ min: _min, max: _max, ...claim }) => claim)
+  const { mode, expires = null } = strongestTerms(claims)
+  const stored = isImplied(cid, pin) ? {} : { claims }
+  return { name, mode, metadata, origins: [...origins], priority, expires, created, ...stored }
 }
 
 /** @throws {CodedError} E_NOT_IN_ROLE for anything but the one copy of this node */
@@ -44,22 +47,23 @@ export function refuseCopies({ replicationMin, replicationMax, allocations }: Pi
   })
 }
 
-export function ownPinOf(row: PinExportRow, now: number): OwnPin {
-  const { name = '', mode = 'recursive', metadata = {}, origins = [], priority = 0 } = row
-  const created = row.created === undefined ? now : Date.parse(row.created)
-  const expires = row.expires === undefined || row.expires === null ? null : Date.parse(row.expires)
-  return { name, mode, metadata, origins, priority, expires, created }
-}
-
-export function ownRowOf(cid: string, { expires, created, ...pin }: OwnPin): PinExportRow {
-  return { cid, ...pin, created: timeOf(created), ...(expires !== null && { expires: timeOf(expires) }) }
+export function ownRowOf(cid: string, own: OwnPin): PinExportRow {
+  const { expires, created, claims: _claims, ...pin } = own
+  return {
+    cid,
+    ...pin,
+    created: timeOf(created),
+    ...(expires !== null && { expires: timeOf(expires) }),
+    ...exportedClaims(cid, pin.metadata, claimedOf(cid, own).claims),
+  }
 }
 
 export function ownDocumentOf(
   cid: string,
-  { expires, created, ...pin }: OwnPin,
+  own: OwnPin,
   { peerId, name }: { peerId: string; name: string },
 ): PinDocument {
+  const { expires, created, claims: _claims, ...pin } = own
   return {
     cid,
     ...pin,
@@ -70,6 +74,7 @@ export function ownDocumentOf(
     owner: peerId,
     created: timeOf(created),
     names: { [peerId]: name },
+    ...shownClaims(claimedOf(cid, own).claims),
   }
 }
 

@@ -1,25 +1,27 @@
-import { pinOf, pins, type AgreedPin, type PinSpec } from '../../consensus/cell-state/index.ts'
-import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { pinOf, pins, type AgreedPin } from '../../consensus/cell-state/index.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
+import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
+import { importIntoCell } from './agreed-import.ts'
+import { claimsOn } from './claim-edit.ts'
 import type {
   PinDocument,
   PinExportRow,
   PinImportRow,
   PinListDocument,
   PinOptions,
-  PinRefusedRow,
+  PinRemoval,
+  PinRemovalDocument,
   PinRewrite,
+  PinUpdate,
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine } from './types.ts'
 import type { PinsetIndex, Index } from './pinset-index.ts'
-import { documentOf, exportRowOf, importSpecOf, specOf, pinCidOf } from './documents.ts'
+import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
 
 /** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
 const MAX_LOOKED_AT = 20_000
-/** Pins of an import in one command, and how many such commands are under way at once. */
-const IMPORT_BATCH = 32
-const IMPORT_AHEAD = 8
 
 export interface AgreedInit {
   cell: PinCell
@@ -40,22 +42,22 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
-    const peerIdOf = (member: string): string => mesh.peerIdOf(member)
-    const spec = specOf(cid, options, { owner: mesh.self, peerIdOf, now: Date.now() })
-    await cell.submit({ type: 'pin-set', pins: [spec] })
+    const request = pinRequestOf(options, Date.now(), (member) => mesh.peerIdOf(member))
+    await addClaim({ cell, self: mesh.self }, cid, request, options.follows)
     return this.#document(this.#known(cid))
   }
 
-  async remove(path: string, signal: AbortSignal): Promise<PinDocument> {
+  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+    const { cell, mesh } = this.#init
     const pin = await this.get(path, signal)
-    await this.#init.cell.submit({ type: 'pin-unset', cid: pin.cid })
-    return pin
+    const remaining = await endClaims({ cell, self: mesh.self }, pin.cid, which)
+    return remaining.length === 0 ? pin : { ...pin, remaining: remaining.map(claimDocumentOf) }
   }
 
-  async update(from: string, to: string, keep: boolean, signal: AbortSignal): Promise<PinDocument> {
+  async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
     const { cell, mesh } = this.#init
-    await cell.submit({ type: 'pin-replace', from: before, to: after, keep, owner: mesh.self })
+    await moveClaim({ cell, self: mesh.self }, before, after, options)
     return this.#document(this.#known(after))
   }
 
@@ -99,65 +101,19 @@ export class AgreedPins {
     const { tree } = cell
     for await (const { cid } of pinsetIndex.find({ by: 'created' })) {
       const pin = pinOf(tree, cid)
-      if (pin !== undefined) yield exportRowOf(pin)
+      if (pin !== undefined) yield exportRowOf(pin, claimsOn(tree, pin))
     }
   }
 
-  /** Sends the pins of a file in batches, some at a time, and tells their outcomes in the order of the file. */
   async *import(
     lines: AsyncIterable<PinImportLine>,
     rewrite: PinRewrite,
     signal: AbortSignal,
   ): AsyncGenerator<PinImportRow> {
-    const { mesh } = this.#init
+    const { cell, mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    const total = { imported: 0, refused: 0 }
-    const underWay: Sent[] = []
-    const rowsOf = async function* ({ size, refused }: Sent): AsyncGenerator<PinImportRow> {
-      const rows = await refused
-      total.imported += size - rows.length
-      total.refused += rows.length
-      yield* rows
-      yield { type: 'progress', imported: total.imported }
-    }
-    try {
-      for await (const read of batchesOf(lines, signal)) {
-        if (Array.isArray(read)) {
-          underWay.push(
-            this.#send(read.map(({ line, pin }) => ({ line, spec: importSpecOf(pin, changes, mesh.self) }))),
-          )
-          if (underWay.length === IMPORT_AHEAD) yield* rowsOf(underWay.shift()!)
-        } else {
-          total.refused += 1
-          yield read
-        }
-      }
-      for (const sent of underWay) yield* rowsOf(sent)
-      yield { type: 'end', ...total }
-    } finally {
-      await Promise.allSettled(underWay.map(({ refused }) => refused))
-    }
-  }
-
-  #send(batch: readonly Line[]): Sent {
-    const refused = this.#set(batch)
-    // The import awaits it later, or never when an earlier batch fails.
-    refused.catch(() => undefined)
-    return { size: batch.length, refused }
-  }
-
-  /** The cell takes all of a batch or nothing: when it refuses one, each pin is sent alone. @returns those refused */
-  async #set(batch: readonly Line[]): Promise<PinRefusedRow[]> {
-    try {
-      await this.#init.cell.submit({ type: 'pin-set', pins: batch.map(({ spec }) => spec) })
-      return []
-    } catch (error) {
-      if (isOfTheCell(error)) throw error
-      if (batch.length > 1) return (await Promise.all(batch.map((one) => this.#set([one])))).flat()
-      const { line, spec } = batch[0]!
-      return [{ type: 'refused', line, cid: spec.cid, code: codeOf(error), message: messageOf(error) }]
-    }
+    yield* importIntoCell({ cell, self: mesh.self }, lines, changes, signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
@@ -166,13 +122,13 @@ export class AgreedPins {
   }
 
   #document(pin: AgreedPin): PinDocument {
-    return documentOf(pin, (peerId) => this.#init.mesh.nameOf(peerId))
+    return documentOf(pin, claimsOn(this.#init.cell.tree, pin), (peerId) => this.#init.mesh.nameOf(peerId))
   }
 
   #known(cid: string): AgreedPin {
     const pin = pinOf(this.#init.cell.tree, cid)
     if (pin !== undefined) return pin
-    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned`, { hint: '`kairos pin ls` lists what is' })
+    throw notPinned(cid)
   }
 
   /** Goes through the index that leaves the fewest pins to look at. */
@@ -191,39 +147,6 @@ export class AgreedPins {
 interface Candidate {
   pin: AgreedPin | undefined
   cursor: string
-}
-
-interface Line {
-  line: number
-  spec: PinSpec
-}
-
-/** A batch that the cell was asked to pin. */
-interface Sent {
-  size: number
-  refused: Promise<PinRefusedRow[]>
-}
-
-type PinLine = Exclude<PinImportLine, PinRefusedRow>
-
-/** @returns the pins of a file in batches, and each line that is not a pin as soon as it is read */
-async function* batchesOf(
-  lines: AsyncIterable<PinImportLine>,
-  signal: AbortSignal,
-): AsyncGenerator<PinLine[] | PinRefusedRow> {
-  let batch: PinLine[] = []
-  for await (const line of lines) {
-    signal.throwIfAborted()
-    if (line.type === 'refused') {
-      yield line
-      continue
-    }
-    batch.push(line)
-    if (batch.length < IMPORT_BATCH) continue
-    yield batch
-    batch = []
-  }
-  if (batch.length > 0) yield batch
 }
 
 function indexOf(filter: PinFilter, { order }: PinPage, peerIdOf: (member: string) => string): Index | undefined {
@@ -257,11 +180,6 @@ function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin
     !(pin.created < from) &&
     !(pin.created >= to) &&
     Object.entries(metadata ?? {}).every(([key, value]) => pin.metadata[key] === value)
-}
-
-/** The cell itself cannot take commands now: all other pins would fail, too. */
-function isOfTheCell(error: unknown): boolean {
-  return /^E_(NO_QUORUM|OUTCOME_UNKNOWN|CELL_BUSY|STOPPING|STATE_FULL)$/.test(codeOf(error))
 }
 
 function notLocal(): CodedError {

@@ -4,9 +4,12 @@ import type {
   PinDocument,
   PinListDocument,
   PinOptions,
+  PinRemoval,
+  PinRemovalDocument,
   PinStatus,
   PinStatusDocument,
   PinStatusListDocument,
+  PinUpdate,
   PinWait,
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
@@ -36,7 +39,20 @@ export class GuestPins implements PinOperations {
 
   async add(path: string, { local, ...options }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, options, signal)
-    return (await this.#init.ask('add', [path, options], signal)) as PinDocument
+    const add = async (asked: PinOptions) => (await this.#init.ask('add', [path, asked], signal)) as PinDocument
+    const { expiresInSeconds, ...others } = options
+    if (expiresInSeconds !== 'never') return add(options)
+    try {
+      return await add(options)
+    } catch (error) {
+      if (codeOf(error) !== 'E_PARAMETER') throw error
+      // A full node of an earlier release does not know `never`. That matters only if the pin has an expiry.
+      const pin = await add(others)
+      if (pin.expires === null) return pin
+      throw new CodedError('E_MEMBER_OUTDATED', `${pin.cid} is pinned only until ${pin.expires}`, {
+        hint: 'the full node that was asked is too old to lift an expiry: upgrade it, and try again',
+      })
+    }
   }
 
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
@@ -45,15 +61,23 @@ export class GuestPins implements PinOperations {
     yield* untilPinned(() => this.status(cid, { local }, signal), wait, signal)
   }
 
-  async remove(path: string, signal: AbortSignal): Promise<PinDocument> {
+  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { own, ask } = this.#init
-    return (await orElse(
-      () => own.remove(path, signal),
-      () => ask('remove', [path], signal),
-    )) as PinDocument
+    const plainly = (): Promise<unknown> => ask('remove', [path], signal)
+    const there = async (): Promise<unknown> => {
+      if (which.allClaims !== true && which.claim === undefined) return plainly()
+      try {
+        return await ask('remove', [path, which], signal)
+      } catch (error) {
+        // A full node of an earlier release takes no second argument, and always ends all claims.
+        if (codeOf(error) === 'E_PARAMETER' && which.allClaims === true) return plainly()
+        throw error
+      }
+    }
+    return (await orElse(() => own.remove(path, signal, which), there)) as PinRemovalDocument
   }
 
-  async update(from: string, to: string, options: { keep: boolean }, signal: AbortSignal): Promise<PinDocument> {
+  async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const { own, ask } = this.#init
     const asked = (): Promise<unknown> => ask('update', [from, to, options], signal)
     return (await orElse(() => own.update(from, to, options, signal), asked)) as PinDocument

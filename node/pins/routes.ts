@@ -12,6 +12,7 @@ import {
   pinImportRow,
   pinListDocument,
   pinName,
+  pinRemovalDocument,
   pinRewrite,
   pinStatus,
   pinStatusDocument,
@@ -80,9 +81,9 @@ export const removePin = defineRoute({
   method: 'POST',
   path: '/api/v1/pins/rm',
   policy: 'admin',
-  summary: 'Agrees that something is pinned no more.',
-  params: z.strictObject({ path }),
-  answers: { document: pinDocument },
+  summary: "Ends the owner's claim on a pin. The content is unpinned unless other claims remain.",
+  params: z.strictObject({ path, allClaims: z.boolean().exactOptional().describe('End all other claims, too') }),
+  answers: { document: pinRemovalDocument },
 })
 
 export const updatePin = defineRoute({

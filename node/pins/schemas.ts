@@ -20,11 +20,10 @@ export const metadata = z
   .refine((given) => Object.keys(given).length <= 16, 'at most 16 keys')
 const origins = z.array(z.string().startsWith('/').max(256)).max(8).describe('Multiaddresses of peers that have it')
 const expiresInSeconds = z
-  .number()
-  .int()
-  .min(1)
-  .max(3_155_760_000, 'is over 100 years')
-  .describe('From now; at most 100 years')
+  .union([z.number().int().min(1).max(3_155_760_000, 'is over 100 years'), z.literal('never')], {
+    error: 'give a whole number of seconds, or never',
+  })
+  .describe('From now, at most 100 years; `never` lifts an expiry')
 const waitCopies = z.number().int().min(1).max(64).describe('All allocations unless told')
 const waitTimeoutMs = z.number().int().min(1).max(2_147_483_647)
 
@@ -59,7 +58,43 @@ export const ownPinOptions = {
   local: z.boolean().exactOptional().describe('Of a light node: on that node alone, and not in its cell'),
 }
 const pinOptionsSchema = z.strictObject(ownPinOptions)
-export type PinOptions = z.output<typeof pinOptionsSchema>
+export type PinOptions = z.output<typeof pinOptionsSchema> & {
+  /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
+  follows?: string
+}
+
+/** Which claims end. Without either field it is the owner's claim, or the glyph's if the owner has none. */
+export const pinRemoval = z.strictObject({
+  allClaims: z.boolean().exactOptional(),
+  claim: z.literal('glyph').exactOptional(),
+})
+export type PinRemoval = z.output<typeof pinRemoval>
+/** `claim` says which claim moves, as in `pinRemoval`. */
+export const pinUpdate = z.strictObject({ keep: z.boolean(), claim: pinRemoval.shape.claim })
+export type PinUpdate = z.output<typeof pinUpdate>
+
+const anyTime = z.iso.datetime({ offset: true, error: 'give a date, a time and a zone, such as 2030-01-31T12:00:00Z' })
+
+export const pinClaim = z
+  .strictObject({
+    kind: z.enum(['owner', 'name', 'glyph', 'token']),
+    id: z
+      .string()
+      .regex(/^[\x21-\x7e]{1,128}$/)
+      .exactOptional()
+      .describe('The followed name, or the holder of the token'),
+    expires: anyTime.nullable(),
+    mode,
+    ...replication,
+  })
+  .refine(...replicationOrder)
+  .refine(({ kind, id }) => (kind === 'name' || kind === 'token') === (id !== undefined), {
+    path: ['id'],
+    error: 'the claims of names and tokens have an id, and no others',
+  })
+  .meta({ id: 'PinClaim' })
+/** Who wants content kept, until when, and in how many copies. */
+export type PinClaim = z.output<typeof pinClaim>
 
 export const pinWait = z.strictObject({
   copies: waitCopies.exactOptional(),
@@ -98,9 +133,18 @@ export const pinDocument = z
     created: isoTime,
     names,
     stale: staleMark,
+    claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner claims it'),
   })
   .meta({ id: 'PinDocument' })
 export type PinDocument = z.output<typeof pinDocument>
+
+export const pinRemovalDocument = pinDocument
+  .extend({
+    remaining: z.array(pinClaim).exactOptional().describe('The claims that keep it pinned; absent if none do'),
+  })
+  .meta({ id: 'PinRemovalDocument' })
+/** The pin as it was before. */
+export type PinRemovalDocument = z.output<typeof pinRemovalDocument>
 
 const next = z.string().nullable().describe('To give as `after`; null at the end')
 export const pinListDocument = z
@@ -228,11 +272,17 @@ export const pinExportRow = z
     mode: mode.exactOptional(),
     ...replication,
     allocations: allocations.exactOptional(),
-    expires: z.iso.datetime({ offset: true }).nullable().exactOptional(),
+    expires: anyTime.nullable().exactOptional(),
     metadata: metadata.exactOptional(),
     origins: origins.exactOptional(),
     priority: priority.exactOptional(),
-    created: z.iso.datetime({ offset: true }).exactOptional(),
+    created: anyTime.exactOptional(),
+    claims: z
+      .array(pinClaim)
+      .min(1)
+      .max(128)
+      .exactOptional()
+      .describe('Takes the place of mode, copies and expiry; absent if the pin has one ordinary claim'),
   })
   .refine(...replicationOrder)
   .meta({ id: 'PinExportRow' })
@@ -246,14 +296,19 @@ const pinRefusedRow = z.object({
   message: z.string(),
 })
 export type PinRefusedRow = z.output<typeof pinRefusedRow>
+const ofLine = { line: count, cid: z.string(), message: z.string() }
 export const pinImportRow = z
   .discriminatedUnion('type', [
     pinRefusedRow,
+    z.object({ type: z.literal('skipped'), ...ofLine }).describe('The line has expired, and changed nothing'),
+    z.object({ type: z.literal('replaced'), ...ofLine }).describe('The line differs from a pin that was there'),
     z.object({ type: z.literal('progress'), imported: count }),
     z.object({
       type: z.literal('end'),
       imported: count,
       refused: count,
+      skipped: count.exactOptional(),
+      replaced: count.exactOptional().describe('Counted in `imported`, too'),
       indirect: count.exactOptional().describe('Entries of Kubo for what a pin above them keeps; left out'),
     }),
   ])

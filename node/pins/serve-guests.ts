@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { PinOp } from '../../protocols/pins/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { pinFilter, pinPage } from './routes.ts'
-import { cidPath, pinOptions, pinStatus, replicationOrder } from './schemas.ts'
+import { cidPath, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
@@ -15,8 +15,8 @@ const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.
 /** What each operation is given: the arguments of `PinOperations` as JSON. */
 const ARGS = {
   add: z.tuple([cidPath, options]),
-  remove: z.tuple([cidPath]),
-  update: z.tuple([cidPath, cidPath, z.strictObject({ keep: z.boolean() })]),
+  remove: z.tuple([cidPath, pinRemoval.optional()]),
+  update: z.tuple([cidPath, cidPath, pinUpdate]),
   list: z.tuple([filter, page]),
   get: z.tuple([cidPath]),
   status: z.tuple([cidPath]),
@@ -40,7 +40,10 @@ const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinRe
 const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   ...READS,
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
-  remove: (args, pins, signal) => pins.remove(...ARGS.remove.parse(args), signal),
+  remove(args, pins, signal) {
+    const [path, which] = ARGS.remove.parse(args)
+    return pins.remove(path, signal, which)
+  },
   update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
   stale(args, pins, signal) {
     const [op, given] = ARGS.stale.parse(args)

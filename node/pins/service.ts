@@ -13,9 +13,18 @@ import { messageOf } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
-import type { PinOptions, PinRewrite, PinStatusDocument, PinSummary, PinWait } from './schemas.ts'
+import type {
+  PinOptions,
+  PinRemoval,
+  PinRewrite,
+  PinStatusDocument,
+  PinSummary,
+  PinUpdate,
+  PinWait,
+} from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
+import { expireClaims } from './agreed-claims.ts'
 import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
@@ -188,12 +197,12 @@ export class NodePins implements PinOperations, Service {
     yield* untilPinned(look, wait, signal, this.#tracker.doneSignal(cid))
   }
 
-  remove(path: string, signal: AbortSignal) {
-    return this.#agreed.remove(path, signal)
+  remove(path: string, signal: AbortSignal, which?: PinRemoval) {
+    return this.#agreed.remove(path, signal, which)
   }
 
-  update(from: string, to: string, { keep }: { keep: boolean }, signal: AbortSignal) {
-    return this.#agreed.update(from, to, keep, signal)
+  update(from: string, to: string, options: PinUpdate, signal: AbortSignal) {
+    return this.#agreed.update(from, to, options, signal)
   }
 
   list(filter: PinFilter, page: PinPage) {
@@ -333,9 +342,11 @@ export class NodePins implements PinOperations, Service {
   }
 
   async #expire(): Promise<void> {
-    const { cell, pinsetIndex, now = Date.now } = this.#init
-    for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++)
-      if ((await expirePins(cell, pinsetIndex, now())) === 0) return
+    const { cell, mesh, pinsetIndex, now = Date.now } = this.#init
+    for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++) {
+      const claims = await expireClaims({ cell, self: mesh.self }, now())
+      if (claims + (await expirePins(cell, pinsetIndex, now())) === 0) return
+    }
   }
 
   async #repair(signal: AbortSignal): Promise<void> {

@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import type {
   PinCopy,
@@ -7,10 +7,13 @@ import type {
   PinExportRow,
   PinImportRow,
   PinOptions,
+  PinRemoval,
+  PinRemovalDocument,
   PinRewrite,
   PinStatus,
   PinStatusDocument,
   PinSummary,
+  PinUpdate,
   PinWait,
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
@@ -18,12 +21,15 @@ import type { PinImportLine, PinOperations } from './types.ts'
 import type { Service } from '../host/service.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { Log } from '../telemetry/log.ts'
-import { timeOf, pinCidOf } from './documents.ts'
+import { KeyedLock } from '../content/pins/keyed-lock.ts'
+import { claimantFor, withClaim, withMovedClaim, withoutClaims, withoutExpired, type ClaimedPin } from './claims.ts'
+import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
+import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './imported-pin.ts'
 import { PeriodicTasks } from './periodic-tasks.ts'
 import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import {
+  claimedOf,
   matcherOf,
-  merged,
   ownDocumentOf,
   ownPinCodec,
   ownPinOf,
@@ -58,6 +64,7 @@ export class OwnPins implements PinOperations, Service {
   readonly #init: OwnPinsInit
   readonly #tracker: Tracker
   readonly #tasks: PeriodicTasks
+  readonly #changing = new KeyedLock()
 
   constructor(init: OwnPinsInit) {
     this.#init = init
@@ -110,9 +117,9 @@ export class OwnPins implements PinOperations, Service {
   async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     refuseCopies(options)
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
-    const pin = merged(await this.#find(cid), options, Date.now())
-    await this.#put(cid, pin)
-    return this.#document(cid, pin)
+    const request = pinRequestOf(options, Date.now())
+    const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request))
+    return this.#document(cid, pin!)
   }
 
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
@@ -120,19 +127,20 @@ export class OwnPins implements PinOperations, Service {
     yield* untilPinned(() => this.status(cid, { local: true }, signal), wait, signal, this.#tracker.doneSignal(cid))
   }
 
-  async remove(path: string, signal: AbortSignal): Promise<PinDocument> {
+  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { cid, pin } = await this.#known(path, signal)
-    await this.#drop(cid)
-    return this.#document(cid, pin)
+    const left = await this.#change(cid, (before) => before && withoutClaims(before, which))
+    const remaining = left && { remaining: claimedOf(cid, left).claims.map(claimDocumentOf) }
+    return { ...this.#document(cid, pin), ...remaining }
   }
 
-  async update(from: string, to: string, { keep }: { keep: boolean }, signal: AbortSignal): Promise<PinDocument> {
+  async update(from: string, to: string, { keep, ...which }: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const { cid, pin } = await this.#known(from, signal)
     const after = pinCidOf(await this.#init.content.resolve(to, signal))
-    const moved = { ...pin, created: Date.now() }
-    await this.#put(after, moved)
-    if (!keep && after !== cid) await this.#drop(cid)
-    return this.#document(after, moved)
+    if (after === cid) return this.#document(cid, pin)
+    const moved = await this.#change(after, (target) => withMovedClaim(claimedOf(cid, pin), after, target, which))
+    if (!keep) await this.#change(cid, (before) => before && withoutClaims(before, which))
+    return this.#document(after, moved!)
   }
 
   async list(filter: PinFilter, page: PinPage) {
@@ -182,28 +190,51 @@ export class OwnPins implements PinOperations, Service {
     for await (const [cid, pin] of this.#all()) yield ownRowOf(cid, pin)
   }
 
-  async *import(lines: AsyncIterable<PinImportLine>, _rewrite: PinRewrite, signal: AbortSignal) {
-    let [imported, refused] = [0, 0]
+  async *import(
+    lines: AsyncIterable<PinImportLine>,
+    _rewrite: PinRewrite,
+    signal: AbortSignal,
+  ): AsyncGenerator<PinImportRow> {
+    const totals = new ImportTotals()
     for await (const given of lines) {
       signal.throwIfAborted()
-      const refusal: PinImportRow | undefined = given.type === 'refused' ? given : await this.#import(given, signal)
-      if (refusal === undefined) imported += 1
-      else {
-        refused += 1
-        yield refusal
-      }
+      const note = given.type === 'refused' ? given : await this.#import(given, signal)
+      totals.count(1, note === undefined ? [] : [note])
+      if (note !== undefined) yield note
     }
-    yield { type: 'end' as const, imported, refused }
+    yield totals.end()
   }
 
   async #import({ line, pin: row }: Extract<PinImportLine, { type: 'pin' }>, signal: AbortSignal) {
     try {
       const cid = pinCidOf(await this.#init.content.resolve(row.cid, signal))
-      await this.#put(cid, ownPinOf(row, Date.now()))
-      return undefined
+      const { replicationMin: _min, replicationMax: _max, ...oneCopy } = row
+      let note: ImportNote | undefined
+      await this.#change(cid, (before) => {
+        const imported = withImportedLine(before, { line, cid, row: oneCopy }, { now: Date.now(), follow: () => false })
+        note = imported.note
+        return imported.pin
+      })
+      return note
     } catch (error) {
-      return { type: 'refused' as const, line, cid: row.cid, code: codeOf(error), message: messageOf(error) }
+      return refusedRow(line, row.cid, error)
     }
+  }
+
+  /** Reads, changes and writes one pin, while nothing else does. @returns the pin, or undefined if it is gone */
+  #change(
+    cid: string,
+    change: (before: ClaimedPin | undefined) => ClaimedPin | undefined,
+  ): Promise<OwnPin | undefined> {
+    return this.#changing.run(cid, undefined, async () => {
+      const known = await this.#find(cid)
+      const before = known && claimedOf(cid, known)
+      const after = change(before)
+      if (after === before) return known
+      const pin = after && ownPinOf(cid, after, Date.now())
+      await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
+      return pin
+    })
   }
 
   async #put(cid: string, pin: OwnPin): Promise<void> {
@@ -280,8 +311,10 @@ export class OwnPins implements PinOperations, Service {
   }
 
   async #expire(): Promise<void> {
-    for await (const [cid, { expires }] of this.#all()) {
-      if (expires !== null && expires <= (this.#init.now ?? Date.now)()) await this.#drop(cid)
+    const now = (this.#init.now ?? Date.now)()
+    for await (const [cid, pin] of this.#all()) {
+      if (claimedOf(cid, pin).claims.some(({ expires = Infinity }) => expires <= now))
+        await this.#change(cid, (before) => before && withoutExpired(before, now))
     }
   }
 

@@ -1,5 +1,6 @@
 import type { Named } from './types.ts'
 import type {
+  PinClaim,
   PinCopy,
   PinDocument,
   PinProgress,
@@ -50,6 +51,7 @@ export function pinText(pin: PinDocument, width?: number): string {
       ['copies', wantedText(pin)],
       ...pin.allocations.map((peer): [string, string] => ['allocated to', pin.names[peer] ?? peer]),
       ['expires', pin.expires ?? 'never'],
+      ...(pin.claims ?? []).map((claim): [string, string] => ['claimed by', claimText(claim)]),
       ['priority', String(pin.priority)],
       ['metadata', metadataText(pin.metadata) || '-'],
       ...pin.origins.map((origin): [string, string] => ['origin', origin]),
@@ -58,6 +60,18 @@ export function pinText(pin: PinDocument, width?: number): string {
     ],
     width,
   )
+}
+
+/** For example `the followed name @site`, `the owner, until 2030-01-01T00:00:00.000Z`. */
+export function claimText({ kind, id = '', expires }: PinClaim): string {
+  const name = id.startsWith('ipns/') ? `/${id}` : `@${id}`
+  const who = { owner: 'the owner', name: `the followed name ${name}`, glyph: 'the glyph', token: `the token of ${id}` }
+  return `${who[kind] ?? kind}${expires === null ? '' : `, until ${expires}`}`
+}
+
+export function remainingText(cid: string, claims: readonly PinClaim[]): string {
+  const by = claims.length === 0 ? '' : `: it is claimed by ${claims.map(claimText).join('; ')}`
+  return printable(`${cid} stays pinned${by}`)
 }
 
 /** For example `2 to 3`, `every member`. */

@@ -7,10 +7,13 @@ import type {
   PinListDocument,
   PinOptions,
   PinRefusedRow,
+  PinRemoval,
+  PinRemovalDocument,
   PinRewrite,
   PinStatus,
   PinStatusDocument,
   PinStatusListDocument,
+  PinUpdate,
   PinWait,
   RepairPlanDocument,
 } from './schemas.ts'
@@ -31,10 +34,10 @@ export interface PinOperations {
   add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument>
   /** As `add`, then one document whenever something changed, until `wait.copies` copies are pinned. @throws {CodedError} as `untilPinned` */
   addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal): AsyncIterable<PinStatusDocument>
-  /** @throws {CodedError} E_PIN_UNKNOWN */
-  remove(path: string, signal: AbortSignal): Promise<PinDocument>
+  /** Ends a claim, and unpins the content if it was the last. @throws {CodedError} E_PIN_UNKNOWN */
+  remove(path: string, signal: AbortSignal, which?: PinRemoval): Promise<PinRemovalDocument>
   /** Pins `to` with the options of `from`; from is unpinned in the same step unless `keep`. @throws E_PIN_UNKNOWN */
-  update(from: string, to: string, options: { keep: boolean }, signal: AbortSignal): Promise<PinDocument>
+  update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument>
   /** One page in the order that was asked for; never loads all. */
   list(filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument>
   /** Of one pin. @throws {CodedError} E_PIN_UNKNOWN */
@@ -62,7 +65,7 @@ export interface PinOperations {
   /** Every pin, oldest first, as it goes into a file. */
   export(signal: AbortSignal): AsyncIterable<PinExportRow>
   /**
-   * In batches; what is there already is changed. A line that came as `refused` is passed on and counted.
+   * In batches; what is there already is changed, but never kept for a shorter time. A line that came as `refused` is passed on and counted.
    *
    * @returns rows that were refused, and the total at the end
    */

@@ -20,9 +20,10 @@ import { COMMANDS } from '../../node/names/all-commands.ts'
 import { addressOf } from '../../node/names/ipns/address.ts'
 import { recordKey, signRecord } from '../../node/names/ipns/record.ts'
 import { nameKey, seal, SECRET_BYTES } from '../../node/names/ipns/secret.ts'
+import { COMMANDS as PIN_COMMANDS } from '../../node/pins/commands.ts'
 import { createGenesis, meshIdOf } from '../../protocols/admission/index.ts'
 
-const TABLE = createCommandTable<AnyDefinition>([...CORE_COMMANDS, ...COMMANDS])
+const TABLE = createCommandTable<AnyDefinition>([...CORE_COMMANDS, ...COMMANDS, ...PIN_COMMANDS])
 
 /** The state of a cell that agrees on names, without a cell around it. */
 export class NameState {

@@ -55,6 +55,25 @@ describe('names of a cell of two', () => {
     expect(await pinned()).to.deep.equal([])
   })
 
+  it('keep their claim when the owner ends another, until all claims are ended', async () => {
+    const cid = await add('a', 'claimed twice')
+    const expiry = async () => JSON.parse(await did('b', 'pin', 'ls', cid, '--json')).expires
+    await did('a', 'pin', 'add', cid, '--expire-in', '30d')
+    await cell.stage.did('a', ['add', '-', '--pin'], { input: 'claimed twice' })
+    expect(await expiry(), 'add --pin lifts the expiry').to.equal(null)
+    await did('a', 'name', 'set', 'twice', cid)
+    await did('b', 'pin', 'add', '@twice', '--follow')
+    expect(await did('a', 'pin', 'rm', cid)).to.equal(`${cid} stays pinned: it is claimed by the followed name @twice`)
+    await did('a', 'pin', 'add', cid, '--expire-in', '1s')
+    await eventually(
+      'the claim of the owner has expired',
+      async () => !(await did('b', 'pin', 'ls', cid)).includes('the owner'),
+    )
+    expect(await did('a', 'pin', 'rm', cid, '--all-claims')).to.equal(`unpinned ${cid}`)
+    expect(await did('a', 'name', 'followed')).not.to.include('twice')
+    await did('a', 'name', 'rm', 'twice')
+  })
+
   it('survive a snapshot and a restart, and come into another cell with their past', async () => {
     await did('a', 'name', 'set', 'site', await add('a', 'second'))
     const history = JSON.parse(await did('a', 'name', 'history', 'site', '--json'))

@@ -64,6 +64,19 @@ for (const release of RELEASES) {
       }
     })
 
+    it('shorten no pin by an import or an update, and lift an expiry', async () => {
+      const add = async (input: string) => (await stage.did('new', ['add', '-Q', '-', '--pin'], { input })).trim()
+      const [lasting, preview] = [await add('lasting'), await add('preview')]
+      const expiryOf = async (cid: string) => (await read<{ expires: string | null }>('old', 'pin', 'ls', cid)).expires
+      await did('old', 'pin', 'add', preview, '--expire-in', '1h')
+      await did('new', 'pin', 'update', preview, lasting, '--keep')
+      const line = JSON.stringify({ cid: lasting, name: 'draft', expires: '2999-01-01 00:00:00 +0000' })
+      expect(await stage.did('new', ['state', 'import', '-'], { input: line })).to.include('line 1')
+      expect(await expiryOf(lasting)).to.equal(null)
+      await did('new', 'pin', 'add', preview, '--expire-in', 'never')
+      expect(await expiryOf(preview)).to.equal(null)
+    })
+
     it('agree on a name only if the old one knows the command', async () => {
       const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
       const { code, stderr } = await stage.kairos('new', ['name', 'set', 'site', cid])

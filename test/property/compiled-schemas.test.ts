@@ -39,6 +39,8 @@ const FIELDS: unknown[] = [
   [[cid, peer, 1]],
   { issuer: peer, nonce, uses: 1, expires: 1 },
   [{ ...PIN, allocations: [peer], metadata: { kind: 'site' }, origins: ['/memory/1'] }],
+  [{ cid, was: 1, pin: PIN, claims: [{ by: 'name:site', mode: 'direct', min: 1, max: 2, expires: 1 }] }],
+  [{ name: 'site', was: null, is: { held: cid, isOurs: true, next: cid } }],
 ]
 
 /** On both sides of usual bounds. */
