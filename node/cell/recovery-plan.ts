@@ -34,6 +34,8 @@ export interface RecoveryPlan {
   lastEntry: { term: number; index: number; time: string }
   /** Entries that are kept although this node did not know them to be committed. */
   unconfirmedEntries: number
+  /** Whether the Raft log is damaged, so that the recovery starts from the stored state alone. */
+  isLogDamaged: boolean
   pins: number
   /** Pins of which no copy is allocated to this node. */
   pinsHeldElsewhere: number
@@ -51,7 +53,7 @@ export interface RecoveryPlan {
  */
 export async function planRecovery(
   stopped: StoppedCell,
-  { state: { tree, applied }, unconfirmed }: Survived,
+  { state: { tree, applied }, unconfirmed, isLogDamaged }: Survived,
   remove: readonly string[],
 ): Promise<RecoveryPlan> {
   const { self, genesis, directory } = stopped
@@ -66,6 +68,7 @@ export async function planRecovery(
     generation: known + 1,
     lastEntry: { term: applied.term, index: applied.index, time: new Date(applied.time).toISOString() },
     unconfirmedEntries: unconfirmed,
+    isLogDamaged: isLogDamaged === true,
     pins: pinCount(tree),
     pinsHeldElsewhere,
     revocations: [...revocations(tree)].length,

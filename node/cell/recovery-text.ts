@@ -12,6 +12,8 @@ export function planText(plan: RecoveryPlan): string {
     unconfirmedEntries > 0 && `  No quorum had confirmed the last ${unconfirmedEntries} of these entries to this node.`,
     'May be lost:',
     '  Every change that the cell made without this node after that entry, including revocations.',
+    plan.isLogDamaged &&
+      '  Changes that only the damaged Raft log had: none after a clean stop, and the last ones after a crash.',
     pinsHeldElsewhere > 0 && `  The content of ${counted(pinsHeldElsewhere, 'pin')} that only other members hold.`,
     '  Open tickets, which become void.',
     leftBehind.length > 0 &&

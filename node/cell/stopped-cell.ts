@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { stateOf, withWholeLog, type State } from '../../consensus/cell-state/index.ts'
 import { checkChain, meshIdOf, type Genesis, type Member } from '../../protocols/admission/index.ts'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Io } from '../cli/io.ts'
 import { COMMANDS } from '../commands.ts'
@@ -12,6 +12,7 @@ import { requireMembership } from '../membership/files.ts'
 import { loadNodeKey } from '../storage/key-file.ts'
 import { acquireLock } from '../storage/lock.ts'
 import { finishSwap } from './directory-swap.ts'
+import { readStoredState } from './log-behind.ts'
 import type { LogOwner } from './log.ts'
 import { CellMachine } from './machine.ts'
 import { openCellStores } from './open.ts'
@@ -66,11 +67,24 @@ export interface Survived {
   readonly state: State
   /** How many of those entries the node did not know to be committed. */
   readonly unconfirmed: number
+  /** The log could not be read, so `state` is the stored state alone. */
+  readonly isLogDamaged?: true
 }
 
 /** @returns undefined if the node has never had any state. @throws {CodedError} as `openCellStores` */
-export async function readSurvived({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
+export async function readSurvived(stopped: StoppedCell): Promise<Survived | undefined> {
+  const { directory } = stopped
   if (!existsSync(directory)) return undefined
+  try {
+    if (existsSync(resolve(directory, 'log'))) return await readWithLog(stopped)
+  } catch (error) {
+    if (codeOf(error) !== 'E_CELL_LOG_CORRUPT') throw error
+  }
+  const tree = await readStoredState(directory)
+  return tree && { state: stateOf(tree), unconfirmed: 0, isLogDamaged: true }
+}
+
+async function readWithLog({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
   const stores = await openCellStores({ ...owner, directory, onFatal: () => undefined })
   try {
     const machine = await CellMachine.open({ ...stores, onChanges: () => undefined, onReplaced: () => undefined })

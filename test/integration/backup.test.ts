@@ -86,6 +86,15 @@ describe('backup and restore', () => {
     await works('two')
   })
 
+  it('voids a ticket that was open', async () => {
+    await stage.did('voided', ['restore', file('plain'), '--key', file('key')])
+    running = await stage.run('voided')
+    await stage.did('voided', ['pin', 'ls'])
+    const { code, stderr } = await stage.kairos('late', ['join', one.ticket, '--name', 'late', '--profile', 'test'])
+    expect(code).not.to.equal(0)
+    expect(stderr).to.contain('E_TICKET_')
+  })
+
   it('founds a new mesh with the old pins and names when there is no key', async () => {
     const { stdout, stderr } = await stage.kairos('new', ['restore', '-'], { input: await readFile(file('content')) })
     expect(stdout).to.contain('(new)').and.not.contain(one.peerId)

@@ -1,0 +1,35 @@
+import { expect } from 'chai'
+import { DamagedCell, DATABASES, HARMS, KINDS, type Harm } from '../helpers/damage-table.ts'
+
+const THREE = ['one', 'two', 'three']
+const CELLS: [title: string, names: string[], victim: string, kinds: string[]][] = [
+  ['a lone node', ['one'], 'one', KINDS.filter((kind) => kind !== 'certificate')],
+  ['a node of three', THREE, 'three', KINDS],
+  [
+    'the founder and only validator of three',
+    THREE,
+    'one',
+    KINDS.filter((kind) => /^(db|cell\/log|mesh).*\.log$/.test(kind)),
+  ],
+]
+
+for (const [title, names, victim, kinds] of CELLS) {
+  describe(`every kind of file of ${title}`, () => {
+    let cell: DamagedCell | undefined
+    afterEach(async function () {
+      if (this.currentTest?.isPassed() === true) return
+      await cell?.close()
+      cell = undefined
+    })
+    after(() => cell?.close())
+
+    for (const kind of [...kinds, ...DATABASES]) {
+      for (const harm of DATABASES.includes(kind) ? ['deleted' as const] : (Object.keys(HARMS) as Harm[])) {
+        it(`${kind} ${harm}: the node is whole, by itself or after its remedy`, async () => {
+          cell ??= await DamagedCell.open(names, victim)
+          expect(await cell.survive(kind, harm)).not.to.include('E_STORAGE_IO')
+        })
+      }
+    }
+  })
+}
