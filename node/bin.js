@@ -55,12 +55,19 @@ function bundledNode() {
 function runUnder(bundled) {
   const [{ spawn }, { constants }] = [require('node:child_process'), require('node:os')]
   const args = ['--disable-warning=ExperimentalWarning', fileURLToPath(import.meta.url), ...process.argv.slice(2)]
-  const child = spawn(bundled, args, { stdio: 'inherit' })
+  const child = spawn(bundled, args, { stdio: inherited() })
   // A terminal signals both processes; `kairos run` takes two signals at once for one.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'])
     process.on(signal, () => child.kill(signal))
   child.on('error', refuse)
   child.on('exit', (code, signal) => process.exit(code ?? 128 + (constants.signals[signal] ?? 0)))
+}
+
+/** The standard streams, and the pipes that a shell names in arguments for `<(command)`. Node would close some of those. */
+function inherited() {
+  const named = process.argv.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,4})$/.exec(word)?.[1] ?? [])
+  const open = [0, 1, 2, ...named.map(Number).filter((fd) => existsSync(`/dev/fd/${fd}`))]
+  return Array.from({ length: Math.max(...open) + 1 }, (_, fd) => (open.includes(fd) ? fd : 'ignore'))
 }
 
 function refuse() {

@@ -128,7 +128,7 @@ export function createTemporary(parent: string): { path: string; remove(): Promi
 
 const OWN_LISTENERS = new WeakSet<object>()
 
-async function isPipeOrDevice(target: string): Promise<boolean> {
+export async function isPipeOrDevice(target: string): Promise<boolean> {
   const found = await stat(target).catch(() => undefined)
   return found !== undefined && (found.isFIFO() || found.isCharacterDevice())
 }

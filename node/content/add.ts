@@ -4,7 +4,7 @@ import { Chunker } from './chunker.ts'
 import type { AddEntry, AddOptions } from './types.ts'
 import type { AddRow } from './schemas.ts'
 import type { BlockStore } from './blocks/index.ts'
-import { directoriesFromBelow } from './directories.ts'
+import { checkEncoding } from './file-names.ts'
 import { InFlight } from './in-flight.ts'
 import { importLeaves } from './leaves.ts'
 import { checkName } from './path.ts'
@@ -27,7 +27,7 @@ export interface AddTarget {
  * Cuts files into blocks as they stream in and yields each file when it is stored, directories at
  * the end, the root last. Modes are not kept: the profile has none.
  *
- * @throws {CodedError} E_PATH_UNSAFE, E_NAME_MISSING, E_QUOTA, E_DISK_FULL, E_STORAGE_*
+ * @throws {CodedError} E_PATH_UNSAFE, E_NAME_ENCODING, E_NAME_MISSING, E_QUOTA, E_DISK_FULL, E_STORAGE_*
  */
 export async function* addEntries(
   entries: AsyncIterable<AddEntry>,
@@ -35,13 +35,16 @@ export async function* addEntries(
   target: AddTarget,
 ): AsyncGenerator<AddRow & { root: CID }> {
   // 3 MB that an idle node does without.
-  const { unixfs } = await import('@helia/unixfs')
+  const [{ unixfs }, { directoriesFromBelow }] = await Promise.all([
+    import('@helia/unixfs'),
+    import('./directories.ts'),
+  ])
   // With a mode or a time, the importer would read the only leaf of a file again after `put`.
   const leaves = new Chunker()
   const blocks = new InFlight(target.store, (bytes) => target.isCopying === true && leaves.recycle(bytes))
   const files = unixfs({ blockstore: blocks } as unknown as Parameters<typeof unixfs>[0])
   const profile = importOptions(options)
-  const treeBuilder = directoriesFromBelow(files, profile)
+  const treeBuilder = directoriesFromBelow(options.wrapWithDirectory)
   const chunker = (file: AsyncIterable<Uint8Array>) => leaves.cut(file)
   const made = files.addAll(candidates(entries, options, target.signal), {
     ...profile,
@@ -75,6 +78,7 @@ async function* candidates(
 ): AsyncGenerator<Candidate> {
   for await (const { path, content, link } of entries) {
     signal.throwIfAborted()
+    checkEncoding(path, link)
     if (path !== '') for (const name of path.split('/')) checkName(name)
     else if (options.wrapWithDirectory) throw nameMissing()
     if (link !== undefined) yield { path, link }

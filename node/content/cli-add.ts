@@ -1,13 +1,16 @@
-import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
+import { basename } from 'node:path'
+import { addAbortSignal } from 'node:stream'
 import { addContent } from './routes.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { writeTar } from './tar/write.ts'
 import type { AddPinRow, PinDocument, PinStatusDocument } from '../pins/schemas.ts'
 import type { AddRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
+import { readInput } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../http/route.ts'
+import { notUtf8 } from './file-names.ts'
 import { localEntries, type FilesOptions } from './local-files.ts'
 import type { AddEntry } from './types.ts'
 import { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from '../pins/cli-flags.ts'
@@ -34,7 +37,7 @@ interface Flags extends WaitFlags {
 
 export const register: Register = (program, io) => {
   const command = spelled(program.command('add <path...>'), { pinName: '--name', name: '--name' })
-    .description('add files and directories; - reads stdin')
+    .description('add files, directories and what comes through a pipe; - reads stdin')
     .option('-r, --recursive', 'directories with all that they hold')
     .option('-w, --wrap-with-directory', 'put what is added into a directory')
     .option('-Q, --quieter', 'print only the last CID')
@@ -102,6 +105,7 @@ function checkFlags(paths: string[], flags: Flags): void {
   const refuse = (message: string): never => {
     throw new CodedError('E_USAGE', message)
   }
+  if (name?.includes('\uFFFD') === true) throw notUtf8('the value of --name')
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
   if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
@@ -112,10 +116,10 @@ function checkFlags(paths: string[], flags: Flags): void {
     refuse('--car stores blocks as they are, without a directory')
 }
 
-function sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
-  const { type, query, chunks } = bodyOf(io, paths, flags)
+async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
+  const { type, query, chunks } = await bodyOf(io, paths, flags)
   const params = { ...query, wrap: flags.wrapWithDirectory, ...pinParams(flags) }
-  return createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
+  yield* createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
 }
 
 /** What the node would make of it, made here and not kept. */
@@ -123,7 +127,8 @@ async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<Ad
   const { addEntries } = await import('./add.ts')
   const options = { wrapWithDirectory: flags.wrapWithDirectory === true }
   const store = { put: async <Cid>(cid: Cid) => cid }
-  const entries = paths[0] === '-' ? [{ path: flags.name ?? 'stdin', content: io.stdin }] : filesOf(io, paths, flags)
+  const stream = await streamOf(io, paths, flags)
+  const entries = stream === undefined ? filesOf(io, paths, flags) : [stream]
   for await (const { root: _root, ...row } of addEntries(entries as AsyncIterable<AddEntry>, options, {
     store,
     signal: io.signal,
@@ -152,18 +157,24 @@ interface Body {
   chunks: AsyncIterable<Uint8Array>
 }
 
-function bodyOf(io: Io, paths: string[], flags: Flags): Body {
-  const [path = ''] = paths
-  const stdin = io.stdin as AsyncIterable<Uint8Array>
-  if (flags.car !== undefined) return { type: CAR_TYPE, query: {}, chunks: path === '-' ? stdin : archive(path) }
-  if (path === '-') return { type: BYTES_TYPE, query: { name: flags.name ?? 'stdin' }, chunks: stdin }
+async function bodyOf(io: Io, paths: string[], flags: Flags): Promise<Body> {
+  const stream = await streamOf(io, paths, flags)
+  if (flags.car !== undefined)
+    return { type: CAR_TYPE, query: {}, chunks: stream?.content ?? readInput(paths[0]!, io.signal) }
+  if (stream !== undefined) return { type: BYTES_TYPE, query: { name: stream.path }, chunks: stream.content }
   return { type: TAR_TYPE, query: {}, chunks: writeTar(filesOf(io, paths, flags)) }
 }
 
-/** Opened when it is read: a file that is not there is refused as any other. */
-async function* archive(path: string): AsyncIterable<Uint8Array> {
-  await stat(path)
-  yield* createReadStream(path) as AsyncIterable<Uint8Array>
+/** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
+async function streamOf(io: Io, [path = '', ...others]: string[], { name }: Flags) {
+  if (path === '-') return { path: name ?? 'stdin', content: stdinOf(io) }
+  const found = others.length === 0 ? await stat(path).catch(() => undefined) : undefined
+  if (found === undefined || !(found.isFIFO() || (found.isFile() && found.size === 0))) return undefined
+  return { path: name ?? basename(path), content: readInput(path, io.signal) }
+}
+
+async function* stdinOf(io: Io): AsyncIterable<Uint8Array> {
+  yield* addAbortSignal(io.signal, io.stdin) as AsyncIterable<Uint8Array>
 }
 
 function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference, wrapWithDirectory }: Flags) {
@@ -173,6 +184,7 @@ function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference
     dereference: dereference === true,
     wrap: wrapWithDirectory === true,
     note: io.note,
+    signal: io.signal,
   }
   const entries = localEntries(paths, options)
   return name === undefined ? entries : renamed(entries, name)

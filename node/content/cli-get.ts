@@ -3,9 +3,10 @@ import { createClient, type Client } from '../cli/client.ts'
 import { contentMeant } from '../pins/meant.ts'
 import { getContent, readContent } from './routes.ts'
 import { extractTar } from './extract.ts'
-import { createWhole, isStdout, writeOutput } from '../cli/output.ts'
+import { isPipeOrDevice, isStdout, writeOutput } from '../cli/output.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { createProgress } from '../cli/progress.ts'
+import { printable } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {
   const command = program
@@ -20,10 +21,11 @@ export const register: Register = (program, io) => {
       const progress = createProgress(io, 'received')
       const archive = () => progress.count(client.bytes(getContent, { path, car }))
       if (car !== undefined) await writeOutput(io, target, archive())
-      else if (isStdout(target)) await writeOutput(io, target, progress.count(fileOrTar(client, path)))
-      else await createWhole(target, (place) => extractTar(archive(), place))
+      else if (isStdout(target) || (await isPipeOrDevice(target)))
+        await writeOutput(io, target, progress.count(fileOrTar(client, path)))
+      else await extractTar(archive(), target)
       progress.clear()
-      if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${target}`)
+      if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })
   const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
   examples(command, `kairos get ${cid} -o docs`, `kairos get ${cid} --car -o docs.car`)

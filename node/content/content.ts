@@ -184,7 +184,8 @@ class ContentService implements Content {
         return cid
       },
     }
-    const target = { store, signal, isCopying: hooks.onBlock === undefined }
+    const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
+    const target = { store, held, signal, isCopying: hooks.onBlock === undefined }
     let last: CID | undefined
     const made = options.car === true ? importCar : addEntries
     try {

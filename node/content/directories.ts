@@ -1,73 +1,53 @@
+import { UnixFS } from 'ipfs-unixfs'
+import { pack, storeDirectory, type BlockSink, type Packed } from './directory-blocks.ts'
+
 type Files = ReturnType<typeof import('@helia/unixfs').unixfs>
-type ImportOptions = NonNullable<Parameters<Files['addAll']>[1]>
-type TreeBuilder = NonNullable<ImportOptions['treeBuilder']>
+type TreeBuilder = NonNullable<NonNullable<Parameters<Files['addAll']>[1]>['treeBuilder']>
 type Imported = Parameters<TreeBuilder>[0] extends AsyncIterable<infer T> ? T : never
 
-/** What is to be a directory, or was one of the entries. */
-interface Place {
-  /** undefined for a directory that only its content names */
-  entry: Imported | undefined
-  readonly children: Map<string, Place>
-}
+/** The entries of a directory by name: what is stored already, and the directories that are not yet. */
+type Directory = Map<string, Packed | Directory>
 
 /**
  * Writes directories from the leaves up, each when all that is in it is written. The importer's own builder decides
  * before that whether a directory is to be sharded, and counts its subdirectories as nothing: many of them would leave
  * the profile, and very many not fit into a block.
  */
-export function directoriesFromBelow(files: Files, options: ImportOptions): TreeBuilder {
-  return async function* build(source) {
-    const root: Place = { entry: undefined, children: new Map() }
+export function directoriesFromBelow(isWrapped: boolean): TreeBuilder {
+  return async function* build(source, sink) {
+    const root: Directory = new Map()
     for await (const entry of source) {
-      placeOf(root, partsOf(entry.path)).entry = entry
-      if (entry.unixfs?.isDirectory() !== true) yield entry
+      const isDirectory = entry.unixfs?.isDirectory() === true
+      const names = (entry.path ?? '').split('/').filter(Boolean)
+      if (isDirectory) directoryAt(root, names)
+      else if (names.length > 0) enter(directoryAt(root, names.slice(0, -1)), names.at(-1)!, entry)
+      if (!isDirectory || names.length === 0) yield entry
     }
-    if (options.wrapWithDirectory === true) return yield* written(root, '')
-    for (const [name, place] of root.children) if (isDirectory(place)) yield* written(place, name)
-    if (root.entry !== undefined && isDirectory(root)) yield root.entry
-  }
-
-  /** The directory last. */
-  async function* written(place: Place, path: string): AsyncGenerator<Imported> {
-    if (place.children.size === 0 && place.entry !== undefined) return yield place.entry
-    const links: Imported[] = []
-    for (const [name, child] of place.children) {
-      let last = child.entry
-      if (isDirectory(child)) {
-        for await (const entry of written(child, path === '' ? name : `${path}/${name}`)) yield (last = entry)
-      }
-      if (last !== undefined) links.push({ ...last, path: name })
-    }
-    yield { ...(await directoryOf(links)), path }
-  }
-
-  async function directoryOf(links: readonly Imported[]): Promise<Imported> {
-    const made = files.addAll([], {
-      ...options,
-      wrapWithDirectory: true,
-      // They are written already.
-      async *dagBuilder() {
-        for (const link of links) yield async () => link
-      },
-    })
-    let last: Imported | undefined
-    for await (const entry of made) last = entry as Imported
-    return last!
+    if (isWrapped) yield* written(root, '', sink)
+    else for (const [name, child] of root) if (child instanceof Map) yield* written(child, name, sink)
   }
 }
 
-function isDirectory({ entry, children }: Place): boolean {
-  return children.size > 0 || entry === undefined || entry.unixfs?.isDirectory() === true
+/** A later entry takes the place of an earlier one, unless that is a directory with something in it. */
+function enter(directory: Directory, name: string, { cid, size }: Imported): void {
+  const before = directory.get(name)
+  if (!(before instanceof Map) || before.size === 0) directory.set(name, pack({ cid, size: Number(size) }))
 }
 
-function placeOf(root: Place, names: readonly string[]): Place {
+function directoryAt(root: Directory, names: readonly string[]): Directory {
   return names.reduce((parent, name) => {
-    const place = parent.children.get(name) ?? { entry: undefined, children: new Map() }
-    parent.children.set(name, place)
-    return place
+    const known = parent.get(name)
+    const directory: Directory = known instanceof Map ? known : new Map()
+    parent.set(name, directory)
+    return directory
   }, root)
 }
 
-function partsOf(path = ''): string[] {
-  return path.split('/').filter(Boolean)
+/** Yields the directories below this one, and then this one. */
+async function* written(directory: Directory, path: string, sink: BlockSink): AsyncGenerator<Imported, Packed> {
+  for (const [name, child] of directory)
+    if (child instanceof Map) directory.set(name, yield* written(child, path === '' ? name : `${path}/${name}`, sink))
+  const stored = await storeDirectory(directory as Map<string, Packed>, sink)
+  yield { cid: stored.cid, size: BigInt(stored.size), path, unixfs: new UnixFS({ type: 'directory' }) } as Imported
+  return pack(stored)
 }

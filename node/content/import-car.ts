@@ -6,20 +6,22 @@ import { pipelined } from './blocks/pipelined.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { AddRow } from './schemas.ts'
 import type { AddEntry, AddOptions } from './types.ts'
+import { checkWhole, type HeldBlocks } from './whole-dag.ts'
 
 type BytesReader = Parameters<typeof import('@ipld/car/decoder').createDecoder>[0]
 
 const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
 
 /**
- * Stores the blocks of CAR archives, each checked against its hash, and yields their roots at the end.
+ * Stores the blocks of CAR archives, each checked against its hash, and yields their roots at the end, once this node has
+ * all blocks below them.
  *
- * @throws {CodedError} E_CONTENT_MALFORMED, E_BLOCKS_WRONG, and as the store
+ * @throws {CodedError} E_CAR_INCOMPLETE, E_CODEC_UNSUPPORTED, E_CONTENT_MALFORMED, E_BLOCKS_WRONG, and as the store
  */
 export async function* importCar(
   entries: AsyncIterable<AddEntry>,
   _options: AddOptions,
-  { store, signal }: AddTarget,
+  { store, held, signal }: AddTarget & { held: HeldBlocks },
 ): AsyncGenerator<AddRow & { root: CID }> {
   const { asyncIterableReader, createDecoder } = await import('@ipld/car/decoder')
   for await (const { content = [] } of entries) {
@@ -37,6 +39,7 @@ export async function* importCar(
       })
       for await (const bytes of stored) size += bytes
       if (roots.length === 0) throw new CodedError('E_CONTENT_MALFORMED', 'the archive names no root')
+      for (const root of roots) await checkWhole(root, held, signal)
       for (const root of roots) yield { path: '', cid: root.toString(), size, root }
     } catch (error) {
       if (error instanceof CodedError || signal.aborted) throw error

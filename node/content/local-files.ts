@@ -1,8 +1,12 @@
 import { createReadStream, type Stats } from 'node:fs'
 import { lstat, readdir, readlink, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { readInput } from '../cli/input.ts'
+import { createTemporary, writeNew } from '../cli/output.ts'
 import { countBuffers } from '../host/heap.ts'
+import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
 import type { TarEntry } from './tar/write.ts'
 
 /** Names that are told one by one of what is left out. */
@@ -16,6 +20,8 @@ export interface FilesOptions {
   hidden: boolean
   /** What symbolic links lead to in place of the links. */
   dereference: boolean
+  /** Ends the wait for a pipe. */
+  signal?: AbortSignal
   /** Hears of what is left out. */
   note(text: string): void
 }
@@ -25,25 +31,43 @@ type Others = Map<string, string[]>
 
 /**
  * Files, directories and links as entries of an archive, a directory before what it holds, names sorted so that the same
- * tree always gives the same archive. A link that is itself one of the paths is followed.
+ * tree always gives the same archive. A link that is itself one of the paths is followed, and a pipe is read.
  *
- * @throws {CodedError} E_PATH_KIND; E_USAGE where one would take the place of another
+ * @throws {CodedError} E_PATH_KIND, E_NAME_ENCODING; E_USAGE where one would take the place of another
  */
 export async function* localEntries(paths: string[], options: FilesOptions): AsyncIterable<TarEntry> {
   const others: Others = new Map()
   const roots = await Promise.all(paths.map((path) => rootAt(path, options)))
   if (options.wrap || roots.some(({ found }) => found.isDirectory())) refuseSameNames(roots)
-  for (const root of roots) yield* entriesAt(root, { ...options, others })
+  for (const root of roots)
+    yield* root.found.isFIFO() ? entryOfPipe(root, options) : entriesAt(root, { ...options, others })
   for (const [kind, names] of others) options.note(`left out: ${counted(names, kind)}: ${someOf(names)}`)
 }
 
 async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place> {
+  const name = basename(resolve(path))
+  // Node has replaced such bytes in arguments and in the working directory, so the file cannot be found under its name.
+  if ((path + name).includes('\uFFFD') && !(await stat(resolve(path)).catch(() => false)))
+    throw notUtf8(`a name in ${resolve(path)}`)
   const found = await stat(path)
   if (found.isDirectory() && !recursive)
     throw new CodedError('E_PATH_KIND', `${path} is a directory`, { hint: 'add it with all that it holds: -r' })
-  if (!found.isFile() && !found.isDirectory())
+  if (!found.isFile() && !found.isDirectory() && !found.isFIFO())
     throw new CodedError('E_PATH_KIND', `${path} is a ${kindOf(found)}, neither a file nor a directory`)
-  return { path, name: basename(resolve(path)), found, above: [] }
+  return { path, name, found, above: [] }
+}
+
+/** An archive states the size of a file before its bytes, so what comes through a pipe is kept in a temporary file. */
+async function* entryOfPipe({ path, name }: Place, { signal }: FilesOptions): AsyncIterable<TarEntry> {
+  const temporary = createTemporary(tmpdir())
+  try {
+    const file = join(temporary.path, 'content')
+    await writeNew(file, readInput(path, signal ?? new AbortController().signal))
+    const { size } = await stat(file)
+    yield { path: name, type: 'file', size, content: contentOf(file, size) }
+  } finally {
+    await temporary.remove()
+  }
 }
 
 /** In one directory the second would take the place of the first, and two directories would become one. */
@@ -68,7 +92,9 @@ interface Place {
 type Walk = FilesOptions & { others: Others }
 
 async function* entriesAt({ path, name, found, above }: Place, walk: Walk): AsyncIterable<TarEntry> {
-  if (found.isSymbolicLink()) yield { path: name, type: 'symlink', size: 0, link: await readlink(path) }
+  const link = found.isSymbolicLink() ? decodeName(await readlink(encodeName(path), 'buffer')) : undefined
+  if (link !== undefined || found.isFile() || found.isDirectory()) checkEncoding(path, link)
+  if (link !== undefined) yield { path: name, type: 'symlink', size: 0, link }
   else if (found.isFile()) yield { path: name, type: 'file', size: found.size, content: contentOf(path, found.size) }
   else if (found.isDirectory()) {
     const self = `${found.dev}:${found.ino}`
@@ -79,11 +105,11 @@ async function* entriesAt({ path, name, found, above }: Place, walk: Walk): Asyn
 
 async function* entriesOf({ path, name, above }: Omit<Place, 'found'>, walk: Walk): AsyncIterable<TarEntry> {
   yield { path: name, type: 'directory', size: 0 }
-  const children = (await readdir(path)).sort()
+  const children = (await readdir(path, 'latin1')).map((child) => decodeName(Buffer.from(child, 'latin1'))).sort()
   const hidden = walk.hidden ? [] : children.filter((child) => child.startsWith('.'))
   if (hidden.length > 0) walk.note(`left out: ${hidden.length} hidden in ${path}: ${someOf(hidden)}; -H adds them`)
   for (const child of children) {
-    if (hidden.includes(child)) continue
+    if (!walk.hidden && child.startsWith('.')) continue
     const below = join(path, child)
     yield* entriesAt({ path: below, name: `${name}/${child}`, found: await look(below, walk), above }, walk)
   }
@@ -91,8 +117,8 @@ async function* entriesOf({ path, name, above }: Omit<Place, 'found'>, walk: Wal
 
 /** A link that leads nowhere stays a link. */
 async function look(path: string, { dereference }: Walk): Promise<Stats> {
-  const found = await lstat(path)
-  return dereference && found.isSymbolicLink() ? stat(path).catch(() => found) : found
+  const found = await lstat(encodeName(path))
+  return dereference && found.isSymbolicLink() ? stat(encodeName(path)).catch(() => found) : found
 }
 
 function kindOf(found: Stats): string {
@@ -101,7 +127,8 @@ function kindOf(found: Stats): string {
 }
 
 function leaveOut(others: Others, kind: string, path: string): void {
-  others.set(kind, [...(others.get(kind) ?? []), path])
+  if (!others.has(kind)) others.set(kind, [])
+  others.get(kind)!.push(path)
 }
 
 function counted({ length }: readonly string[], kind: string): string {

@@ -96,8 +96,15 @@ export function contentPath(text: string): string | undefined {
  * @throws {CodedError} E_PATH_UNSAFE
  */
 export function checkName(name: string): string {
-  // A backslash separates on some systems, and the importer takes one before a slash for an escape.
-  if (name === '' || name === '.' || name === '..' || /[/\\\0]/.test(name)) {
+  if (name !== '..' && name.split('\\').includes('..'))
+    throw new CodedError(
+      'E_PATH_UNSAFE',
+      `${name} has .. beside a backslash, and would lead out of its directory on Windows`,
+      {
+        hint: 'rename it, or move the whole as an archive with --car',
+      },
+    )
+  if (name === '' || name === '.' || name === '..' || /[/\0]/.test(name)) {
     throw new CodedError('E_PATH_UNSAFE', `${JSON.stringify(name)} is not a usable file name`, {
       hint: 'fetch the other entries by their own paths, or the whole as an archive with --car',
     })

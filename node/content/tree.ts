@@ -43,8 +43,9 @@ export async function resolvePath(path: ContentPath, options: TreeOptions): Prom
 export async function* walkTree(root: CID, options: TreeOptions): AsyncGenerator<WalkEntry> {
   const visit: Visitor<Place, WalkEntry> = (bytes, { cid, context }) => {
     const node = decodeNode(cid, bytes)
-    if (isLeaf(node)) return { output: [leafEntry(cid, node, context, options)], children: [] }
-    const entry: WalkEntry = { path: context.path, cid: cid.toString(), type: 'directory', size: 0 }
+    if (isLeaf(node))
+      return { output: [{ ...leafEntry(cid, node, context, options), ...node.attributes }], children: [] }
+    const entry: WalkEntry = { path: context.path, cid: cid.toString(), type: 'directory', size: 0, ...node.attributes }
     return { output: context.isShardPart ? [] : [entry], children: children(node, context.path) }
   }
   yield* traverse({ cid: root, context: { path: '', isShardPart: false } }, { ...options, visit })
@@ -54,7 +55,7 @@ export async function* walkTree(root: CID, options: TreeOptions): AsyncGenerator
 export async function* list(root: CID, options: TreeOptions): AsyncGenerator<LsRow> {
   const visit: Visitor<Place, LsRow> = (bytes, { cid, context }): Visited<Place, LsRow> => {
     const node = decodeNode(cid, bytes)
-    const entry = { name: context.path, cid: cid.toString() }
+    const entry = { name: context.path.toWellFormed(), cid: cid.toString() }
     if (isLeaf(node)) {
       const type = node.type === 'symlink' ? node.type : 'file'
       return { output: [{ ...entry, type, size: node.size }], children: [] }
@@ -83,14 +84,17 @@ function children(node: Exclude<UnixFsNode, Leaf>, path: string): Visit<Place>[]
 }
 
 function leafEntry(cid: CID, node: Leaf, place: Place, options: TreeOptions): WalkEntry {
-  if (node.type === 'symlink')
+  if (node.type === 'symlink') {
+    if (node.target === '' || node.target.includes('\0'))
+      throw new CodedError('E_PATH_UNSAFE', `the target of the link ${place.path || cid} is empty or has a NUL byte`)
     return { path: place.path, cid: cid.toString(), type: 'symlink', size: 0, link: node.target }
+  }
   const content = { [Symbol.asyncIterator]: () => readFile(cid, options) }
   return { path: place.path, cid: cid.toString(), type: 'file', size: node.size, content }
 }
 
 async function findEntry(cid: CID, node: UnixFsNode, name: string, options: TreeOptions): Promise<CID | undefined> {
-  if (node.type === 'directory') return node.links.find((link) => link.name === name)?.cid
+  if (node.type === 'directory') return node.links.find((link) => link.name.toWellFormed() === name)?.cid
   if (node.type === 'shard') return findInShard(cid, name, options)
   return undefined
 }

@@ -143,7 +143,14 @@ export interface PinningAddOptions extends AddOptions {
   wait?: PinWait
 }
 
-export interface WalkEntry {
+/** What UnixFS may store with a file. A field is absent if it was not stored. */
+export interface FileAttributes {
+  mode?: number
+  /** Unix seconds as a decimal number with up to nine places, which is more than a `number` holds. */
+  mtime?: string
+}
+
+export interface WalkEntry extends FileAttributes {
   path: string
   cid: string
   type: 'file' | 'directory' | 'symlink'

@@ -1,10 +1,11 @@
 import type { Command } from 'commander'
 import { exportPins, importPins } from './routes.ts'
-import { open } from 'node:fs/promises'
+import { access } from 'node:fs/promises'
 import { EXIT } from '../host/error-kinds.ts'
 import type { PinImportRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
 import { STDOUT, writeOutput } from '../cli/output.ts'
+import { readInput } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { exportedNames, NameImport } from '../names/state-file.ts'
 import { replicationFlags } from './cli-flags.ts'
@@ -83,10 +84,11 @@ async function importFile(io: Io, file: string, { rmin, rmax, allocations }: Imp
   const line = createStatusLine(io)
   const started = performance.now()
   const query = { replicationMin: rmin, replicationMax: rmax, allocations }
-  const chunks = file === '-' ? (io.stdin as AsyncIterable<Uint8Array>) : (await open(file)).createReadStream()
+  if (file !== '-') await access(file)
+  const chunks = file === '-' ? (io.stdin as AsyncIterable<Uint8Array>) : readInput(file, io.signal)
   const client = createClient(io)
   const names = new NameImport(client)
-  const body = { type: 'application/x-ndjson', chunks: names.take(chunks as AsyncIterable<Uint8Array>) }
+  const body = { type: 'application/x-ndjson', chunks: names.take(chunks) }
   for await (const row of client.upload(importPins, query, body)) {
     if (row.type === 'progress') line.show(() => progressText(row.imported, started))
     if (row.type === 'progress' && !io.flags.json) continue

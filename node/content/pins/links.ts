@@ -54,17 +54,24 @@ function checkDigest(cid: CID): void {
   })
 }
 
-function isInline(cid: CID): boolean {
+export function isInline(cid: CID): boolean {
   return cid.multihash.code === IDENTITY
 }
 
+/** As `writtenLinksOf`, with CIDs of version 1, by which pins count their blocks. */
+export function linksOf(cid: CID, bytes: Uint8Array): CID[] {
+  const links = writtenLinksOf(cid, bytes)
+  if (links.every(({ version }) => version === 1)) return links
+  return [...new Map(links.map(asV1).map((link) => [keyOf(link.bytes), link])).values()]
+}
+
 /**
- * The blocks that a block links to, each once, in order, as CIDs of version 1. Links of a block that
- * is inline in a link are links of this block.
+ * The blocks that a block links to, each once, in order. Links of a block that is inline in a link are links of this
+ * block. Pins, gc, and the export and import of archives all follow links by this function.
  *
  * @throws {CodedError} E_CONTENT_MALFORMED, E_DAG_TOO_LARGE, E_CODEC_UNSUPPORTED, E_HASH_UNSUPPORTED
  */
-export function linksOf(cid: CID, bytes: Uint8Array): CID[] {
+export function writtenLinksOf(cid: CID, bytes: Uint8Array): CID[] {
   const found = new Map<string, CID>()
   const blocks = [{ cid, bytes }]
   let links = 0
@@ -73,7 +80,7 @@ export function linksOf(cid: CID, bytes: Uint8Array): CID[] {
       if (++links > MAX_BLOCK_LINKS) throw tooWide(cid)
       checkWalkable(link)
       if (isInline(link)) blocks.push({ cid: link, bytes: link.multihash.digest })
-      else found.set(keyOf(asV1(link).bytes), asV1(link))
+      else found.set(keyOf(link.bytes), link)
     }
   }
   return [...found.values()]

@@ -1,4 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { decodeName, encodeName } from '../file-names.ts'
+import type { FileAttributes } from '../types.ts'
 
 /** The tar format (POSIX.1-2001 "ustar" and "pax"): 512-byte headers, content padded to 512 bytes. */
 export const BLOCK_BYTES = 512
@@ -7,9 +9,10 @@ export const MAX_NAME_BYTES = 4096
 const MAX_OCTAL_SIZE = 0o77777777777
 const NAME_BYTES = 100
 const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { fatal: true })
+/** Every header has a mode. This pax comment, which other readers ignore, tells that the content has stored it. */
+const STORED_MODE = 'unixfs mode '
 
-export interface TarHeader {
+export interface TarHeader extends FileAttributes {
   path: string
   /** `0` file, `2` symbolic link, `5` directory, `x` pax record, `L` and `K` GNU long names, and others. */
   type: string
@@ -18,16 +21,18 @@ export interface TarHeader {
   link: string
 }
 
-/** @returns the header, preceded by a pax record where a name or the size does not fit */
+/** @returns the header, preceded by a pax record where a name or the size does not fit, or attributes were stored */
 export function encodeHeader(header: TarHeader): Uint8Array[] {
-  const { path, link, size } = header
-  if ([path, link].every(isShort) && size <= MAX_OCTAL_SIZE) return [block(header)]
+  const { path, link, size, mode, mtime } = header
+  if ([path, link].every(isShort) && size <= MAX_OCTAL_SIZE && (mode ?? mtime) === undefined) return [block(header)]
   const lines = [
     paxLine('path', path),
     link === '' ? '' : paxLine('linkpath', link),
     size <= MAX_OCTAL_SIZE ? '' : paxLine('size', String(size)),
+    mtime === undefined ? '' : paxLine('mtime', mtime),
+    mode === undefined ? '' : paxLine('comment', STORED_MODE + mode.toString(8)),
   ]
-  const record = encoder.encode(lines.join(''))
+  const record = encodeName(lines.join(''))
   return [
     block({ path: 'pax', type: 'x', size: record.length, link: '' }),
     pad(record),
@@ -79,6 +84,8 @@ export function decodePax(record: Uint8Array): Partial<TarHeader> {
     if (key === 'path') found.path = nameOf(value)
     if (key === 'linkpath') found.link = nameOf(value)
     if (key === 'size') found.size = checkedSize(Number(text(value)))
+    if (key === 'mtime' && /^-?\d+(\.\d+)?$/.test(text(value))) found.mtime = text(value)
+    if (key === 'comment' && text(value).startsWith(STORED_MODE)) found.mode = octal(value.subarray(STORED_MODE.length))
     at += length
   }
   return found
@@ -98,23 +105,19 @@ export function nameOf(bytes: Uint8Array): string {
 
 function text(bytes: Uint8Array): string {
   const end = bytes.indexOf(0)
-  try {
-    return decoder.decode(end < 0 ? bytes : bytes.subarray(0, end))
-  } catch {
-    throw tarError('a name is not UTF-8')
-  }
+  return decodeName(end < 0 ? bytes : bytes.subarray(0, end))
 }
 
-function block({ path, type, size, link }: TarHeader): Uint8Array {
+function block({ path, type, size, link, mode, mtime }: TarHeader): Uint8Array {
   const bytes = new Uint8Array(BLOCK_BYTES)
   const put = (at: number, value: string) => bytes.set(encoder.encode(value), at)
   const field = (value: number, width: number) => `${value.toString(8).padStart(width - 1, '0')}\0`
   put(0, path)
-  put(100, field(type === '5' ? 0o755 : 0o644, 8))
+  put(100, field((mode ?? (type === '5' ? 0o755 : 0o644)) & 0o1777, 8))
   put(108, field(0, 8))
   put(116, field(0, 8))
   put(124, field(size, 12))
-  put(136, field(0, 12))
+  put(136, field(Math.min(Math.max(0, Math.floor(Number(mtime ?? 0))), MAX_OCTAL_SIZE), 12))
   put(156, type)
   put(157, link)
   put(257, 'ustar\x0000')
@@ -124,7 +127,7 @@ function block({ path, type, size, link }: TarHeader): Uint8Array {
 
 /** The length of a pax line counts its own digits. */
 function paxLine(key: string, value: string): string {
-  const rest = encoder.encode(` ${key}=${value}\n`).length
+  const rest = encodeName(` ${key}=${value}\n`).length
   const digits = String(rest + String(rest).length).length
   return `${rest + digits} ${key}=${value}\n`
 }

@@ -32,15 +32,15 @@ export async function* readTar(source: AsyncIterable<Uint8Array>): AsyncIterable
   }
 }
 
-async function* entryOf(input: Blocks, { path, type, size, link }: TarHeader): AsyncIterable<TarEntry> {
+async function* entryOf(input: Blocks, { path, type, size, link, ...stored }: TarHeader): AsyncIterable<TarEntry> {
   if (type === '5') {
-    if (path !== '') yield { path, type: 'directory', size: 0 }
+    if (path !== '') yield { path, type: 'directory', size: 0, ...stored }
   } else if (type === '0' || type === '7') {
     const content = input.stream(size)
-    yield { path, type: 'file', size, content }
+    yield { path, type: 'file', size, content, ...stored }
     for await (const _ of content) continue
     await input.take(paddingOf(size))
-  } else if (type === '2' && link !== '') yield { path, type: 'symlink', size: 0, link }
+  } else if (type === '2' && link !== '') yield { path, type: 'symlink', size: 0, link, ...stored }
   else throw tarError(`${path} is neither a file nor a directory`)
 }
 
@@ -53,12 +53,15 @@ async function readRecord(input: Blocks, size: number): Promise<Uint8Array> {
 
 /**
  * @returns `a/b` for `./a//b/`
- * @throws {CodedError} E_TAR for an absolute path, `..`, a backslash or a NUL
+ * @throws {CodedError} E_TAR for an absolute path, a NUL, or `..` between slashes or backslashes
  */
 export function cleanPath(path: string): string {
   const parts = path.split('/').filter((part) => part !== '' && part !== '.')
-  if (path.startsWith('/') || /[\\\0]/.test(path) || parts.includes('..'))
-    throw tarError(`the path ${JSON.stringify(path.slice(0, 200))} leads out of the archive`)
+  const shown = (): string => JSON.stringify(path.slice(0, 200))
+  if (path.startsWith('/') || path.includes('\0') || parts.includes('..'))
+    throw tarError(`the path ${shown()} leads out of the archive`)
+  if (path.split(/[/\\]/).includes('..'))
+    throw tarError(`the path ${shown()} has .. beside a backslash, and on Windows leads out of the archive`)
   return parts.join('/')
 }
 

@@ -1,6 +1,7 @@
+import type { FileAttributes } from '../types.ts'
 import { BLOCK_BYTES, encodeHeader, paddingOf, tarError } from './header.ts'
 
-export interface TarEntry {
+export interface TarEntry extends FileAttributes {
   path: string
   type: 'file' | 'directory' | 'symlink'
   /** Bytes of a file; what `content` yields must be as long. */
@@ -17,16 +18,17 @@ export interface TarEntry {
  *   while it is read
  */
 export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncIterable<Uint8Array> {
-  for await (const { path, type, size, content, link = '' } of entries) {
+  for await (const { path, type, size, content, link = '', mode, mtime } of entries) {
+    const stored = { ...(mode !== undefined && { mode }), ...(mtime !== undefined && { mtime }) }
     if (type === 'directory') {
-      yield* encodeHeader({ path: `${path}/`, type: '5', size: 0, link: '' })
+      yield* encodeHeader({ path: `${path}/`, type: '5', size: 0, link: '', ...stored })
       continue
     }
     if (type === 'symlink') {
-      yield* encodeHeader({ path, type: '2', size: 0, link })
+      yield* encodeHeader({ path, type: '2', size: 0, link, ...stored })
       continue
     }
-    yield* encodeHeader({ path, type: '0', size, link: '' })
+    yield* encodeHeader({ path, type: '0', size, link: '', ...stored })
     let written = 0
     for await (const chunk of content ?? []) {
       written += chunk.length

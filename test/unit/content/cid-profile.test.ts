@@ -124,7 +124,7 @@ describe('what add makes of its entries', () => {
   it('refuses names that lead out, and a nameless stream in a directory', async () => {
     const codeOf = (entries: AsyncIterable<AddEntry>, wrap = false): Promise<unknown> =>
       rootOf(entries, wrap).catch((error: { code: string }) => error.code)
-    for (const path of ['../x', 'a/../../x', '/etc/x', 'a//b', 'a\\/b']) {
+    for (const path of ['../x', 'a/../../x', '/etc/x', 'a//b', 'a\\../b']) {
       expect(await codeOf(files(path)), path).to.equal('E_PATH_UNSAFE')
     }
     expect(await codeOf(files(''), true)).to.equal('E_NAME_MISSING')

@@ -40,12 +40,12 @@ describe('content paths', () => {
 
 describe('names from a directory', () => {
   it('may hold anything that is one step down', () => {
-    for (const name of ['a', '.hidden', '..a', 'a b', 'ü', '^', '-rf', '~', 'CON'])
+    for (const name of ['a', '.hidden', '..a', 'a b', 'ü', '^', '-rf', '~', 'CON', 'a\\b'])
       expect(checkName(name)).to.equal(name)
   })
 
   it('may not lead out of it', async () => {
-    for (const name of ['', '.', '..', 'a/b', '/', '../x', 'a\\b', 'a\0b']) {
+    for (const name of ['', '.', '..', 'a/b', '/', '../x', '..\\b', 'a\0b']) {
       expect(await codeThrown(async () => checkName(name)), JSON.stringify(name)).to.equal('E_PATH_UNSAFE')
     }
   })

@@ -1,0 +1,15 @@
+import { constants, createReadStream, open } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { Socket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
+import { promisify } from 'node:util'
+
+/**
+ * Reads a file or a pipe, such as `<(command)`, to its end. It is opened when the first chunk is asked for. A pipe is read
+ * without a thread, because the process cannot exit while a thread waits for a writer.
+ */
+export async function* readInput(path: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  if (!(await stat(path)).isFIFO()) return yield* createReadStream(path, { signal }) as AsyncIterable<Uint8Array>
+  const fd = await promisify(open)(path, constants.O_RDONLY | constants.O_NONBLOCK)
+  yield* addAbortSignal(signal, new Socket({ fd, readable: true, writable: false })) as AsyncIterable<Uint8Array>
+}
