@@ -285,9 +285,12 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (at < chain.length - 1 && this.#isRevoked(certificate.subject, certificate.cell)) return false
     const issuerCell =
       (at === 0 ? founderOf(this.genesis, certificate.issuer) : chain[at - 1])?.cell ?? certificate.cell
+    // Nor does the chain remember a member that has left. A later link to a current member makes up for that.
+    const isOfMember = ({ subject, cell }: Certificate) =>
+      cell === certificate.cell && this.#issuers.membersOf(cell).includes(subject)
     const isDoubtful =
       this.#record?.isRevoked(certificate.issuer) === true ||
-      this.#revocations?.isVoid(certificate, issuerCell) === true
+      (this.#revocations?.isVoid(certificate, issuerCell) === true && !chain.slice(at + 1).some(isOfMember))
     return isDoubtful && this.#record?.isCommitted(certificate) !== true
   }
 

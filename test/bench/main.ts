@@ -15,6 +15,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   admission: async () => (await import('./admission.ts')).benchAdmission,
   cell: async () => (await import('./cell.ts')).benchCell,
   state: async () => (await import('./state.ts')).benchState,
+  recover: async () => (await import('./cell-recover.ts')).benchRecover,
   names: async () => (await import('./names.ts')).benchNames,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,

@@ -179,7 +179,8 @@ export class Host {
   #receive(sender: Host, sent: Stores, to: number, message: { bytes: Uint8Array; snapshot: SnapshotMeta | undefined }) {
     const { stores, cell, state } = this
     if (stores === undefined || cell === undefined) return
-    const isForOther = to !== stores.raftId || sent.raftId < leastId(state.tree, configurationOf(state.tree), sender.peerId)
+    const isForOther =
+      to !== stores.raftId || sent.raftId < leastId(state.tree, configurationOf(state.tree), sender.peerId)
     if (isForOther && !this.#world.ignoresIds) return
     if (sent.generation !== stores.generation)
       return this.#world.report('generations exchange no Raft messages', `${sent.generation} to ${stores.generation}`)
@@ -189,7 +190,8 @@ export class Host {
 }
 
 function appended(log: LogStart, { snapshot = log.snapshot, hardState = log.hardState, entries }: LogWrite): LogStart {
-  const follows = snapshot === log.snapshot || log.entries.some((e) => e.index === snapshot.index && e.term === snapshot.term)
+  const follows =
+    snapshot === log.snapshot || log.entries.some((e) => e.index === snapshot.index && e.term === snapshot.term)
   const end = entries[0]?.index ?? Infinity
   const kept = follows ? log.entries.filter(({ index }) => index > snapshot.index && index < end) : []
   const commit = Math.max(hardState.commit, snapshot.index)

@@ -120,7 +120,10 @@ class Schedule implements World {
 
   #loseMajority(): void {
     const { dice, hosts, time, network } = this
-    const [survivor, ...others] = hosts.map((host) => ({ host, order: dice.next() })).sort((a, b) => a.order - b.order).map(({ host }) => host)
+    const [survivor, ...others] = hosts
+      .map((host) => ({ host, order: dice.next() }))
+      .sort((a, b) => a.order - b.order)
+      .map(({ host }) => host)
     const lost = others.slice(0, Math.ceil(hosts.length / 2))
     // Members that are only cut off go on as a cell of their own, if they are a majority.
     const isCutOff = dice.chance(0.5)
@@ -170,7 +173,11 @@ class Schedule implements World {
     this.#required.set(this.#current, new Set(had))
     this.#allowed.set(this.#current, new Set(had))
     host.stores = emptyStores(this.#current, configuration.voters[0]!)
-    host.stores.log = { hardState: { term, vote: 0, commit: index }, snapshot: { index, term, configuration, root: hash }, entries: [] }
+    host.stores.log = {
+      hardState: { term, vote: 0, commit: index },
+      snapshot: { index, term, configuration, root: hash },
+      entries: [],
+    }
     this.#lost.delete(host)
     host.start()
   }
@@ -193,7 +200,9 @@ class Schedule implements World {
 
   /** Through any node that it reaches, of whatever generation. */
   async #join(host: Host): Promise<void> {
-    const asked = this.dice.pick(this.hosts.filter(({ cell, number }) => cell && this.network.open(host.number, number)))
+    const asked = this.dice.pick(
+      this.hosts.filter(({ cell, number }) => cell && this.network.open(host.number, number)),
+    )
     if (asked === undefined || this.#joinedAt.get(host) === Infinity) return
     this.#joinedAt.set(host, Infinity)
     const { generation } = asked.stores!
