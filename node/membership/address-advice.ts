@@ -1,8 +1,9 @@
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../config/schema.ts'
 import type { Scope } from '../network/address-scope.ts'
+import { good, warning, type Finding } from '../host/findings.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
-import { widestScope } from './ticket-routes.ts'
+import { rankOf, widestScope } from './ticket-routes.ts'
 
 type Settings = Pick<Config['network'], 'listen' | 'announce'>
 
@@ -38,10 +39,22 @@ export function addressAdvice(
   return {
     message: `Only nodes ${where} can join here, because ${nobody} known to be reachable from the internet.`,
     remedy:
-      `A mesh across the internet needs one reachable node. Let TCP port ${port} through the router or firewall, run ` +
+      `A mesh across the internet needs one reachable node. Let TCP port ${port} through the router or firewall, then run ` +
       `\`kairos config set network.announce /ip4/PUBLIC_IP/tcp/${port}\`${restart}. ` +
-      'Or found the mesh on a server with a public address and join it from here.',
+      'If you cannot open a port, found the mesh on a server with a public address instead.',
   }
+}
+
+/** The check of `kairos doctor` while the node is stopped. The members that it dials at its start count as its own addresses. */
+export function checkConfiguredAddresses(network: Config['network']): Finding {
+  const scopes = [configuredScope(network), widestScope(network.bootstrap)]
+  return findingOf(addressAdvice(scopes.toSorted((a, b) => rankOf(a) - rankOf(b))[0], network, false))
+}
+
+export function findingOf(advice: AddressAdvice | undefined): Finding {
+  return advice === undefined
+    ? good('addresses', 'this node or a member that it knows has a public address')
+    : warning('addresses', advice.message, advice.remedy)
 }
 
 /** @returns who could dial a node with these settings if it ran on this machine now */

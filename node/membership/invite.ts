@@ -1,15 +1,16 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
-import { brokenBy, routesOf, type Grant, type Member } from '../../protocols/admission/index.ts'
-import { good, warning, type Finding } from '../host/findings.ts'
+import { grantees } from '../../consensus/cell-state/index.ts'
+import { brokenBy, routesOf, type Grant, type Member, type Right } from '../../protocols/admission/index.ts'
+import type { Finding } from '../host/findings.ts'
 import type { Parts } from '../host/node-context.ts'
 import { isRelayed } from '../network/address-range.ts'
 import { withoutPeer } from '../network/address-scope.ts'
-import { addressAdvice } from './address-advice.ts'
+import { addressAdvice, findingOf } from './address-advice.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, type Helper, type RouteChoice } from './ticket-routes.ts'
 
-type Inviter = Pick<Parts, 'membership' | 'network' | 'config'>
+type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState'>
 
 /** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
 export async function invite(node: Inviter, request: InviteRequest): Promise<InviteDocument> {
@@ -31,19 +32,18 @@ export async function checkAddresses(node: Inviter): Promise<Finding> {
   const isPublicNear = node.network.libp2p
     .getPeers()
     .some((peer) => node.network.link(peer.toString())?.reachability === 'public')
-  const advice = addressAdvice(isPublicNear ? 'internet' : scope, node.config.network, true)
-  return advice === undefined
-    ? good('addresses', 'this node or a member that it is connected to has a public address')
-    : warning('addresses', advice.message, advice.remedy)
+  return findingOf(addressAdvice(isPublicNear ? 'internet' : scope, node.config.network, true))
 }
 
 async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> {
   const { network, membership } = node
   const announced = network.addresses().map((address) => multiaddr(address))
   const relays = new Set(announced.filter(isRelayed).map(firstPeerOf))
+  const granted = node.cellState === undefined ? [] : grantees(node.cellState.tree)
   const kindOf = (member: Member): Helper['kind'] | undefined => {
     const isFellow = member.role === 'full' && member.cell === membership.self.cell
-    if (isFellow && brokenBy(membership.genesis, member, grant) === undefined) return 'redeemer'
+    const rights: Right[] = granted.includes(member.peerId) ? [...member.rights, 'issue'] : member.rights
+    if (isFellow && brokenBy(membership.genesis, { ...member, rights }, grant) === undefined) return 'redeemer'
     return isFellow || member.role === 'relay' || relays.has(member.peerId) ? 'relay' : undefined
   }
   const candidates = network.libp2p

@@ -48,13 +48,16 @@ export function chooseRoutes(own: string[], reachability: Reachability, helpers:
     mixFamilies(addresses.filter((address) => isLocal || !isLoopback(address)))
       .map((address) => address + suffix)
       .filter((entry) => entry.length <= MAX_ADDRESS_CHARS)
+  const ofIssuer = usable(own, '')
+  // Even a public issuer names relays: its router may have closed the port, or a guest may lack its address family.
   const ofHelpers = helpers
-    .filter(({ kind }) => kind === 'redeemer' || reachability !== 'public')
+    .filter(
+      ({ kind, addresses }) => kind === 'redeemer' || ofIssuer.length === 0 || widestScope(addresses) === 'internet',
+    )
     .map(({ peerId, kind, addresses }) => usable(addresses, `/p2p/${peerId}${kind === 'relay' ? '/p2p-circuit' : ''}`))
     .filter((entries) => entries.length > 0)
     .toSorted((a, b) => rankOf(widestScope(a)) - rankOf(widestScope(b)))
     .slice(0, MAX_HELPERS)
-  const ofIssuer = usable(own, '')
   const all = takeTurns([ofIssuer, ...ofHelpers])
   // The pass takes the place of one address.
   const addresses = all.slice(0, MAX_TICKET_ADDRESSES - Number(all.some((entry) => entry.endsWith('/p2p-circuit'))))

@@ -25,6 +25,7 @@ describe('tickets between hosts', () => {
     withInternet(async (internet) => {
       const [server, home] = [await internet.publicHost('server'), await internet.home('home')]
       expect((await server.kairos(['init', '--name', 'server'])).stderr).to.include('Only nodes on this machine')
+      expect((await addressesCheck(server)).message).to.include('Only nodes on this machine')
       await server.start()
       const { stdout: ticket, stderr } = await server.kairos(['invite'])
       expect(stderr).to.include('Only nodes on this machine')
@@ -73,7 +74,7 @@ describe('tickets between hosts', () => {
       await eventually('c is connected to the server', () => linkOf(c, server))
     }))
 
-  it('a hidden founder admits a guest through a relay, and the two form a cell', () =>
+  it('a hidden founder admits a guest through a relay, and the two form a cell (short)', () =>
     withInternet(async (internet) => {
       const relay = await internet.publicHost('relay')
       const [founder, guest] = [await internet.home('founder'), await internet.home('guest', 'random-port')]

@@ -6,6 +6,7 @@ import { checkConfig } from '../../coherence/check-config.ts'
 import { loadConfig } from '../../config/load.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../config/paths.ts'
 import type { Config } from '../../config/schema.ts'
+import { checkConfiguredAddresses } from '../../membership/address-advice.ts'
 import { requireMembership } from '../../membership/files.ts'
 import type { Finding } from '../../host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../storage/files.ts'
@@ -36,6 +37,7 @@ export async function examine(io: Io): Promise<Finding[]> {
     if (config !== undefined) local.push(checked('API port', () => checkPort(config)))
     return [
       ...(await Promise.all(local)),
+      ...(config === undefined ? [] : [checkConfiguredAddresses(config.network)]),
       { check: 'node', ok: true, message: 'not running; start it with kairos run' },
     ]
   }

@@ -14,8 +14,8 @@ describe('the addresses of a ticket', () => {
     expect(chosen).to.deep.equal({ addresses: [LOOPBACK], scope: 'machine' })
   })
 
-  it('leave out loopback and relays for a public issuer, and name members that can redeem', async () => {
-    const [relay, member] = [await helper('relay', v4('192.0.2.2')), await helper('redeemer', v4('192.0.2.3'))]
+  it('leave out loopback and relays on the LAN, and name members that can redeem', async () => {
+    const [relay, member] = [await helper('relay', v4('10.0.0.2')), await helper('redeemer', v4('192.0.2.3'))]
     expect(chooseRoutes([v4('192.0.2.1'), v6('2001:db8::1'), LOOPBACK], 'public', [relay, member])).to.deep.equal({
       addresses: [v4('192.0.2.1'), `${v4('192.0.2.3')}/p2p/${member.peerId}`, v6('2001:db8::1')],
       scope: 'internet',

@@ -5,8 +5,11 @@ import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../live.ts'
-import { problem } from '../../room.ts'
+import { problem, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
+
+/** The largest QR code holds this many bytes. */
+const MAX_QR_CHARS = 2953
 
 const ROLES = [
   ['full', t('votes, holds pins, reports coherence')],
@@ -61,9 +64,17 @@ class InviteDialog extends Dialog {
     </form>`
   }
 
-  #shown({ ticket, role, expires, uses }: InviteDocument): TemplateResult {
+  #shown({ ticket, role, expires, uses, warning }: InviteDocument): TemplateResult {
     const good = uses === 1 ? t('for one node') : t('for {0} nodes', uses)
-    return html`<p>${t('On the machine that is to join as {0}:', role)}</p>
+    return html`${
+        warning === undefined
+          ? nothing
+          : html`<div class="problem">
+              <p>${warning.message}</p>
+              <p class="quiet">${withCommands(warning.remedy)}</p>
+            </div>`
+      }
+      <p>${t('On the machine that is to join as {0}:', role)}</p>
       <pre class="ticket" tabindex="0">kairos join ${ticket}</pre>
       <button class="main" @click=${() => this.#copy(`kairos join ${ticket}`)}>
         ${this.#isCopied ? t('Copied') : t('Copy')}
@@ -92,6 +103,7 @@ class InviteDialog extends Dialog {
 }
 
 function code(ticket: string): TemplateResult | typeof nothing {
+  if (ticket.length > MAX_QR_CHARS) return nothing
   const { data, size } = encode(ticket, { ecc: 'L', border: 3 })
   const path = data.flatMap((row, y) => row.flatMap((dark, x) => (dark ? [`M${x} ${y}h1v1h-1z`] : []))).join('')
   return html`<svg class="code" viewBox="0 0 ${size} ${size}" role="img" aria-label=${t('The ticket as a QR code')}>

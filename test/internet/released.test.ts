@@ -1,0 +1,35 @@
+import { expect } from 'chai'
+import { Checkout } from '../helpers/checkout.ts'
+import { eventually } from '../helpers/processes.ts'
+import { RELEASES } from '../helpers/releases.ts'
+import { found, join, linkOf, withInternet } from './harness/index.ts'
+
+for (const release of RELEASES) {
+  describe(`a node of release ${release}`, () => {
+    let checkout: Checkout | undefined
+    before(async function () {
+      checkout = await Checkout.of(release)
+      // A shallow clone does not have the commit.
+      if (checkout === undefined) this.skip()
+    })
+    after(() => checkout?.remove())
+
+    it('joins at the direct address of a ticket that also names a member, a relay and a pass', () =>
+      withInternet(async (internet) => {
+        const [server, relay] = [await internet.publicHost('server'), await internet.publicHost('relay')]
+        const router = await internet.router()
+        const [inviter, old] = [await router.host('inviter'), await router.host('old')]
+        await found(server)
+        await join(relay, server, { invite: ['--role', 'relay'] })
+        await join(inviter, server, { invite: ['--rights', 'issue'] })
+        const { ticket, addresses } = await eventually('the ticket names the relay', async () => {
+          const invitation = await inviter.json(['invite', '--role', 'light'])
+          return invitation.addresses.some((address) => address.includes('/p2p-circuit')) && invitation
+        })
+        expect(addresses.join()).to.include(`/${server.address}/`).and.include(`/${inviter.address}/`)
+        await old.did(['join', ticket, '--name', 'old'], { bin: checkout!.bin })
+        await old.start({ bin: checkout!.bin })
+        await eventually('the old node is connected', () => linkOf(old, inviter))
+      }))
+  })
+}
