@@ -1,6 +1,6 @@
 import { humanDuration } from '../cli/text.ts'
 import type { RunningFeature } from '../host/feature.ts'
-import { good, warning, type Finding } from '../host/findings.ts'
+import { asRisk, good, warning, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { makeBackup, noteBackup, type LastBackup } from './routes.ts'
@@ -26,7 +26,7 @@ export function create(node: NodeContext): RunningFeature {
         return (last = params)
       }),
     ],
-    checks: () => [backupFinding(last, Date.now())],
+    checks: () => [asRisk(backupFinding(last, node.clock.now()))],
   }
 }
 

@@ -1,11 +1,13 @@
 import type { Sublevel } from '../storage/sublevel.ts'
 import { GuardedClock } from './guarded-clock.ts'
+import { TOLERATED_AHEAD_MS } from './verdicts.ts'
 
 const KEY = 'trusted'
 /** A crash makes the downtime look longer by at most this much. */
 const SAVE_EVERY_MS = 3_600_000
 
-type ResetStep = () => Promise<string | undefined>
+/** @param toleratedMs - a recorded time that is no further ahead than this is left alone */
+type ResetStep = (toleratedMs: number) => Promise<string | undefined>
 
 /** The guarded clock of a node. It remembers the last trusted time from one run to the next. */
 export class NodeClock extends GuardedClock {
@@ -46,7 +48,7 @@ export class NodeClock extends GuardedClock {
     this.trust()
     await this.save()
     const done: (string | undefined)[] = []
-    for (const step of this.#resetSteps) done.push(await step())
+    for (const step of this.#resetSteps) done.push(await step(TOLERATED_AHEAD_MS))
     return done.filter((text) => text !== undefined)
   }
 }

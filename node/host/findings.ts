@@ -9,6 +9,7 @@ export const finding = z
       .string()
       .exactOptional()
       .describe('What to do where `ok` is false; what would be better where it is true'),
+    isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
   })
   .meta({ id: 'Finding' })
 /** What `kairos doctor` says of one thing that it looked at. */
@@ -22,3 +23,5 @@ export const warning = (check: string, message: string, remedy: string): Finding
   remedy,
 })
 export const bad = (check: string, message: string, remedy: string): Finding => ({ check, ok: false, message, remedy })
+/** Marks a finding as an answer to the question what would be lost if this machine died now. */
+export const asRisk = (one: Finding): Finding => ({ ...one, isRisk: true })

@@ -83,7 +83,8 @@ export class RunningJournal {
   }
 
   async start(): Promise<void> {
-    const { config, paths, fatal, announceHead } = this.#node
+    const { config, paths, fatal, announceHead, clock } = this.#node
+    clock.onReset((toleratedMs) => this.#leaveFuture(clock.now(), toleratedMs))
     this.#database = await openDatabase(paths.memory, {
       onFatal: fatal,
       configKey: 'memory.storage.path',
@@ -131,6 +132,14 @@ export class RunningJournal {
     const { origin } = this.#journal
     await this.#leave(origin, { kind: 'event', type: 'journal.renewed', data: { origin } }, 'its operator asked for it')
     return this.head()
+  }
+
+  /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */
+  async #leaveFuture(now: number, toleratedMs: number): Promise<string | undefined> {
+    await this.#journal.settled()
+    if (this.#journal.store.lastTime <= now + toleratedMs) return undefined
+    await this.renew()
+    return 'A new journal has begun, because the old one has entries with future times. Witnesses keep the old one.'
   }
 
   async head(): Promise<JournalHead> {

@@ -24,9 +24,19 @@ export const register: Register = (program, io) => {
         if (!(await writeBundle(io, bundle, findings))) return
         io.note(`wrote ${bundle}`)
       }
-      await io.document({ healthy, findings }, (width) => findings.map((one) => describe(io, one, width)).join(''))
+      await io.document({ healthy, findings }, (width) => report(io, findings, width))
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
+}
+
+function report(io: Io, findings: readonly Finding[], width: number | undefined): string {
+  const lines = (isRisk: true | undefined): string =>
+    findings
+      .filter((one) => one.isRisk === isRisk)
+      .map((one) => describe(io, one, width))
+      .join('')
+  const risks = lines(true)
+  return `${lines(undefined)}${risks === '' ? '' : `\nIf this machine died now:\n${risks}`}`
 }
 
 function describe(io: Io, { check, ok, message, remedy }: Finding, width = Infinity): string {

@@ -346,6 +346,7 @@ export const de = {
   '{0} of {1}, version {2}, up for {3}, {4} of memory': '{0} von {1}, Version {2}, läuft seit {3}, {4} Speicher',
   Addresses: 'Adressen',
   Health: 'Zustand',
+  'If this machine died now': 'Wenn dieser Rechner jetzt ausfiele',
   check: 'Prüfung',
   checks: 'Prüfungen',
   '{0} found nothing wrong': '{0} ohne Befund',

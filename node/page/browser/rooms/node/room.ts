@@ -48,6 +48,7 @@ export default class NodeRoom extends Room {
         ${t('{0} of {1}, version {2}, up for {3}, {4} of memory', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
       </p>
       <section>${this.#health()}</section>
+      ${this.#risks()}
       <section>
         <h2>${t('Addresses')}</h2>
         <ul class="plain">
@@ -64,9 +65,10 @@ export default class NodeRoom extends Room {
     if (value === undefined)
       return html`<h2>${t('Health')}</h2>
         ${missing(error)}`
-    const wrong = value.filter(({ ok }) => !ok)
-    const better = value.filter(({ ok, remedy }) => ok && remedy !== undefined)
-    const fine = value.filter(({ ok, remedy }) => ok && remedy === undefined)
+    const health = value.filter(({ isRisk }) => isRisk !== true)
+    const wrong = health.filter(({ ok }) => !ok)
+    const better = health.filter(({ ok, remedy }) => ok && remedy !== undefined)
+    const fine = health.filter(({ ok, remedy }) => ok && remedy === undefined)
     return html`<h2>${t('Health')}</h2>
       ${problem(error)}
       <ul class="findings">
@@ -78,6 +80,17 @@ export default class NodeRoom extends Room {
           ${fine.map((one) => finding(one, 'good'))}
         </ul>
       </details>`
+  }
+
+  #risks(): TemplateResult | typeof nothing {
+    const risks = this.#doctor.value?.filter(({ isRisk }) => isRisk === true) ?? []
+    if (risks.length === 0) return nothing
+    return html`<section>
+      <h2>${t('If this machine died now')}</h2>
+      <ul class="findings">
+        ${risks.map((one) => finding(one, one.remedy === undefined ? 'good' : 'watch'))}
+      </ul>
+    </section>`
   }
 
   #configuration(): TemplateResult {
