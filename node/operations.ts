@@ -1,5 +1,7 @@
+import { timeOf } from '../consensus/cell-state/index.ts'
 import { createCellOperations } from './cell/operations.ts'
 import { createMeshOperations } from './chain/operations.ts'
+import { requireTrustedTime } from './clock/verdicts.ts'
 import type { RunningFeature } from './host/feature.ts'
 import type { Parts } from './host/node-context.ts'
 import { version } from './host/version.ts'
@@ -165,7 +167,10 @@ export function createOperations(parts: Parts, features: readonly RunningFeature
       reports: pool.rows(),
     }),
     coherenceHistory: (options) => history.points(options),
-    invite: (request) => invite(parts, request),
+    async invite(request) {
+      requireTrustedTime(parts.clock, parts.cellState === undefined ? 0 : timeOf(parts.cellState.tree))
+      return invite(parts, request)
+    },
     cell: createCellOperations(parts),
     mesh: createMeshOperations(parts),
     content: pinningContent(parts),

@@ -10,6 +10,7 @@ import {
   members,
   revocationOf,
   root,
+  timeResetOf,
   type CellMember,
   type Tree,
 } from '../../consensus/cell-state/index.ts'
@@ -29,7 +30,7 @@ import type { CellState } from './types.ts'
 
 /** Within the handshake's own limit of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
-/** The nonce of a ticket ends with this many bytes of the generation's id. */
+/** The nonce of a ticket ends with this many bytes of the id of its series. */
 const TICKET_MARK_BYTES = 6
 /** Refusals of the state machine that admission knows. */
 const TICKET_CODES = new Set([
@@ -40,6 +41,12 @@ const TICKET_CODES = new Set([
   'E_CERT_REVOKED',
 ] as const)
 
+/** A new generation and a reset of the cell's time each begin a series of tickets. Only the latest series is valid. */
+function ticketSeries(tree: Tree): Uint8Array | undefined {
+  const [generation, reset] = [generationOf(tree), timeResetOf(tree)]
+  return reset !== undefined && reset.index > (generation?.index ?? 0) ? reset.series : generation?.id
+}
+
 /** What admission asks of the cell's agreed state. */
 export function cellRecord(
   state: Pick<CellState, 'tree' | 'applied' | 'read'>,
@@ -47,7 +54,7 @@ export function cellRecord(
   issuer: string,
 ): CellRecord {
   const tree = (): Tree => state.tree
-  const markOfTickets = (): Uint8Array => generationOf(tree())?.id.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
+  const markOfTickets = (): Uint8Array => ticketSeries(tree())?.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
   const committedFor = (peerId: string): Uint8Array | undefined => certificateOf(tree(), peerId)?.certificate
   return {
     isRevoked: (peerId) => revocationOf(tree(), peerId) !== undefined,
