@@ -21,6 +21,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   content: async () => (await import('./content.ts')).benchContent,
   pins: async () => (await import('./pins.ts')).benchPins,
   backup: async () => (await import('./backup.ts')).benchBackup,
+  internet: async () => (await import('./internet.ts')).benchInternet,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */

@@ -12,8 +12,14 @@ describe('the page of results', () => {
     )
   })
 
-  it('keeps nothing of another day or machine', () => {
-    const page = pageOf('Tuesday', { cell: '2 ms' })
+  it('keeps the other groups, and says so when a group is of another day or machine', () => {
+    expect(withGroupsOf(pageOf('Tuesday', { internet: '4 s' }), old)).to.equal(
+      pageOf('Monday', { node: '1 s', cell: 'not measured', page: '3 kB', internet: 'This group: Tuesday\n\n4 s' }),
+    )
+  })
+
+  it('is replaced when all groups were measured again', () => {
+    const page = pageOf('Tuesday', { node: '2 s', cell: '2 ms', page: '4 kB' })
     expect(withGroupsOf(page, old)).to.equal(page)
   })
 })
