@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
-import { found, join, untilVoters, withInternet, type Host } from '../internet/harness/index.ts'
+import { eventually } from '../helpers/processes.ts'
+import { found, hasQuorum, join, untilVoters, withInternet, type Host } from '../internet/harness/index.ts'
 import { heldAgainst, inTurns, quantile, type Figure, type Peer, type Report } from './figure.ts'
 import { labelWrite, leading, startWriter } from './internet-clients.ts'
 import { HostedKubo } from './internet-kubo.ts'
@@ -48,6 +49,9 @@ export function farFetch(peers: ReadonlySet<Peer>): Promise<Report> {
 async function measure(pair: Pair, roundTripMs: number): Promise<Figure[]> {
   const { holder, fetcher, kubos } = pair
   await fetcher.cable.delay(roundTripMs / 2)
+  // Plugging the delay in loses packets for a moment, which may cause an election.
+  await eventually('the cell works on the new link', () => hasQuorum(fetcher))
+  if ((await leading([holder, fetcher])) !== holder) await fetcher.did(['cell', 'transfer'])
   const writes: number[] = []
   const termBefore = (await holder.api('cell')).term
   const times = await inTurns(ROUNDS, {
