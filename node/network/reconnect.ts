@@ -15,6 +15,8 @@ const ANSWER_MS = 3_000
 const ENOUGH_PEERS = 12
 /** Peers that came to us may all be one owner's; these we chose. */
 const MIN_OUTBOUND = 4
+/** The longest wait before a peer that the node depends on is dialled again; a router may be back at any moment. */
+const NEEDED_RETRY_MS = 4_000
 /** Peers heard of, neither configured nor remembered; the oldest gives way. */
 const MAX_HEARSAY = 256
 /** Attempts before a peer known by hearsay only is dropped. */
@@ -52,6 +54,7 @@ export class Reconnect implements Service {
   readonly #targets = new Map<string, Target>()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
+  #isNeeded: (peerId: string) => boolean = () => false
 
   constructor(init: ReconnectInit) {
     this.#init = init
@@ -89,6 +92,11 @@ export class Reconnect implements Service {
   /** A member that lives: one that only a relay reaches may have come back, and cannot dial those who have no relay. */
   spoke(peerId: PeerId): void {
     if (this.#targets.size < MAX_HEARSAY && !this.#targets.has(peerId.toString())) this.#add('remembered', peerId, [])
+  }
+
+  /** Names the peers whose backoff stays short. */
+  dependOn(isNeeded: (peerId: string) => boolean): void {
+    this.#isNeeded = isNeeded
   }
 
   /** The machine is on another network or has woken, so earlier failures say nothing about the next dial. */
@@ -160,6 +168,7 @@ export class Reconnect implements Service {
       postpone(target, 0)
     } catch (error) {
       postpone(target, target.attempt + 1)
+      if (this.#isNeeded(key)) target.dueMs = Math.min(target.dueMs, Date.now() + NEEDED_RETRY_MS)
       if (target.isAddress && target.peerId !== undefined) this.#askAgainWho(key, target)
       if (target.kind === 'hearsay' && target.attempt >= HEARSAY_ATTEMPTS) this.#targets.delete(key)
       this.#init.logger.forComponent('kairos:reconnect')('dial of %s failed: %s', key, codeOf(error))

@@ -7,12 +7,13 @@ import type { Reconnect } from './reconnect.ts'
 
 export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger'> {
   membership: Pick<Membership, 'self' | 'member'>
-  reconnect: Pick<Reconnect, 'hurry'>
+  reconnect: Pick<Reconnect, 'hurry' | 'dependOn'>
 }
 
 /** The services that bring a node back after a changed address, a restarted router or a sleep. */
 export function recoveryServices({ libp2p, logger, membership, reconnect }: RecoveryInit): Service[] {
   const isWatched = (peerId: string): boolean => dependsOn(membership.self, membership.member(peerId))
+  reconnect.dependOn(isWatched)
   const liveness = new Liveness({ libp2p, logger, isWatched })
   const changes = new HostChanges({
     onChange(lost) {

@@ -2,10 +2,10 @@
 export const MIN_SEND_WINDOW_BYTES = 32_768
 const MAX_SEND_WINDOW_BYTES = 16_777_216
 /** Data in flight, in bandwidth-delay products: while no queue has formed, and once one has. */
-const PROBING_GAIN = 2.2
-const STEADY_GAIN = 1.4
+const PROBING_GAIN = 2
+const STEADY_GAIN = 1.3
 /** A round trip up to this multiple of the idle one shows no queue. */
-const NO_QUEUE_RATIO = 1.2
+const NO_QUEUE_RATIO = 1.15
 
 /** What the answer to one marker tells. */
 export interface Delivery {
@@ -14,6 +14,8 @@ export interface Delivery {
   /** The bytes that were in flight when the marker was sent; all of them have arrived now. */
   inFlightBytes: number
   roundTripMs: number
+  /** Whether another marker came back in time while this one was under way. */
+  followsTimely: boolean
 }
 
 export interface Path {
@@ -23,13 +25,21 @@ export interface Path {
   slackMs: number
 }
 
+/** A marker that takes longer than this has waited in too long a queue. */
+export function allowedRoundTripMs({ idleRoundTripMs, slackMs }: Path): number {
+  return STEADY_GAIN * idleRoundTripMs + slackMs
+}
+
 /**
  * How many bytes of blocks may be in flight on a connection. The window follows the measured bandwidth-delay product. It
- * fills the link, and it keeps the queue in front of the link, in which every other message waits, below half a round trip.
+ * fills the link, and it keeps the queue in front of the link, in which every other message waits, to about half a round trip.
  */
-export function nextSendWindow(windowBytes: number, delivery: Delivery, { idleRoundTripMs, slackMs }: Path): number {
-  const { bytes, inFlightBytes, roundTripMs } = delivery
-  const allowedMs = STEADY_GAIN * idleRoundTripMs + slackMs
+export function nextSendWindow(windowBytes: number, delivery: Delivery, path: Path): number {
+  const { bytes, inFlightBytes, roundTripMs, followsTimely } = delivery
+  const { idleRoundTripMs, slackMs } = path
+  const allowedMs = allowedRoundTripMs(path)
+  // A lost packet or a pause of the peer delays markers too. Only a delay that lasts a whole round trip is a queue.
+  if (roundTripMs > allowedMs && followsTimely) return windowBytes
   if (roundTripMs > allowedMs)
     return Math.max(MIN_SEND_WINDOW_BYTES, Math.floor(windowBytes - bytes * (1 - allowedMs / roundTripMs)))
   const hasQueue = roundTripMs > NO_QUEUE_RATIO * idleRoundTripMs + slackMs / 2

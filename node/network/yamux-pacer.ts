@@ -1,4 +1,4 @@
-import { MIN_SEND_WINDOW_BYTES, nextSendWindow } from './send-window.ts'
+import { allowedRoundTripMs, MIN_SEND_WINDOW_BYTES, nextSendWindow } from './send-window.ts'
 
 /** The ids of markers begin here, far above those of the muxer's own pings. */
 const FIRST_MARKER_ID = 0x8000_0000
@@ -42,6 +42,7 @@ export class Pacer {
   #idleRoundTripMs = Infinity
   #measuredAt = -Infinity
   #sentAt = -Infinity
+  #timelyAt = -Infinity
 
   constructor(init: PacerInit) {
     this.#init = { now: () => performance.now(), ...init }
@@ -76,11 +77,14 @@ export class Pacer {
     const [marker] = this.#markers
     if (marker?.id !== id) return false
     this.#markers.shift()
-    const roundTripMs = this.#init.now() - marker.sentAt
+    const now = this.#init.now()
+    const roundTripMs = now - marker.sentAt
     this.#idleRoundTripMs = Math.min(this.#idleRoundTripMs, roundTripMs)
     this.#inFlightBytes -= marker.bytes
     const path = { idleRoundTripMs: this.#idleRoundTripMs, slackMs: this.#init.slackMs() }
-    this.#windowBytes = nextSendWindow(this.#windowBytes, { ...marker, roundTripMs }, path)
+    const followsTimely = this.#timelyAt > marker.sentAt
+    if (roundTripMs <= allowedRoundTripMs(path)) this.#timelyAt = now
+    this.#windowBytes = nextSendWindow(this.#windowBytes, { ...marker, roundTripMs, followsTimely }, path)
     for (const wake of this.#waiting) wake()
     return true
   }
@@ -93,7 +97,9 @@ export class Pacer {
 
   /** No marker is under way, so the next one travels ahead of all blocks. */
   #remeasure(now: number): void {
-    if (now - this.#sentAt >= IDLE_MS) this.#windowBytes = MIN_SEND_WINDOW_BYTES
+    // A whole window at once would be a burst that other messages wait behind.
+    const keptBytes = now - this.#sentAt >= IDLE_MS ? 0 : Math.floor(this.#windowBytes / 2)
+    this.#windowBytes = Math.max(MIN_SEND_WINDOW_BYTES, keptBytes)
     this.#measuredAt = this.#sentAt = now
     this.#idleRoundTripMs = Infinity
     this.#inFlightBytes = this.#unmarkedBytes = 0

@@ -51,16 +51,21 @@ describe('the pacing of blocks', () => {
     [300, 200],
     [1000, 1],
   ] as const) {
-    it(`fills ${megabits} Mbit/s at ${roundTripMs} ms, and other messages wait less than two round trips`, () => {
+    it(`fills ${megabits} Mbit/s at ${roundTripMs} ms, and other messages wait at most about one round trip`, () => {
       const { use, longestWaitMs } = simulate(() => ({ bytesPerMs: megabits * 125, roundTripMs }), 0, 60_000)
       expect(use).to.be.above(0.9)
-      expect(longestWaitMs).to.be.below(2 * roundTripMs + 30)
+      expect(longestWaitMs).to.be.below(1.2 * roundTripMs + 30)
     })
   }
 
   it('empties its queue when the link becomes slower', () => {
     const link = (ms: number) => ({ bytesPerMs: ms < 3_000 ? 12_500 : 1_250, roundTripMs: 80 })
-    expect(simulate(link, 6_000, 9_000).longestWaitMs).to.be.below(80)
+    expect(simulate(link, 6_000, 9_000).longestWaitMs).to.be.below(120)
+  })
+
+  it('keeps sending when a busy peer often answers late', () => {
+    const link = (ms: number) => ({ bytesPerMs: 12_500, roundTripMs: ms % 400 < 100 ? 180 : 80 })
+    expect(simulate(link, 3_000, 30_000).use).to.be.above(0.7)
   })
 
   it('fills the link again after the route has become longer', () => {
