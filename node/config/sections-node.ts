@@ -32,12 +32,13 @@ export const network = z
     announce: addresses.default([]).describe('Addresses told to others in place of those listened on.'),
     bootstrap: addresses.default([]).describe('Members to dial at start.'),
     mdns: flag(false, 'Look for members on the local network.'),
+    upnp: flag(false, 'Ask the home router by UPnP to forward a port to this node.'),
     relay: z
       .strictObject({
         enabled: z
           .boolean()
           .exactOptional()
-          .describe('Serve (relay role) or use (light role) circuit relay; by default as the role says.'),
+          .describe('False: relay for nobody, and reserve no place at a relay. On by default.'),
         max_reservations: count(128, 1, 10_000, 'Members that may hold a reservation at once, when serving.'),
         max_duration_s: count(3600, 1, 86_400, 'Longest relayed connection, seconds.'),
         max_data_bytes: count(1_073_741_824, 1024, Number.MAX_SAFE_INTEGER, 'Most bytes over one relayed connection.'),

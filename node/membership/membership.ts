@@ -126,7 +126,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       self: this.self,
       isGranted: (peerId) => this.#record?.isGranted(peerId) === true,
       member: (peerId) => this.member(peerId),
-      isRevoked: (peerId, cell) => this.#isRevoked(peerId, cell),
+      isRevoked: (peerId, cell) => this.isRevoked(peerId, cell),
       network: init.asksPeers === true ? this.#network.promise : undefined,
     })
     this.host = {
@@ -154,12 +154,12 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   /** @returns the founder or admitted member with this id; undefined for strangers, expired and revoked ones */
   member(peerId: PeerId | string): Member | undefined {
     const known = this.#known.get(peerId.toString(), this.#now())
-    return known === undefined || this.#isRevoked(known.peerId, known.cell) ? undefined : known
+    return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : known
   }
 
   /** Founders and all members admitted so far that are still remembered, this node included. */
   members(): Member[] {
-    return this.#known.all(this.#now()).filter(({ peerId, cell }) => !this.#isRevoked(peerId, cell))
+    return this.#known.all(this.#now()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
   }
 
   /** Takes over what the mesh's record says of who was put out: at the start, and with each epoch. */
@@ -267,11 +267,11 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   #requireStanding(peerId: string, chain: readonly Certificate[]): void {
     const cell = founderOf(this.genesis, peerId)?.cell ?? chain.at(-1)?.cell
-    const isOut = this.#isRevoked(peerId, cell) || chain.some((_, at) => this.#isVoid(chain, at))
+    const isOut = this.isRevoked(peerId, cell) || chain.some((_, at) => this.#isVoid(chain, at))
     if (isOut) throw refuse('E_CERT_REVOKED')
   }
 
-  #isRevoked(peerId: string, cell: string | undefined): boolean {
+  isRevoked(peerId: string, cell: string | undefined): boolean {
     return this.#record?.isRevoked(peerId) === true || this.#revocations?.isRevoked(peerId, cell) === true
   }
 
@@ -282,7 +282,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   #isVoid(chain: readonly Certificate[], at: number): boolean {
     const certificate = chain[at]!
     // The cell has forgotten the certificate of a revoked member. The next link, which that member signed, decides.
-    if (at < chain.length - 1 && this.#isRevoked(certificate.subject, certificate.cell)) return false
+    if (at < chain.length - 1 && this.isRevoked(certificate.subject, certificate.cell)) return false
     const issuerCell =
       (at === 0 ? founderOf(this.genesis, certificate.issuer) : chain[at - 1])?.cell ?? certificate.cell
     // Nor does the chain remember a member that has left. A later link to a current member makes up for that.
@@ -360,7 +360,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
    */
   #chainAbove(issued: Certificate, ticket: Ticket): Certificate[] {
     const { issuer } = issued
-    if (this.#isRevoked(issuer, ticket.cell)) throw refuse('E_CERT_REVOKED')
+    if (this.isRevoked(issuer, ticket.cell)) throw refuse('E_CERT_REVOKED')
     const shown = [...this.#chain, ...ticket.chain]
     const certificateOf = (peerId: string) =>
       shown.find(({ subject }) => subject === peerId) ?? this.#record?.certificateOf(peerId)

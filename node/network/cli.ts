@@ -57,9 +57,9 @@ function registerPing(peers: Command, io: Io): void {
   examples(command, `kairos peers ping ${PEER} -n 2`)
 }
 
-const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SCORE', 'REPORT']
+const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SCORE', 'REPORT', 'KIND', 'REACH']
 
-const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RTT ms'] }
+const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RTT ms', 'REACH'] }
 
 function peersText(peers: PeerRow[], width: number | undefined): string {
   return narrowTable(HEADER, peers.map(columns), width, NARROW)
@@ -69,7 +69,7 @@ function columns(peer: PeerRow): string[] {
   const link = peer.connected ? `${peer.direction ?? ''}${peer.relayed ? ', relayed' : ''}` : 'not connected'
   return [
     peer.peerId,
-    peer.name,
+    peer.name === peer.peerId ? '-' : peer.name,
     peer.role ?? '-',
     peer.cell ?? '-',
     peer.version ?? '-',
@@ -77,6 +77,9 @@ function columns(peer: PeerRow): string[] {
     peer.roundTripMs?.toFixed(1) ?? '-',
     peer.score.toFixed(1),
     peer.reportAgeSeconds === null ? '-' : `${humanDuration(peer.reportAgeSeconds)} ago`,
+    // A node of an older release tells neither.
+    peer.link ?? '-',
+    peer.connected ? (peer.reachability ?? 'unknown') : '-',
   ]
 }
 

@@ -14,6 +14,7 @@ export const ERRORS: ErrorTable = {
   E_STATUS_FAILED: denied('The status exchange was not completed.'),
   E_REACH_PROTOCOL: invalid('A request for a dial-back, or its answer, breaks the protocol.'),
   E_PUNCH_REFUSED: denied('The peer asked for a hole punch too often, or on a connection that is not relayed.'),
+  E_UPNP: unreachable('The router did not map a port.'),
   E_STREAM_CLOSED: failed('The other side closed a stream while something was sent.', 502),
   E_QUERY_BUSY: unhealthy('The peer answers as many queries as it may at once.'),
   E_QUERY_PROTOCOL: invalid('The answer to a query breaks the protocol.'),

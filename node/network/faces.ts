@@ -1,10 +1,17 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
+import { agreedMembers } from './agreed-members.ts'
+import { checkNetwork } from './checks.ts'
+import { observeReach } from './metrics.ts'
 import * as route from './routes.ts'
 
-export function create({ operations }: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature {
+  const { operations, network, metrics } = node
+  network.expectMembers(() => agreedMembers(node))
+  observeReach(metrics, network)
   return {
+    checks: () => checkNetwork(node),
     handlers: [
       serve(route.listPeers, async () => ({ peers: await operations.peers() })),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),

@@ -31,12 +31,15 @@ import { recoveryServices } from './recovery.ts'
 import { releaseReservation, reservationsOf } from './relay.ts'
 import { ReplayWindow } from './replay-window.ts'
 import { ProviderRecords } from './provider-records.ts'
+import type { ReachSummary } from './schemas.ts'
 import { StatusService } from './status-service.ts'
 import type { SocketHooks } from './tcp.ts'
 import { TwinWatch } from './twins.ts'
 import { ValueRecords } from './value-records.ts'
 import type {
   Link,
+  ListedMember,
+  PortMappingState,
   Reachability,
   Network,
   NetworkEvents,
@@ -115,6 +118,7 @@ class MeshNetwork implements Network {
   readonly #roots: ProviderRecords
   /** In the order of their start. */
   readonly #parts: Service[]
+  #expected = (): ListedMember[] => []
   #starting: Promise<void> | undefined
   #stopping: Promise<void> | undefined
 
@@ -157,6 +161,12 @@ class MeshNetwork implements Network {
       records: made.datastore,
       logger,
     })
+    this.#parts = this.#inOrderOfStart()
+  }
+
+  #inOrderOfStart(): Service[] {
+    const { libp2p } = this
+    const { logger, membership } = this.#init
     const neighbourhood = new DhtDiscovery({
       libp2p,
       logger,
@@ -165,17 +175,14 @@ class MeshNetwork implements Network {
       wanted: () => this.#reconnect.wantsPeers(),
     })
     const sweep = new PeerStoreSweep(libp2p, logger)
-    const recovery = recoveryServices({ libp2p, logger, membership, reconnect: this.#reconnect })
-    this.#parts = [
-      this.#status,
-      this.reach,
-      ...recovery,
-      this.#watchdog,
-      this.#roots,
-      sweep,
-      neighbourhood,
-      this.#reconnect,
-    ]
+    const recovery = recoveryServices({
+      libp2p,
+      logger,
+      membership,
+      reconnect: this.#reconnect,
+      relays: () => this.relays(),
+    })
+    return [this.#status, this.reach, ...recovery, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
   }
 
   get twins(): string[] {
@@ -196,6 +203,18 @@ class MeshNetwork implements Network {
 
   link(peerId: string): Link | undefined {
     return this.reach.link(peerId)
+  }
+
+  get portMapping(): PortMappingState | undefined {
+    return this.reach.portMapping
+  }
+
+  reachSummary(): ReachSummary {
+    return this.reach.summary(this.libp2p.services.relay?.reservations.size ?? 0)
+  }
+
+  expectMembers(members: () => ListedMember[]): void {
+    this.#expected = members
   }
 
   relays(): string[] {
@@ -292,7 +311,7 @@ class MeshNetwork implements Network {
   peers(): Promise<NetworkPeer[]> {
     return listPeers({
       libp2p: this.libp2p,
-      members: () => this.#init.membership.members(),
+      members: () => this.#members(),
       status: (peerId) => this.#status.latest(peerId),
       link: (peerId) => this.link(peerId),
       scores: () => this.#watchdog.scores(),
@@ -300,7 +319,7 @@ class MeshNetwork implements Network {
   }
 
   peerCounts(): PeerCounts {
-    return countPeers({ libp2p: this.libp2p, members: () => this.#init.membership.members() })
+    return countPeers({ libp2p: this.libp2p, members: () => this.#members() })
   }
 
   status(peerId: string): PeerStatus | undefined {
@@ -321,6 +340,16 @@ class MeshNetwork implements Network {
 
   findProviders(root: CID, signal: AbortSignal): AsyncIterable<Provider> {
     return this.#roots.find(root, signal)
+  }
+
+  #members(): ListedMember[] {
+    const { membership } = this.#init
+    const met = membership.members()
+    const known = new Set(met.map(({ peerId }) => peerId))
+    return [
+      ...met,
+      ...this.#expected().filter(({ peerId, cell }) => !known.has(peerId) && !membership.isRevoked(peerId, cell)),
+    ]
   }
 
   #ownStatus(): PeerStatus {

@@ -1,14 +1,13 @@
 import type { Connection, Libp2p, Peer } from '@libp2p/interface'
-import type { Member } from '../../protocols/admission/index.ts'
 import { memberId } from '../../protocols/shared/peer-id.ts'
 import type { PeerStatus } from '../../protocols/status/index.ts'
 import { unlessNotFound } from './address-book.ts'
 import { isRelayed } from './address-range.ts'
-import type { Link, NetworkPeer, PeerCounts } from './types.ts'
+import type { Link, ListedMember, NetworkPeer, PeerCounts } from './types.ts'
 
 export interface PeersInit {
   libp2p: Libp2p
-  members(): Member[]
+  members(): ListedMember[]
   status(peerId: string): PeerStatus | undefined
   link(peerId: string): Link | undefined
   scores(): (peerId: string) => number
@@ -42,7 +41,7 @@ export function countPeers(init: Pick<PeersInit, 'libp2p' | 'members'>): PeerCou
   return { connected: others.filter(({ peerId }) => connected.has(peerId)).length, known: others.length }
 }
 
-function othersOf({ libp2p, members }: Pick<PeersInit, 'libp2p' | 'members'>): Member[] {
+function othersOf({ libp2p, members }: Pick<PeersInit, 'libp2p' | 'members'>): ListedMember[] {
   const self = libp2p.peerId.toString()
   return members().filter(({ peerId }) => peerId !== self)
 }
@@ -55,7 +54,7 @@ interface Known {
   stored: Peer | undefined
 }
 
-function row({ peerId, name, role, cell }: Member, known: Known): NetworkPeer {
+function row({ peerId, name, role, cell }: ListedMember, known: Known): NetworkPeer {
   const { status, link, score, connections, stored } = known
   // A direct connection says more than a relayed one.
   const best = connections.find(({ direct }) => direct) ?? connections[0]

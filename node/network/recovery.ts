@@ -8,11 +8,14 @@ import type { Reconnect } from './reconnect.ts'
 export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger'> {
   membership: Pick<Membership, 'self' | 'member'>
   reconnect: Pick<Reconnect, 'hurry' | 'dependOn'>
+  /** The peer ids of the members through which this node is reached. */
+  relays(): string[]
 }
 
 /** The services that bring a node back after a changed address, a restarted router or a sleep. */
-export function recoveryServices({ libp2p, logger, membership, reconnect }: RecoveryInit): Service[] {
-  const isWatched = (peerId: string): boolean => dependsOn(membership.self, membership.member(peerId))
+export function recoveryServices({ libp2p, logger, membership, reconnect, relays }: RecoveryInit): Service[] {
+  const isWatched = (peerId: string): boolean =>
+    dependsOn(membership.self, membership.member(peerId)) || relays().includes(peerId)
   reconnect.dependOn(isWatched)
   const liveness = new Liveness({ libp2p, logger, isWatched })
   const changes = new HostChanges({

@@ -1,12 +1,22 @@
 import { z } from 'zod'
 import { roleSchema } from '../../protocols/admission/names.ts'
-import { errorDocument } from '../http/shapes.ts'
+import { count, errorDocument } from '../http/shapes.ts'
 
 export const reachability = z
   .enum(['public', 'hidden', 'local', 'unknown'])
   .describe('Whether members can dial the node: from anywhere, through a relay only, or from its LAN or machine only')
 
 export const linkKind = z.enum(['direct', 'punched', 'relayed'])
+
+export const reachSummary = z
+  .object({
+    reachability,
+    relays: z.array(z.string()).describe('Names of the members at which this node has a reservation'),
+    reservations: count.describe('Members that have a reservation at this node'),
+    links: z.object({ direct: count, punched: count, relayed: count }).describe('Connected members, by kind of link'),
+  })
+  .meta({ id: 'ReachSummary' })
+export type ReachSummary = z.output<typeof reachSummary>
 
 export const peerRow = z
   .object({

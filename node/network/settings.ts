@@ -10,6 +10,7 @@ export function networkConfig(config: Config): NetworkConfig {
     announce: network.announce,
     bootstrap: bootstrapAddresses(config),
     mdns: network.mdns,
+    upnp: network.upnp,
     allowRanges: network.allow_ranges,
     maxConnections: network.max_connections,
     transport: security.transport,

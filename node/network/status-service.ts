@@ -36,6 +36,7 @@ export class StatusService implements Service {
   /** When each was last heard on: two machines that use one key are one peer on two connections. */
   readonly #heardMs = new WeakMap<Connection, number>()
   readonly #asking = new Set<string>()
+  readonly #outdated = new Set<string>()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
 
@@ -64,20 +65,14 @@ export class StatusService implements Service {
     await libp2p.unhandle(STATUS_PROTOCOL)
   }
 
-  /** Tells all peers at once that this node's status has changed. */
-  announce(): void {
-    for (const connection of this.#init.libp2p.getConnections()) {
-      this.#heardMs.set(connection, 0)
-      void this.#ask(connection)
-    }
-  }
-
   latest(peerId: string): PeerStatus | undefined {
     return this.#latest.get(peerId)
   }
 
   /** Exchanges statuses with all peers now. */
   refresh(): void {
+    // An exchange that is under way has sent the old status.
+    for (const peerId of this.#asking) this.#outdated.add(peerId)
     for (const connection of this.#init.libp2p.getConnections()) void this.#ask(connection)
   }
 
@@ -110,6 +105,7 @@ export class StatusService implements Service {
     } finally {
       this.#asking.delete(peerId)
     }
+    if (this.#outdated.delete(peerId) && !this.#stopped.signal.aborted) await this.#ask(connection)
   }
 
   async #answer(stream: Stream, connection: Connection): Promise<void> {

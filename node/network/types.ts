@@ -4,10 +4,10 @@ import type { GossipSub } from '@libp2p/gossipsub'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
 import type { z } from 'zod'
-import type { Role } from '../../protocols/admission/index.ts'
+import type { Member, Role } from '../../protocols/admission/index.ts'
 import type { PeerStatus } from '../../protocols/status/index.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
-import type { linkKind, PeerRow, reachability } from './schemas.ts'
+import type { linkKind, PeerRow, reachability, ReachSummary } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { DhtNamespace } from './dht-datastore.ts'
@@ -21,6 +21,7 @@ export interface NetworkConfig {
   announce: string[]
   bootstrap: string[]
   mdns: boolean
+  upnp?: boolean
   /** The operator's own ranges, with the looser limits; loopback always is. */
   allowRanges: string[]
   maxConnections: number
@@ -56,7 +57,7 @@ export interface TopicSpec {
 
 export interface NetworkInit {
   privateKey: Ed25519PrivateKey
-  membership: Pick<Membership, 'meshId' | 'self' | 'host' | 'member' | 'members'>
+  membership: Pick<Membership, 'meshId' | 'self' | 'host' | 'member' | 'members' | 'isRevoked'>
   datastore: Datastore
   /** Bans, good peers and replay windows. */
   store: Pick<Sublevel, 'get' | 'put'>
@@ -102,6 +103,13 @@ export interface Link {
   reachability: Reachability
 }
 
+export type PortMappingState =
+  | { state: 'searching' }
+  | { state: 'mapped'; address: string }
+  | { state: 'failed'; reason: string }
+
+export type ListedMember = Pick<Member, 'peerId' | 'name' | 'role' | 'cell'>
+
 export interface NetworkEvents {
   connected: [peer: { peerId: string }]
   disconnected: [peer: { peerId: string }]
@@ -133,6 +141,11 @@ export interface Network extends Service {
   addresses(): string[]
   /** The peer ids of the members at which this node has reserved a place. */
   relays(): string[]
+  reachSummary(): ReachSummary
+  /** Undefined unless `network.upnp` is set. */
+  readonly portMapping: PortMappingState | undefined
+  /** Names further members, which `peers` lists even when this node has never met them. */
+  expectMembers(members: () => ListedMember[]): void
   /** @returns undefined while the peer is not connected */
   link(peerId: string): Link | undefined
   /** @throws {CodedError} E_GOSSIP_TOPIC for a topic that is not in `topics` */

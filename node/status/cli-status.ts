@@ -6,6 +6,7 @@ import { createClient } from '../cli/client.ts'
 import { summaryText } from '../cell/text.ts'
 import { chainText } from '../chain/text.ts'
 import { coherenceText, globalText } from '../coherence/text.ts'
+import { linksText, reachText } from '../network/text.ts'
 import { pinSummaryText } from '../pins/text.ts'
 import { examples, limitArgument, type Register } from '../cli/program.ts'
 import { humanDuration, humanSize, list } from '../cli/text.ts'
@@ -36,6 +37,7 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ['mesh', status.meshId],
       ['ready', status.ready ? `yes, for ${humanDuration(status.uptimeSeconds)}` : `no: ${status.reasons.join('; ')}`],
       ['peers', `${peers.connected} connected, ${peers.known} known`],
+      ...reachRows(status),
       ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
       ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
       ['chain', chainText(status.chain)],
@@ -47,4 +49,13 @@ function describe(status: StatusDocument, width: number | undefined): string {
     ],
     width,
   )
+}
+
+/** A node of an older release does not tell how it is reached. */
+function reachRows({ network }: Partial<StatusDocument>): [string, string][] {
+  if (network === undefined) return []
+  return [
+    ['reachability', reachText(network)],
+    ['links', linksText(network)],
+  ]
 }

@@ -4,6 +4,7 @@ import { cellSummary } from '../cell/schemas.ts'
 import { chainSummary } from '../chain/schemas.ts'
 import { coherenceValue, globalCoherence } from '../coherence/schemas.ts'
 import { count } from '../http/shapes.ts'
+import { reachSummary } from '../network/schemas.ts'
 import { pinSummary } from '../pins/schemas.ts'
 
 const protocolVersion = z.number().int()
@@ -39,6 +40,7 @@ export const statusDocument = nodeDocument
     ready: z.boolean(),
     reasons: z.array(z.string()),
     peers: z.object({ connected: count, known: count }),
+    network: reachSummary,
     operators: z.object({ total: count, toleratedFaults: count }),
     coherence: coherenceValue.nullable().describe('null on a node that runs no transducer (witness, relay)'),
     global: globalCoherence,

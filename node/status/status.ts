@@ -40,6 +40,7 @@ export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<Sta
     ready,
     reasons,
     peers: network.peerCounts(),
+    network: network.reachSummary(),
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
     coherence: sync === null ? (emissary ?? master) : valueOf(sync),
     global: pool.global(),

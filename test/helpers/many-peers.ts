@@ -11,6 +11,8 @@ export function manyPeers(count: number): PeerRow[] {
     connected: true,
     direction: 'inbound',
     relayed: false,
+    link: 'direct',
+    reachability: 'local',
     addresses: [],
     roundTripMs: k,
     score: 0,

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { randomBytes } from 'node:crypto'
+import { randomBytes, randomInt } from 'node:crypto'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Connection } from '@libp2p/interface'
@@ -22,8 +22,12 @@ const ASK_AGAIN_MS = 60_000
 /** The wait after a request that was declined or not answered. */
 const RETRY_MS = 15_000
 
-interface Probe extends Omit<Evidence, 'outcome'> {
+interface Kind extends Omit<Evidence, 'outcome'> {
+  /** 4 or 6; 0 for a member that was dialled by a DNS name. */
   family: number
+}
+
+interface Probe extends Kind {
   /** Undefined while the member has given no usable answer. */
   outcome: Evidence['outcome'] | undefined
   dueMs: number
@@ -48,6 +52,7 @@ export interface ProbesInit {
 export class Probes {
   readonly #init: ProbesInit
   readonly #probes = new Map<Connection, Probe>()
+  readonly #kinds = new WeakMap<Connection, Kind | undefined>()
 
   constructor(init: ProbesInit) {
     this.#init = init
@@ -66,13 +71,13 @@ export class Probes {
   /** Forgets closed connections, and sends the requests that are due. */
   update(connections: Connection[]): void {
     for (const connection of this.#probes.keys()) if (connection.status !== 'open') this.#probes.delete(connection)
-    let subnets: AddressRanges | undefined
-    for (const connection of connections) {
-      if (this.#probes.has(connection) || connection.status !== 'open' || !connection.direct) continue
-      if (scopeOf(connection.remoteAddr) !== 'machine') this.#consider(connection, (subnets ??= ownSubnets()))
-    }
-    for (const [connection, probe] of this.#probes) {
-      if (probe.dueMs <= performance.now()) void this.#ask(connection, probe).finally(this.#init.onChange)
+    const others = connections.filter(
+      (one) => !this.#probes.has(one) && one.status === 'open' && one.direct && this.#kindOf(one) !== undefined,
+    )
+    for (const connection of others) this.#consider(connection)
+    const due = [...this.#probes].filter(([, { dueMs }]) => dueMs <= performance.now())
+    for (const [connection, probe] of due) {
+      void this.#ask(this.#nextMember(connection, probe, others), probe).finally(this.#init.onChange)
     }
   }
 
@@ -94,14 +99,29 @@ export class Probes {
     return true
   }
 
-  #consider(connection: Connection, subnets: AddressRanges): void {
-    const host = hostOf(connection.remoteAddr) ?? ''
-    const scope = scopeOf(connection.remoteAddr) === 'lan' ? 'lan' : 'internet'
-    const kind = { scope, isNeighbour: subnets.has(host), family: isIP(host) } as const
-    const alike = [...this.#probes.values()].filter(
-      (other) => other.scope === scope && other.isNeighbour === kind.isNeighbour && other.family === kind.family,
-    )
-    if (alike.length >= MEMBERS_OF_EACH_KIND) return
+  /** @returns undefined for a member on this machine, which has nothing to tell */
+  #kindOf(connection: Connection): Kind | undefined {
+    if (!this.#kinds.has(connection)) {
+      const [host = '', scope] = [hostOf(connection.remoteAddr), scopeOf(connection.remoteAddr)]
+      const kind = scope === 'machine' ? undefined : { scope, isNeighbour: ownSubnets().has(host), family: isIP(host) }
+      this.#kinds.set(connection, kind)
+    }
+    return this.#kinds.get(connection)
+  }
+
+  /** After a failure another member of the same kind is asked, so that a few liars cannot keep this node hidden. */
+  #nextMember(connection: Connection, probe: Probe, others: Connection[]): Connection {
+    if (probe.outcome === 'reached' || probe.outcome === 'pending') return connection
+    const free = others.filter((other) => !this.#probes.has(other) && isAlike(probe, this.#kindOf(other)!))
+    const next = free.length === 0 ? connection : free[randomInt(free.length)]!
+    this.#probes.delete(connection)
+    this.#probes.set(next, probe)
+    return next
+  }
+
+  #consider(connection: Connection): void {
+    const kind = this.#kindOf(connection)!
+    if ([...this.#probes.values()].filter((probe) => isAlike(probe, kind)).length >= MEMBERS_OF_EACH_KIND) return
     const unasked = { nonce: '', ports: [], arrived: new Set<number>(), host: undefined, confirmed: [] }
     this.#probes.set(connection, { ...kind, ...unasked, outcome: 'pending', dueMs: 0 })
   }
@@ -151,6 +171,10 @@ export class Probes {
       host !== undefined && hostOf(address) === host && isDialBackPort(tcpPortOf(address) ?? 0)
     return announced.length > 0 && !announced.some(isTested)
   }
+}
+
+function isAlike(a: Kind, b: Kind): boolean {
+  return a.scope === b.scope && a.isNeighbour === b.isNeighbour && a.family === b.family
 }
 
 /** The line may arrive before the answer, or after its time is up. */

@@ -6,14 +6,15 @@ import type { Service } from '../../host/service.ts'
 import { hostOf, isRelayed } from '../address-range.ts'
 import { scopeOf, withoutPeer } from '../address-scope.ts'
 import { HOP_PROTOCOL } from '../limits.ts'
-import { reachability } from '../schemas.ts'
+import { reachability, type ReachSummary } from '../schemas.ts'
 import type { StatusService } from '../status-service.ts'
 import type { SocketHooks } from '../tcp.ts'
-import type { Link, NetworkInit, Reachability } from '../types.ts'
+import type { Link, NetworkInit, PortMappingState, Reachability } from '../types.ts'
 import { DialBack } from './dial-back.ts'
 import { raceDials } from './dial-race.ts'
 import { choosePunchPort, DCUTR_PROTOCOL, HolePunch } from './hole-punch.ts'
 import type { OwnAddresses } from './own-addresses.ts'
+import type { PortMapping } from './port-mapping.ts'
 import { Probes } from './probes.ts'
 import { relaysFor } from './relay-policy.ts'
 import { Reservations, type RelayCandidate } from './reservations.ts'
@@ -26,10 +27,10 @@ const UPDATE_EVERY_MS = 2_000
 const BATCH_MS = 20
 const MAX_DETOURS = 6
 
-export interface ReachInit extends Pick<NetworkInit, 'membership' | 'config'> {
+export interface ReachInit extends Pick<NetworkInit, 'membership' | 'config' | 'logger'> {
   libp2p: Libp2p
   own: OwnAddresses
-  status: Pick<StatusService, 'latest' | 'announce'>
+  status: Pick<StatusService, 'latest' | 'refresh'>
 }
 
 /** Makes this node and its peers reachable for each other, wherever they stand. docs/network.md describes how. */
@@ -44,6 +45,7 @@ export class Reach implements Service, SocketHooks {
   readonly #upgrades: Upgrades
   /** The connections whose peer offers to relay. */
   readonly #offers = new WeakSet<Connection>()
+  #mapping: PortMapping | undefined
   #port = choosePunchPort()
   #reachability: Reachability = 'unknown'
   #wasTested = false
@@ -74,6 +76,22 @@ export class Reach implements Service, SocketHooks {
     return this.#reservations.relays()
   }
 
+  get portMapping(): PortMappingState | undefined {
+    return this.#mapping?.state
+  }
+
+  /** @param reservations - how many members have a place at this node */
+  summary(reservations: number): ReachSummary {
+    const { libp2p, membership } = this.#init
+    const links = { direct: 0, punched: 0, relayed: 0 }
+    for (const peer of libp2p.getPeers()) {
+      const link = membership.member(peer) === undefined ? undefined : this.link(peer.toString())
+      if (link !== undefined) links[link.kind]++
+    }
+    const relays = this.relays().map((peerId) => membership.member(peerId)?.name ?? peerId)
+    return { reachability: this.#reachability, relays, reservations, links }
+  }
+
   link(peerId: string): Link | undefined {
     const open = this.#init.libp2p.getConnections(memberId(peerId))
     const best = open.find(({ direct }) => direct) ?? open[0]
@@ -96,12 +114,18 @@ export class Reach implements Service, SocketHooks {
   async start(): Promise<void> {
     this.#timer = setInterval(() => this.#update(), UPDATE_EVERY_MS)
     this.#update()
+    const { config, logger, own } = this.#init
+    if (config.upnp !== true) return
+    const { PortMapping } = await import('./port-mapping.ts')
+    this.#mapping = new PortMapping({ logger, listening: () => own.listening(), onMapped: (to) => this.#mapped(to) })
+    await this.#mapping.start()
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
     clearInterval(this.#timer)
     clearTimeout(this.#soon)
+    await this.#mapping?.stop()
     await this.#dialBack.stop()
     await this.#init.libp2p.unhandle(DCUTR_PROTOCOL)
   }
@@ -113,7 +137,7 @@ export class Reach implements Service, SocketHooks {
   }
 
   /** The router forwards these addresses to this node. */
-  mapped(addresses: Multiaddr[]): void {
+  #mapped(addresses: Multiaddr[]): void {
     const { own } = this.#init
     if (addresses.join() === own.learnt.mapped.join()) return
     own.learnt = { ...own.learnt, mapped: addresses }
@@ -159,7 +183,7 @@ export class Reach implements Service, SocketHooks {
     const confirmed = this.#probes.evidence().length > 0 ? this.#probes.confirmed() : own.learnt.confirmed
     own.learnt = { ...own.learnt, isHidden, confirmed, circuits: this.#reservations.circuits() }
     this.#publish()
-    if (this.#reachability !== before) status.announce()
+    if (this.#reachability !== before) status.refresh()
   }
 
   /** A verdict stands while no member is connected, and while a new one is being asked. */

@@ -1,0 +1,72 @@
+import { spawnSync } from 'node:child_process'
+import { writeFile } from 'node:fs/promises'
+import { join as joinPath } from 'node:path'
+import { expect } from 'chai'
+import { eventually } from '../helpers/processes.ts'
+import { join, withInternet, type Host, type Internet, type Router } from './harness/index.ts'
+
+const CHAINS = `table inet miniupnpd {
+  chain miniupnpd {}
+  chain prerouting_miniupnpd {}
+  chain postrouting_miniupnpd {}
+  chain prerouting { type nat hook prerouting priority -110; jump prerouting_miniupnpd; }
+}`
+
+async function startMiniupnpd(internet: Internet, router: Router, version: 1 | 2): Promise<void> {
+  const file = joinPath(internet.directory, 'miniupnpd.conf')
+  const settings = [
+    'ext_ifname=eth0',
+    'listening_ip=switch',
+    'secure_mode=yes',
+    `force_igd_desc_v1=${version === 1 ? 'yes' : 'no'}`,
+    'upnp_table_name=miniupnpd',
+    'upnp_nat_table_name=miniupnpd',
+    'uuid=3d3cec3a-8cf0-11e0-98ee-001a6bd2d07b',
+  ]
+  await writeFile(file, `${settings.join('\n')}\n`)
+  await router.sh(`nft '${CHAINS}'`)
+  const daemon = router.spawn(['miniupnpd', '-d', '-f', file, '-P', `${file}.pid`])
+  daemon.stdout.resume()
+  daemon.stderr.resume()
+}
+
+const mappingOf = async (host: Host) =>
+  (await host.api('doctor'))?.findings.find(({ check }) => check === 'port mapping')
+
+describe('port mapping by UPnP', () => {
+  before(function () {
+    if (spawnSync('miniupnpd', ['--version']).error === undefined) return
+    console.error('      miniupnpd is not on the PATH (apt-get install miniupnpd-nftables)')
+    this.skip()
+  })
+
+  for (const version of [1, 2] as const)
+    it(`makes two nodes behind a router of version ${version} public, and removes their mappings when they stop`, () =>
+      withInternet(async (internet) => {
+        const [router, guest] = [await internet.router('random-port'), await internet.home('guest')]
+        const [desk, laptop] = [await router.host('desk'), await router.host('laptop')]
+        const env = { KAIROS_NETWORK_UPNP: 'true' }
+        await desk.did(['init', '--name', 'desk', '--profile', 'server'])
+        await desk.start({ env })
+        await eventually('doctor misses the router', async () =>
+          /no router answers/.test((await mappingOf(desk))?.message),
+        )
+        await startMiniupnpd(internet, router, version)
+        await eventually('the port is mapped', async () => (await mappingOf(desk)).message.includes(router.address))
+        await join(guest, desk)
+        expect(await mappingOf(guest), 'it is off by default').to.equal(undefined)
+        await laptop.did(['join', await desk.did(['invite', '-q']), '--name', 'laptop'])
+        await laptop.start({ env })
+        for (const host of [desk, laptop])
+          await eventually(
+            `${host.name} is public`,
+            async () => (await host.api('status')).network.reachability === 'public',
+          )
+        const rules = () => router.sh('nft list chain inet miniupnpd prerouting_miniupnpd')
+        expect(await rules())
+          .to.include(desk.address)
+          .and.include(laptop.address)
+        await Promise.all([desk.stop(), laptop.stop()])
+        expect(await rules()).not.to.include('dnat')
+      }))
+})
