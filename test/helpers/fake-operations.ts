@@ -38,6 +38,12 @@ const global: GlobalCoherence = {
   falseAlarm: 1e-9,
   dissenters: ['delta-1'],
 }
+export const FAKE_REACH = {
+  reachability: 'local',
+  relays: [],
+  reservations: 0,
+  links: { direct: 1, punched: 0, relayed: 0 },
+}
 const peer: PeerRow = {
   peerId: FAKE_PEER,
   name: 'alpha-2',
@@ -118,7 +124,7 @@ export function fakeOperations(overrides: Partial<Operations> = {}): Operations 
         ready: true,
         reasons: [],
         peers: { connected: 1, known: 2 },
-        network: { reachability: 'local', relays: [], reservations: 0, links: { direct: 1, punched: 0, relayed: 0 } },
+        network: FAKE_REACH,
         operators: { total: 4, toleratedFaults: 1 },
         coherence: value,
         global,

@@ -16,7 +16,7 @@ import type { Admit } from '../../node/http/guard.ts'
 import type { Operations } from '../../node/operations.ts'
 import { createLog, type NodeLog } from '../../node/telemetry/log.ts'
 import { createMetrics } from '../../node/telemetry/metrics.ts'
-import { FAKE_PEER } from './fake-operations.ts'
+import { FAKE_PEER, FAKE_REACH } from './fake-operations.ts'
 import { cellWithSite } from './fake-names.ts'
 import { CHAIN } from './fake-record.ts'
 import { GLYPH_CONTENT } from './glyphs.ts'
@@ -80,7 +80,13 @@ async function featuresOf(
       onFinal: () => () => undefined,
       ...NAMED.mesh,
     },
-    network: { libp2p, records: NAMED.records },
+    network: {
+      libp2p,
+      expectMembers: () => undefined,
+      reachSummary: () => FAKE_REACH,
+      peers: async () => [],
+      records: NAMED.records,
+    },
     content: { ...GLYPH_CONTENT, useNames: () => undefined },
     cellState: NAMED.cell,
     membership: {

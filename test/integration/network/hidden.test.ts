@@ -66,7 +66,7 @@ describe('network: hidden nodes', () => {
   })
 
   it('move to a direct connection when there is one, and gossip outlives the relay', async () => {
-    mesh = await TestMesh.create(['relay', 'light', 'light'])
+    mesh = await TestMesh.create(['relay', 'light', 'light', 'full'])
     const relay = await mesh.start(0)
     const topics = [openTopic('/t'), openTopic('/t')]
     const a = await hidden(1, [relay], { topics: [topics[0]] })
@@ -132,7 +132,7 @@ describe('network: hidden nodes', () => {
     })
 
     it('gets no place beyond the limit or outside its cell, and a place is free again when its holder leaves', async () => {
-      mesh = await TestMesh.create(['full', 'light', 'light', 'light'], 3)
+      mesh = await TestMesh.create(['full', 'light', 'light', 'light', 'full'], 3)
       const relay = await mesh.start(0, { config: limited(1) })
       const [first, second, foreign] = await Promise.all([1, 2, 3].map((seat) => hostile(seat, relay)))
       expect(await hop(foreign, relay)).to.equal(PERMISSION_DENIED)
