@@ -43,7 +43,9 @@ describe('reachability', () => {
       for (const home of [a, b])
         await home.sh('ip link add twin up type bridge', 'ip address add 172.17.0.1/16 dev twin')
       await found(server)
-      await Promise.all([join(a, server), join(b, server)])
+      for (const home of [a, b]) await home.did(['join', await server.did(['invite', '-q']), '--name', home.name])
+      // Only a node with a signal speaks in gossip.
+      await Promise.all([a, b].map((home) => home.start({ env: { KAIROS_SIGNAL_SOURCE: 'synthetic' } })))
       await untilLink(a, b, 'punched')
       await untilLink(b, a, 'punched')
       await untilVoters(a, 3)
