@@ -7,13 +7,14 @@ import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { inviteMember } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
-  const guests = new Guests(node)
+  const { role } = node.membership.self
+  const guests = role === 'full' || role === 'relay' ? new Guests(node) : undefined
   return {
     async start() {
       node.membership.useNetwork(issuerNetwork(node))
-      await guests.start()
+      await guests?.start()
     },
-    stop: () => guests.stop(),
+    stop: async () => guests?.stop(),
     answers: { issuers: () => answerIssuers(node) },
     handlers: [serve(inviteMember, ({ params }) => node.operations.invite(params))],
     checks: async () => [await checkAddresses(node)],

@@ -8,7 +8,7 @@ import { GUEST_RATES, GuestRelay, MAX_GUESTS } from './guest-relay.ts'
 const MAX_TRACKED_RELAYS = 256
 const CLOSE_TIMEOUT_MS = 1_000
 
-/** Lets guests join through a relay: relays and full nodes forward them, and full nodes redeem their tickets. */
+/** Runs on relays and full nodes. Both forward guests, and full nodes also redeem the tickets of forwarded guests. */
 export class Guests {
   readonly #node: NodeContext
   /** A relay may belong to another operator, so this node does not rely on the relay's limits. */
@@ -20,13 +20,11 @@ export class Guests {
 
   async start(): Promise<void> {
     const { membership, network, config } = this.#node
-    const { role } = membership.self
-    if (role !== 'full' && role !== 'relay') return
     if (config.network.relay.enabled !== false) {
       const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: Date.now })
       membership.host.forward = (request, signal) => relay.forward(request, signal)
     }
-    if (role !== 'full') return
+    if (membership.self.role !== 'full') return
     await network.libp2p.handle(GUEST_PROTOCOL, (stream, connection) => this.#receive(stream, connection), {
       maxInboundStreams: MAX_GUESTS.cell,
     })
