@@ -11,6 +11,7 @@ import { EventLog } from '../../node/host/events.ts'
 import type { RunningFeature } from '../../node/host/feature.ts'
 import type { NodeContext } from '../../node/host/node-context.ts'
 import { describeOwnApi, ROUTES } from '../../node/routes.ts'
+import { NodeClock } from '../../node/clock/node-clock.ts'
 import { configSchema, type ConfigInput } from '../../node/config/schema.ts'
 import type { Admit } from '../../node/http/guard.ts'
 import type { Operations } from '../../node/operations.ts'
@@ -82,6 +83,7 @@ async function featuresOf(
     },
     network: {
       libp2p,
+      events: { on: () => undefined },
       expectMembers: () => undefined,
       reachSummary: () => FAKE_REACH,
       peers: async () => [],
@@ -92,6 +94,7 @@ async function featuresOf(
     membership: {
       meshId: 'm'.repeat(59),
       self: { peerId: FAKE_PEER, role: 'witness', cell: 'home' },
+      host: {},
       members: () => [],
       useNetwork: () => undefined,
       member: () => undefined,
@@ -100,6 +103,7 @@ async function featuresOf(
     pool: { global: () => global, rows: () => [] },
     paths: { memory: join(directory, 'memory') },
     privateKey: KEY,
+    clock: await NodeClock.open(new MemorySublevel(), Infinity),
     onCall: () => undefined,
     announceHead: () => undefined,
     events: new EventLog(),

@@ -40,7 +40,7 @@ describe('the cell in text', () => {
     const text = membersText([memberRow(ALPHA_1, 'alpha-1'), memberRow(ALPHA_2, 'evil\u0007', other)])
     const [, first, second] = text.split('\n')
     expect(first).to.match(/alpha-1 \(this\) .* leader +0 +yes/)
-    expect(second).to.match(/ - +- +0 +2026-01-01T00:00:00.000Z +rack=r1 zone=a/)
+    expect(second).to.match(/ - +- +0 +2026-01-01T00:00:00.000Z +no +rack=r1 zone=a/)
     const leaving = memberRow(ALPHA_2, 'alpha-2', { draining: true, copies: 12 })
     expect(membersText([leaving])).to.match(/ alpha-2 +1 +draining +voter .* yes +12 /)
     for (const control of ['\u0007', '\u001b']) expect(text).not.to.contain(control)
