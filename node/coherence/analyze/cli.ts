@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { namingFlags } from './flag-words.ts'
 import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
 import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
 import { matrixText } from './matrix-text.ts'
@@ -80,7 +81,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       }
       const { rate, period, tau, tauMax, svg, ...rest } = flags
       const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
-      const result = await analyze(options, { signal: io.signal, stdin: io.stdin })
+      const result = await analyze(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
       for (const warning of result.warnings) io.note(`warning: ${warning}`)
       if (svg !== undefined) {
         const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
@@ -102,7 +103,7 @@ async function printMatrix(command: Command, options: MatrixOptions, io: Io): Pr
   for (const [name, flag] of Object.entries(ONE_SIGNAL)) {
     need(command.getOptionValueSource(name) !== 'cli', `${flag} goes with one signal, not with a matrix of many`)
   }
-  const result = await analyzeMatrix(options, { signal: io.signal, stdin: io.stdin })
+  const result = await analyzeMatrix(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
   for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
   await io.document(result, () => matrixText(result))
 }

@@ -16,11 +16,14 @@ export interface Cells {
   openPlain(bytes: Buffer, from: number): number
   /** @returns '' where there is none */
   text(column: number): string
+  /** Asked of every row, so it makes no text. */
+  isEmpty(column: number): boolean
   /** @returns NaN for a missing value. @throws CodedError E_INPUT_NUMBER, without line number */
   number(column: number): number
 }
 
 const [SPACE, QUOTE, COLON, BACKTICK, ASCII] = [32, 34, 58, 96, 127]
+const [SLASH, LESS, EQUALS, BRACKET] = [47, 60, 61, 91]
 /** `-`, `.`, digits and letters: others may begin an empty row or a remark. */
 const PLAIN_START = 45
 
@@ -51,6 +54,9 @@ export class CsvCells implements Cells {
     const code = this.#code
     const first = bytes[from]!
     if (first < PLAIN_START || first === code || first === BACKTICK || code === SPACE) return -1
+    // Comments and markers.
+    if (first === SLASH || (first >= LESS && first <= EQUALS) || first === BRACKET) return -1
+    if (first === PLAIN_START && bytes[from + 1] === PLAIN_START) return -1
     let count = 1
     let at = from
     starts[0] = from
@@ -84,6 +90,14 @@ export class CsvCells implements Cells {
     if (column >= this.#count) return ''
     const [from, to] = [this.#starts[column]!, this.#starts[column + 1]! - 1]
     return this.#isAscii ? this.#bytes.toString('latin1', from, to) : decoded(this.#bytes.subarray(from, to)).text
+  }
+
+  isEmpty(column: number): boolean {
+    if (this.#fields === undefined && column < this.#count) {
+      const from = this.#starts[column]!
+      if (from < this.#starts[column + 1]! - 1 && this.#bytes[from]! > SPACE) return false
+    }
+    return this.text(column).trim() === ''
   }
 
   number(column: number): number {
@@ -142,6 +156,10 @@ export class JsonCells implements Cells {
   text(column: number): string {
     const value = this.#row[this.#keys[column] ?? '']
     return value === undefined || value === null ? '' : String(value)
+  }
+
+  isEmpty(column: number): boolean {
+    return (this.#row[this.#keys[column] ?? ''] ?? '') === ''
   }
 
   number(column: number): number {

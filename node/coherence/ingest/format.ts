@@ -74,10 +74,9 @@ export function findFormat(
   throw missingColumn(search)
 }
 
-/** Whether a row holds more than spaces, separators, a remark or a fence of Markdown. */
+/** Whether a row holds more than spaces, separators, a comment, a marker or a fence of Markdown. */
 export function isFilled(text: string): boolean {
-  // #N/A and #REF! are what spreadsheets write in cells.
-  return !/^#(?![\w/]+[!?/])/.test(text) && isPart(text)
+  return !isComment(text) && !isMarker(text) && isPart(text)
 }
 
 /** The same, but a remark may be the header. */
@@ -124,14 +123,16 @@ function bestHeader(search: Search, top: readonly Filled[]): Header | undefined 
 
 function headerAt({ lines, wanted }: Search, at: number, separator: Separator): Header | undefined {
   const { line, text } = lines[at]!
-  const names = fieldsOf(text.replace(/^\s*#\s*/, ''), separator)?.map((name) => name.trim())
+  const names = fieldsOf(text.replace(/^\s*(?:#|%(?!\s*[,;\t|])|\/\/)\s*/, ''), separator)?.map((name) => name.trim())
   if (names === undefined) return undefined
   const asked = askedOf(wanted)
-  const found = asked.map((name) => columnOf(names, name, line))
+  const byPlace = (name: string) =>
+    isNumbered(name) && (isComment(text) || (Number(name) <= names.length && !mayBeHeader(names)))
+  const found = asked.map((name) => columnOf(byPlace(name) ? names.map(() => '') : names, name, line))
   if (found.includes(-1)) return undefined
-  const isNamed = asked.some((name, k) => !isNumbered(name) || sameName(names[found[k]!]!, name))
+  const isNamed = asked.some((name, k) => !isNumbered(name) || (!byPlace(name) && sameName(names[found[k]!]!, name)))
   const isData = names.some(isNumeric)
-  if (!isNamed && !isAboveData(lines.slice(at + 1), separator, isData ? names.length : undefined)) return undefined
+  if (!isNamed && !beginsTable(lines.slice(at), names, separator)) return undefined
   const hasHeader = isNamed || !isData
   const time = wanted.time === undefined ? -1 : found.at(-1)!
   const values = wanted.values === undefined ? [] : found.slice(0, wanted.values.length)
@@ -143,6 +144,42 @@ function headerAt({ lines, wanted }: Search, at: number, separator: Separator): 
     from: hasHeader ? at + 1 : at,
     line: hasHeader ? line : undefined,
   }
+}
+
+/** A 2 in a row of samples is no column called "2". In `time,1,2` and in `0,1,2` it is. */
+function mayBeHeader(names: readonly string[]): boolean {
+  const numbers = names.filter(isNumeric)
+  const isCounted = numbers.every((name, k) => Number(name) === Number(numbers[0]) + k)
+  const hasWord = names.some((name) => /^\p{L}/u.test(name))
+  return numbers.every((name) => /^\d+$/.test(name)) && (isCounted || hasWord)
+}
+
+/**
+ * Whether a line that names no wanted column is the header or the first row. A comment is the header only if it has as
+ * many fields as the row below, and none of them is a number or looks like a setting.
+ */
+function beginsTable([first, ...rest]: readonly Filled[], names: readonly string[], separator: Separator): boolean {
+  const isData = names.some(isNumeric)
+  if (!isComment(first!.text)) {
+    const below = rest.filter(({ text }) => !isComment(text) && !isMarker(text))
+    return isAboveData(below, separator, isData ? names.length : undefined)
+  }
+  const width = fieldsOf(rest[0]?.text ?? '', separator)?.length
+  const isHeader = !isData && width === names.length && !names.some((name) => /[=:]/.test(name))
+  return isHeader && !isComment(rest[0]!.text) && isAboveData(rest, separator, undefined)
+}
+
+/** As numpy, MATLAB and many devices write comments. #N/A and #REF! are what spreadsheets write in cells. */
+function isComment(text: string): boolean {
+  return /^\s*(?:#(?![\w/]+[!?/])|%|\/\/)/.test(text)
+}
+
+/** A line that a device puts between its rows to mark an event, such as `*** paused ***` or `[start]`. */
+function isMarker(text: string): boolean {
+  return (
+    /^\s*(?:([*=-])\1{2,}.*\1{3}|\[[^\],;\t]*\p{L}[^\],;\t]*\]|<[^>,;\t]*\p{L}[^>,;\t]*>)\s*$/u.test(text) &&
+    /\p{L}/u.test(text)
+  )
 }
 
 /** Without names to look for, a table begins where rows of numbers follow each other. */
@@ -213,12 +250,13 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
   const units = line === undefined ? 0 : unitRows(lines, header, numbers)
   const from = header.from + units
   if (lines[from] === undefined && !isAll) return undefined
-  const first = fieldsOf(lines[from]?.text ?? '', separator) ?? []
+  const sample = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
+  // Comments and markers may come before the first sample.
+  const first = sample.find((fields) => fields.some((field, at) => at !== time && isNumeric(field))) ?? []
   const numeric = [...names.keys()].filter((at) => at !== time && isNumeric(first[at] ?? ''))
   // Nobody could tell two columns of one name apart.
   if (wanted.values === undefined) for (const at of numeric) columnOf(names, names[at]!, line ?? 1)
   const values = wanted.values === undefined ? numeric : header.values
-  const sample = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
   numbers.learn(sample.flatMap((fields) => values.map((at) => fields[at] ?? '')))
   const text = [
     `CSV, ${names.length === 1 ? 'one column' : `${SEPARATOR_NAMES[separator]} between ${names.length} columns`}`,

@@ -1,5 +1,7 @@
 /** A value that comes so often is no accident. */
 const LEAST_TIMES = 3
+/** What loggers usually write for no value, such as -999, 9999.9 and the ends of 16 bits. Once is enough for these. */
+const USUAL = /^(?:-?9{2,}(?:\.9+)?|-32768|-?32767|65535)$/
 
 /** One end of the values seen: the outermost, how often it came, and the next one to it. */
 class End {
@@ -22,11 +24,16 @@ class End {
   }
 }
 
-/** Notices numbers that stand for no value, such as -999: they repeat, and are farther from all others than these are. */
+/** Notices numbers that stand for no value, such as -999: they repeat or are usual, and are farther from all others than these are. */
 export class Sentinels {
   readonly #high = new End(1)
   readonly #low = new End(-1)
+  readonly #isRaw: boolean
   #count = 0
+
+  constructor(isRaw: boolean) {
+    this.#isRaw = isRaw
+  }
 
   add(value: number): void {
     this.#count += 1
@@ -39,8 +46,9 @@ export class Sentinels {
     const [high, low] = [this.#high, this.#low]
     const range = high.next - low.next
     if (!(range > 0)) return []
-    const isHigh = high.times >= LEAST_TIMES && high.value - high.next > range
-    const isLow = low.times >= LEAST_TIMES && low.next - low.value > range
+    const isSuspect = ({ value, times }: End) => (this.#isRaw && times >= LEAST_TIMES) || USUAL.test(String(value))
+    const isHigh = isSuspect(high) && high.value - high.next > range
+    const isLow = isSuspect(low) && low.next - low.value > range
     return [...(isLow ? [low] : []), ...(isHigh ? [high] : [])]
       .filter(({ times }) => times < this.#count / 2)
       .map(({ value }) => value)

@@ -3,9 +3,11 @@ import { decoded, type Encoding } from './encoding.ts'
 import type { Cells } from './cells.ts'
 import { findFormat, isFilled, isPart, type Format, type Wanted } from './format.ts'
 import { type LineBytes, CR, LF, MAX_LINE_CHARS } from './lines.ts'
+import { MarkerRows } from './markers.ts'
 import { NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
 import { QuoteJoiner, type Row } from './quotes.ts'
+import { RepeatedTimes } from './repeats.ts'
 import { Sentinels } from './sentinels.ts'
 import { TimeReader } from './times.ts'
 
@@ -19,7 +21,7 @@ export interface TableOptions extends Wanted {
   readonly onBadSample?: 'stop' | 'invalid' | undefined
   /** what stands for no value besides the common marks */
   readonly missing?: readonly (string | number)[] | undefined
-  /** the values are raw samples: phases have no outliers */
+  /** the values are raw samples: among phases only the usual stand-ins for no value are named */
   readonly isRaw?: boolean
   /** characters to read ahead until it is clear how times are written; default none, for a stream that may be slow */
   readonly ahead?: number
@@ -72,6 +74,10 @@ export class TableReader {
   #waitingChars = 0
   #openAt = 0
   #format: Format | undefined
+  #markers: MarkerRows | undefined
+  readonly #repeats = new RepeatedTimes((time, values) => this.#pass(time, values))
+  /** the time of the last row that the sink has got */
+  #passed = -Infinity
   #values = new Float64Array()
   #count = 0
   #missing = 0
@@ -131,7 +137,10 @@ export class TableReader {
     for (const row of this.#joiner.end()) this.#whole(row)
     if (this.#format === undefined) this.#open(true)
     if (this.#early !== undefined) this.#judge(this.#early, Infinity)
+    for (const text of this.#repeats.end()) this.#sink.warn(text)
     if (this.#count > 0) this.#checkSeen()
+    const markers = this.#markers?.count ?? 0
+    if (markers > 0) this.#sink.warn(`rows that mark an event and hold no sample were skipped: ${markers}`)
     if (this.#missing > 0)
       this.#sink.warn(`${this.#missing} ${this.#missing === 1 ? 'reading is' : 'readings are'} missing`)
     this.#warnOfSentinels()
@@ -177,6 +186,7 @@ export class TableReader {
     const format = findFormat(rows, this.#options, this.#numbers, isAll)
     if (format === undefined || !this.#knowsTimes(format, isAll)) return
     this.#format = format
+    this.#markers = new MarkerRows(format, this.#numbers, rows)
     const { names, values, time } = format
     this.#values = new Float64Array(values.length)
     const unclear = this.#options.values === undefined ? emptyColumns(format, rows) : []
@@ -209,6 +219,7 @@ export class TableReader {
 
   /** Takes the row that the cells have opened. @param fault - why they have not */
   #row(format: Format, line: number, fault?: unknown): void {
+    if (fault === undefined && this.#markers!.take()) return
     let time: number | undefined
     this.#count += 1
     try {
@@ -230,15 +241,21 @@ export class TableReader {
   /** Lets a row that came long after the one before pass, when the next is later still: else its time was wrong. */
   #judge({ time, values, line }: EarlyRow, next: number): void {
     this.#early = undefined
-    if (next > time) this.#give(time, values)
+    if (next >= time) this.#give(time, values)
     else this.#refuse(new CodedError('E_INPUT_TIME', `time ${time} s is followed by ${next} s`), line)
   }
 
   #give(time: number, values: Float64Array): void {
     const elapsed = time - this.#last
-    if (this.#format!.time >= 0) this.#options.onElapsed?.(elapsed)
-    if (elapsed < Infinity) this.#step = elapsed
+    if (elapsed > 0 && elapsed < Infinity) this.#step = elapsed
     this.#last = time
+    if (this.#format!.time >= 0) this.#repeats.add(time, values)
+    else this.#sink.row(time, values)
+  }
+
+  #pass(time: number, values: Float64Array): void {
+    this.#options.onElapsed?.(time - this.#passed)
+    this.#passed = time
     this.#sink.row(time, values)
   }
 
@@ -248,7 +265,8 @@ export class TableReader {
     const time =
       scale === undefined ? this.#times.read(cells.text(column), names[column]!) : cells.number(column) / scale
     if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${names[column]} is empty`)
-    if (time + this.#shift > this.#last) {
+    if (time + this.#shift >= this.#last) {
+      this.#repeats.check(time + this.#shift)
       if (this.#late.rows > 0) this.#late = { time: Infinity, rows: 0 }
       return time + this.#shift
     }
@@ -272,7 +290,7 @@ export class TableReader {
         value = cells.number(columns[k]!)
         if (Number.isNaN(value)) this.#missing += 1
         else this.#seen[k] = true
-        if (this.#options.isRaw === true && !Number.isNaN(value)) (this.#sentinels[k] ??= new Sentinels()).add(value)
+        if (!Number.isNaN(value)) (this.#sentinels[k] ??= new Sentinels(this.#options.isRaw === true)).add(value)
       } catch (error) {
         this.#refuse(error, line)
       }
@@ -307,7 +325,7 @@ export class TableReader {
       if (this.#told.has(value)) continue
       this.#told.add(value)
       this.#sink.warn(
-        `${value} comes again and again, far from all other values; if it stands for no value, give it to --missing (signal.missing)`,
+        `${value} is far from all other values; if it stands for no value, give it to --missing (signal.missing)`,
       )
     }
   }

@@ -214,9 +214,9 @@ describe('coherence ingest: bad input', () => {
     expect(samples.map(({ re }) => re)).to.deep.equal([Math.cos(1), Math.cos(2)])
   })
 
-  it('a time that goes backward or stands still', async () => {
+  it('a time that goes backward', async () => {
     const config: SignalConfig = { source: 'stdin', time_column: 't' }
-    for (const time of ['1', '0.5']) {
+    for (const time of ['0.9', '0.5']) {
       const text = `t,phase\n1,0\n${time},0\n2,0\n`
       const stopped = await failure(config, text)
       expect(stopped).to.include({ code: 'E_INPUT_TIME', message: `line 3: time ${time} s does not follow 1 s` })
