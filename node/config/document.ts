@@ -1,10 +1,10 @@
 import { realpath } from 'node:fs/promises'
-import { Document, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml'
+import { Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
 import { readText } from '../storage/text-file.ts'
-import { KEYS, unknownKey } from './keys.ts'
+import { keyAt, KEYS, unknownKey } from './keys.ts'
 import { parseConfig } from './parse.ts'
 import type { Config } from './schema.ts'
 import { fromText } from './text.ts'
@@ -125,8 +125,21 @@ export class ConfigDocument {
 }
 
 function toPlain(yaml: Document): unknown {
+  const copy = yaml.clone()
+  keepText(copy.contents, [])
   // maxAliasCount 0 would refuse aliases; the default bounds their expansion.
-  return yaml.toJS()
+  return copy.toJS()
+}
+
+/** YAML reads `name: 007` and `name: true` as a number and a switch. Where a key takes text, they mean what was written. */
+function keepText(node: unknown, path: readonly PropertyKey[]): void {
+  if (isSeq(node)) for (const [at, item] of node.items.entries()) keepText(item, [...path, at])
+  if (isMap(node))
+    for (const { key, value } of node.items)
+      keepText(value, path.length === 0 && String(key) === WRAPPER ? [] : [...path, String(key)])
+  if (!isScalar(node) || node.value === null || typeof node.value === 'string') return
+  const isText = keyAt(path)?.allowed === 'text' || keyAt(path.slice(0, -1))?.allowed === 'a list, each entry text'
+  if (isText && node.source !== undefined) node.value = node.source
 }
 
 function dropEmpty(value: unknown): unknown {

@@ -31,20 +31,26 @@ export function parseConfig(raw: unknown, place: Place): Config {
   throw new CodedError('E_CONFIG_UNKNOWN_KEY', message, { hint: `did you mean ${nearest}?` })
 }
 
-/** Times, sizes and rates that are written with their unit, as the numbers of their keys. */
-function inNumbers(value: unknown, scale: number, path: readonly string[] = []): unknown {
+/** Numbers and switches in quotes, and times, sizes and rates with their unit, as the values of their keys. */
+function inNumbers(value: unknown, scale: number, path: readonly (string | number)[] = []): unknown {
   if (typeof value === 'string') {
-    const key = path.join('.')
-    return (keyAt(path)?.type === 'number' && unitOf(key)?.read(value, scale)) || value
+    const type = keyAt(path)?.type
+    if (type === 'boolean' && /^(true|false)$/.test(value)) return value === 'true'
+    return type === 'number' ? (numberIn(value) ?? unitOf(path.join('.'))?.read(value, scale) ?? value) : value
   }
-  if (value === null || typeof value !== 'object' || Array.isArray(value)) return value
+  if (value === null || typeof value !== 'object') return value
+  if (Array.isArray(value)) return value.map((inner, at) => inNumbers(inner, scale, [...path, at]))
   return Object.fromEntries(
     Object.entries(value).map(([name, inner]) => [name, inNumbers(inner, scale, [...path, name])]),
   )
 }
 
+function numberIn(text: string): number | undefined {
+  return /^\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?\s*$/i.test(text) ? Number(text) : undefined
+}
+
 function scaleOf(raw: unknown): number {
-  const scale = valueAt(raw, ['kairos', 'tau_scale'])
+  const scale = inNumbers(valueAt(raw, ['kairos', 'tau_scale']), 1, ['kairos', 'tau_scale'])
   return typeof scale === 'number' && scale > 0 ? scale : 1
 }
 
@@ -54,7 +60,10 @@ function unknownPaths(issue: Issue): PropertyKey[][] {
 
 function invalid(issue: Issue, value: unknown, place: string): string {
   const known = keyAt(issue.path)
-  const allowed = issue.code === 'custom' ? issue.message : (known?.allowed ?? issue.message)
+  // "Text" does not tell what is wrong with a text.
+  const isBadText = known?.allowed === 'text' && typeof value === 'string'
+  const usual = isBadText ? `text (${issue.message})` : (known?.allowed ?? issue.message)
+  const allowed = issue.code === 'custom' ? issue.message : usual
   const what = value === undefined ? 'is missing' : `cannot be ${JSON.stringify(value)}`
   return `${place}: ${formatKey(issue.path)} ${what}; allowed: ${allowed}`
 }

@@ -42,7 +42,7 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
   const cells = [...new Set(founders.map(({ cell }) => cell))].sort()
   const stray = Object.keys(options.operators ?? {}).find((cell) => !cells.includes(cell))
   if (stray !== undefined) throw invalid(`operators names the cell ${stray}, which has no founder`)
-  return parseGenesis({
+  const genesis = parseGenesis({
     version: 1,
     name: options.name,
     created: options.created ?? Date.now(),
@@ -60,6 +60,16 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
         .sort((a, b) => (a.peerId < b.peerId ? -1 : 1)),
     })),
   })
+  // Only a new genesis is refused for this, and names keep their bytes: a mesh that exists keeps its id, and still opens.
+  requireUnique(
+    'operator name',
+    genesis.operators.map(({ name }) => name.normalize('NFKC')),
+  )
+  requireUnique(
+    'founder name',
+    founders.map(({ name }) => name.normalize('NFKC')),
+  )
+  return genesis
 }
 
 /**

@@ -157,4 +157,25 @@ describe('configuration', () => {
       expect(editDistance('same', 'same')).to.equal(0)
     })
   })
+
+  it('takes numbers and switches in quotes, and text that YAML would read as something else', async () => {
+    const file = join(directory, 'quoted.yaml')
+    for (const name of ['2024', '007', '1.10', '1e3', 'true', '0x1F']) {
+      const api = 'api: { port: "0", allow_hosts: [1234] }'
+      await writeFile(
+        file,
+        `name: ${name}\n${api}\nsignal: { column: 2, rate_hz: '0.5' }\nsync: { mesh_enabled: "false" }\n`,
+      )
+      const { config } = await loadConfig({ path: file, env: {} })
+      expect(config).to.deep.nested.include({
+        name,
+        'api.port': 0,
+        'api.allow_hosts': ['1234'],
+        'sync.mesh_enabled': false,
+      })
+      expect(config.signal).to.include({ column: '2', rate_hz: 0.5 })
+    }
+    await writeFile(file, 'api: { port: "" }\n')
+    expect(await refusal({ path: file, env: {} })).to.include({ code: 'E_CONFIG_INVALID' })
+  })
 })

@@ -39,6 +39,19 @@ describe('admission: genesis', () => {
     expect(meshIdOf(one)).to.match(/^bafyrei[a-z2-7]{52}$/)
   })
 
+  it('refuses new founders whose names differ only in their Unicode form, and opens a mesh that has such', async () => {
+    const [composed, decomposed] = ['NFC', 'NFD'].map((form) => 'zoë'.normalize(form))
+    const create = (...names) =>
+      createGenesis(
+        names.map((name, i) => ({ ...founderEntry(people[i], CELLS[i]), name })),
+        { name: 'test', created: NOW },
+      )
+    expect(await codeThrownBy(() => create(composed, decomposed))).to.equal('E_GENESIS_INVALID')
+    expect(meshIdOf(create(composed, 'other'))).not.to.equal(meshIdOf(create(decomposed, 'other')))
+    const existing = JSON.stringify(create(composed, 'other')).replace('"other"', `"${decomposed}"`)
+    expect(JSON.stringify(parseGenesis(existing))).to.equal(existing)
+  })
+
   it('gives another mesh id for any other content', () => {
     const ids = [
       four([3, 3, 3, 3]),
