@@ -5,6 +5,7 @@ import { requiredBuiltins } from './builtins.js'
 
 /** What nearly every command loads, from the folder of the entry point. */
 const COMMON = ['cli/run-command', 'cli/client', 'cli/watch']
+const COMMANDS = 'kairos:commands'
 
 /**
  * @param build - esbuild's
@@ -15,6 +16,8 @@ export async function bundleCommands(build, options) {
   const common = COMMON.map((name) => join(dirname(main), name + extname(main)))
   await build({
     ...options,
+    // `commands.js` exports `runCommand`, so that tests can run the bundled commands without a process for each.
+    entryPoints: [...options.entryPoints, { in: COMMANDS, out: 'commands' }],
     splitting: true,
     plugins: [...options.plugins, together(common), namedExports, requiredBuiltins],
   })
@@ -24,6 +27,7 @@ export async function bundleCommands(build, options) {
 const together = (modules) => ({
   name: 'together',
   setup(build) {
+    build.onResolve({ filter: new RegExp(`^${COMMANDS}$`) }, () => ({ path: modules[0], namespace: 'entry' }))
     build.onResolve({ filter: /^\..*\.[jt]s$/ }, ({ path, kind, resolveDir }) =>
       kind === 'dynamic-import' && !resolveDir.includes('node_modules')
         ? { path: join(resolveDir, path), namespace: 'entry' }

@@ -7,8 +7,11 @@ import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
 import { bundleScript } from './bundle-script.js'
 
-/** Changes with whatever npm installs. */
-const INSTALLED = 'node_modules/.package-lock.json'
+/** They change with whatever npm installs, and with how the bundle is built. */
+const TOOLS = [
+  'node_modules/.package-lock.json',
+  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script'].map((name) => `bootstrap/${name}.js`),
+]
 const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
 /** They load files of their own, by where they lie. */
@@ -28,7 +31,7 @@ export async function bundle() {
   mkdirSync(folder, { recursive: true })
   // Otherwise Node reads each file to find out.
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-  const times = { [INSTALLED]: statSync(join(root, INSTALLED)).mtimeMs }
+  const times = Object.fromEntries(TOOLS.map((file) => [file, statSync(join(root, file)).mtimeMs]))
   await buildBoth(build, program('node/main.ts', folder, times))
   removeOld()
   writeFileSync(`${madeOf}.new`, JSON.stringify(times))

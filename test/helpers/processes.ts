@@ -34,7 +34,7 @@ export interface RunningProcess {
 export class Stage {
   readonly #root: string
   readonly #children = new Set<ChildProcess>()
-  readonly #nodes = new Set<NodeHere>()
+  readonly #nodes = new Map<NodeHere, string>()
   /** What ran, in this order, for its log. */
   readonly #runs: { name: string; end: Promise<Ended> }[] = []
   #kept: Record<string, string> | undefined
@@ -74,9 +74,14 @@ export class Stage {
   /** Runs a node until it is stopped. */
   async run(node: string, env: NodeJS.ProcessEnv = {}): Promise<NodeHere> {
     const running = await runHere(this.path(node), env)
-    this.#nodes.add(running)
+    this.#nodes.set(running, node)
     this.#runs.push({ name: node, end: running.end })
     return running
+  }
+
+  /** Stops the nodes that run in the test's own process, except these. */
+  async stopAllBut(names: string[]): Promise<void> {
+    await Promise.all([...this.#nodes].map(([node, name]) => (names.includes(name) ? undefined : node.stop())))
   }
 
   /** Of a node that must not start: what `kairos run` says then. */
@@ -135,7 +140,7 @@ export class Stage {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...[...this.#nodes].map((node) => node.stop()), ...[...this.#children].map(kill)])
+    await Promise.all([...[...this.#nodes.keys()].map((node) => node.stop()), ...[...this.#children].map(kill)])
     if (this.#kept !== undefined) {
       const logs = this.#runs.map(async ({ name, end }, at) => [`${at + 1}-${name}.log`, (await end).stderr] as const)
       const files = [...Object.entries(this.#kept), ...(await Promise.all(logs))]

@@ -1,7 +1,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { checkCommand } from './package/command.ts'
+import { checkCommand, checkVerbs } from './package/command.ts'
 import { checkEngines, checkInstall, installFromGit } from './package/install.ts'
 import { checkLibraries } from './package/library.ts'
 import { checkLock, commitCheckout } from './package/source.ts'
@@ -15,6 +15,7 @@ try {
   checkInstall(app)
   checkEngines(app)
   await checkLibraries(app, await checkCommand(app))
+  checkVerbs(app)
   say(`${Math.round(performance.now() / 1000)} s`)
 } finally {
   rmSync(folder, { recursive: true, force: true })

@@ -2,7 +2,7 @@ import { spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { fail, must, say } from './tools.ts'
+import { fail, must, ROOT, say } from './tools.ts'
 
 const OLD_MAJOR = 22
 const READY_MS = 60_000
@@ -36,6 +36,14 @@ export async function checkCommand(app: string): Promise<Exported> {
     await stop('SIGTERM')
     throw new Error(`kairos run said:\n${output()}`, { cause: error })
   }
+}
+
+/** Runs every verb of the installed program against a running node. */
+export function checkVerbs(app: string): void {
+  const env = { ...process.env, TEST_BIN: kairosArgs(app, [])[0] }
+  const tests = ['test/unit/cli/verb-cases.test.ts', 'test/integration/verbs.test.ts']
+  must(spawnSync(process.execPath, ['node_modules/mocha/bin/mocha.js', ...tests], { cwd: ROOT, env, encoding: 'utf8' }))
+  say('every verb, in text and with --json')
 }
 
 /** @returns once the node says that it is ready */

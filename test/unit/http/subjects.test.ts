@@ -4,6 +4,8 @@ import { ROUTES } from '../../../node/routes.ts'
 
 /** Calls whose parameters name no single thing. */
 const UNNAMED = {
+  '/api/v1/backup': 'the node itself',
+  '/api/v1/backup/stored': 'the node itself',
   '/api/v1/leave': 'the node itself',
   '/api/v1/repo/verify': 'the whole store',
   '/api/v1/state/import': 'the whole pinset',

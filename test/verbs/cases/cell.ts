@@ -1,0 +1,29 @@
+import type { Cases } from '../scene.ts'
+
+/** Makes a cell of two that may lose a member. @returns the member that is not `s.node` */
+async function pair(s) {
+  s.node = await s.lone()
+  return s.member()
+}
+
+/** Leaves `s.node` a stopped member of a cell of two. */
+async function stopped(s) {
+  s.node = await pair(s)
+  await s.stage.stopAllBut(['two'])
+  return ['--yes']
+}
+
+export const CASES: Cases = {
+  'members ls': { says: /two .*voter/, has: 'members' },
+  'members label': { args: ['two', 'rack=r1'], says: /rack/, has: 'value' },
+  'members drain': { args: ['two'], says: /drain/, has: 'draining' },
+  'members undrain': { args: ['two'], says: /two/, has: 'draining' },
+  'members rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
+  'members grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
+  'cell recover': { args: stopped, says: /voter/, has: 'generation' },
+  'cell rejoin': { args: stopped, says: /join/, has: 'kept' },
+  'cell status': { says: /leader/, has: 'stateRoot' },
+  'cell transfer': { args: async (s) => (await pair(s), []), says: /lead/, has: 'leader' },
+  'cell snapshot': { says: /baf/m, has: 'index' },
+  leave: { args: async (s) => ((s.node = await pair(s)), ['--yes']), says: /left/, has: 'left' },
+}

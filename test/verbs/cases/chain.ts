@@ -1,0 +1,65 @@
+import { eventually } from '../../helpers/processes.ts'
+import type { Cases } from '../scene.ts'
+
+const move = (s, ...args) => s.stage.kairos(s.node, ['validators', 'move', ...args])
+
+/** Founds a mesh of two cells, in which the motion of one cell stays open. @returns the node of the other cell */
+async function twoCells(s) {
+  const [a, b] = [s.name(), s.name()]
+  const entry = async (name) =>
+    s.file(await s.stage.did(name, ['init', '--founder', '--name', name, '--cell', name, '--profile', 'test']))
+  const genesis = await s.file(
+    await s.stage.did(a, ['genesis', 'create', await entry(a), await entry(b), '--epoch', '200ms']),
+  )
+  for (const name of [a, b]) {
+    await s.stage.did(name, ['init', '--genesis', genesis])
+    await s.stage.run(name)
+  }
+  s.node = a
+  await s.did('peers', 'connect', (await s.stage.json(b, ['id'])).addresses[0])
+  await s.saved('epoch', 'export', 'latest')
+  return b
+}
+
+export const CASES: Cases = {
+  'epoch ls': { says: /HEIGHT/, has: 'height' },
+  'epoch show': { says: /baf/, has: 'cid' },
+  'epoch export': { args: async (s) => ['latest', '-o', await s.file()], says: /saved to/, has: 'output' },
+  'epoch verify': { args: async (s) => [await s.saved('epoch', 'export', 'latest')], says: /epoch/, has: 'trust' },
+  'validators ls': { says: /\bone\b/, has: 'operators' },
+  'validators motions': { says: /motion/i, has: 'motions' },
+  'validators move operator': {
+    async args(s) {
+      const [name, founder] = [s.name(), await s.founder()]
+      const { peerId } = await s.stage.json(founder, ['key', 'show'])
+      s.node = await s.lone()
+      await s.saved('epoch', 'export', 'latest')
+      return ['--name', name, '--cell', name, '--weight', '1', '--member', peerId]
+    },
+    says: /motion/i,
+    has: 'change',
+  },
+  'validators move remove-operator': { args: async (s) => [await twoCells(s)], says: /motion/i, has: 'change' },
+  'validators move policy': {
+    args: (s) => [`idleEpochMs=${9000 + Number(s.name().slice(1))}ms`],
+    says: /motion/i,
+    has: 'change',
+  },
+  'validators vote': {
+    async args(s) {
+      const other = await twoCells(s)
+      await eventually('the motion is made', async () => (await move(s, 'policy', 'idleEpochMs=5s')).code === 0)
+      s.node = other
+      return [
+        (
+          await eventually(
+            'the other cell sees it',
+            async () => (await s.stage.json(other, ['validators', 'motions'])).motions[0],
+          )
+        ).id,
+      ]
+    },
+    says: /motion/i,
+    has: 'yes',
+  },
+}
