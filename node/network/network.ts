@@ -34,7 +34,6 @@ import { ProviderRecords } from './provider-records.ts'
 import type { ReachSummary } from './schemas.ts'
 import { StatusService } from './status-service.ts'
 import type { SocketHooks } from './tcp.ts'
-import { TwinWatch } from './twins.ts'
 import { ValueRecords } from './value-records.ts'
 import type {
   Link,
@@ -109,7 +108,6 @@ class MeshNetwork implements Network {
   readonly reach: Reach
   /** Tells this run of the node from others with its key. */
   readonly #run = randomBytes(8).toString('hex')
-  readonly #twins = new TwinWatch()
   readonly #init: NetworkInit
   readonly #made: Made
   readonly #status: StatusService
@@ -186,7 +184,11 @@ class MeshNetwork implements Network {
   }
 
   get twins(): string[] {
-    return this.#twins.found
+    return this.#status.twins
+  }
+
+  get ownTwinSeenBy(): string[] {
+    return this.#status.ownTwinSeenBy
   }
 
   get pubsub(): GossipSub {
@@ -362,8 +364,6 @@ class MeshNetwork implements Network {
   #onStatus(peerId: string, status: PeerStatus): void {
     this.events.emit('status', { peerId, status })
     this.reach.changed()
-    if (this.#twins.heard(peerId, status.heads['run']))
-      this.#init.logger.forComponent('kairos:network').error('two machines use the key of %s (%s)', status.name, peerId)
     void this.#remember(peerIdFromString(peerId)).catch((error: unknown) => this.#logFailure('remember a peer', error))
   }
 

@@ -14,6 +14,7 @@ import {
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import type { Membership } from '../membership/membership.ts'
+import { TwinWatch } from './twins.ts'
 
 const SWEEP_MS = 5_000
 /** Admission let it in, so it was a member: what it showed has ended since. */
@@ -35,8 +36,9 @@ export class StatusService implements Service {
   readonly #latest = new Map<string, PeerStatus>()
   /** When each was last heard on: two machines that use one key are one peer on two connections. */
   readonly #heardMs = new WeakMap<Connection, number>()
-  readonly #asking = new Set<string>()
-  readonly #outdated = new Set<string>()
+  readonly #asking = new WeakSet<Connection>()
+  readonly #outdated = new WeakSet<Connection>()
+  readonly #twins = new TwinWatch()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
 
@@ -71,9 +73,39 @@ export class StatusService implements Service {
 
   /** Exchanges statuses with all peers now. */
   refresh(): void {
-    // An exchange that is under way has sent the old status.
-    for (const peerId of this.#asking) this.#outdated.add(peerId)
-    for (const connection of this.#init.libp2p.getConnections()) void this.#ask(connection)
+    this.#refresh(this.#init.libp2p.getConnections())
+  }
+
+  /** Peers whose keys are in use on two machines. */
+  get twins(): string[] {
+    return this.#twins.found
+  }
+
+  /** Connected peers that say the same of this node's key. */
+  get ownTwinSeenBy(): string[] {
+    return [...this.#latest].filter(([, { heads }]) => heads['twin'] !== undefined).map(([peerId]) => peerId)
+  }
+
+  #refresh(connections: readonly Connection[]): void {
+    for (const connection of connections) {
+      // An exchange that is under way has sent the old status.
+      if (this.#asking.has(connection)) this.#outdated.add(connection)
+      else void this.#ask(connection)
+    }
+  }
+
+  /** A second run of a peer is a restart or a copy. Asking its other connections at once tells the two apart. */
+  #watchTwins(connection: Connection, { name, heads }: PeerStatus): void {
+    const { libp2p, logger } = this.#init
+    const peerId = connection.remotePeer.toString()
+    const verdict = this.#twins.heard(peerId, heads['run'])
+    if (verdict === undefined) return
+    if (verdict === 'twin')
+      logger.forComponent('kairos:network').error('two machines use the key of %s (%s)', name, peerId)
+    // Both machines learn of it from the next status of this node.
+    this.#refresh(
+      libp2p.getConnections(connection.remotePeer).filter((one) => verdict === 'twin' || one !== connection),
+    )
   }
 
   readonly #onConnection = ({ detail }: CustomEvent<Connection>): void => {
@@ -94,8 +126,8 @@ export class StatusService implements Service {
 
   async #ask(connection: Connection): Promise<void> {
     const peerId = connection.remotePeer.toString()
-    if (this.#asking.has(peerId)) return
-    this.#asking.add(peerId)
+    if (this.#asking.has(connection)) return
+    this.#asking.add(connection)
     try {
       const { signal } = this.#stopped
       const stream = await connection.newStream(STATUS_PROTOCOL, { runOnLimitedConnection: true, signal })
@@ -103,9 +135,9 @@ export class StatusService implements Service {
     } catch (error) {
       await this.#failed(connection, error)
     } finally {
-      this.#asking.delete(peerId)
+      this.#asking.delete(connection)
     }
-    if (this.#outdated.delete(peerId) && !this.#stopped.signal.aborted) await this.#ask(connection)
+    if (this.#outdated.delete(connection) && !this.#stopped.signal.aborted) await this.#ask(connection)
   }
 
   async #answer(stream: Stream, connection: Connection): Promise<void> {
@@ -119,7 +151,10 @@ export class StatusService implements Service {
 
   #port(peerId: string): StatusPort {
     return {
-      own: this.#init.own,
+      own: () => {
+        const own = this.#init.own()
+        return this.#twins.has(peerId) ? { ...own, heads: { ...own.heads, twin: '1' } } : own
+      },
       check: (status) => {
         const member = this.#init.member(peerId)
         return member === undefined ? EXPIRED : checkStatus(status, member)
@@ -136,6 +171,7 @@ export class StatusService implements Service {
     }
     this.#latest.set(peerId, outcome.status)
     this.#heardMs.set(connection, Date.now())
+    this.#watchTwins(connection, outcome.status)
     this.#init.onStatus(peerId, outcome.status)
   }
 

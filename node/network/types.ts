@@ -135,6 +135,8 @@ export interface Network extends Service {
   readonly records: Pick<ValueRecords, 'put' | 'get'>
   /** Peer ids that two machines were seen to use at once. */
   readonly twins: string[]
+  /** Connected peers that see this node's own key on two machines. */
+  readonly ownTwinSeenBy: string[]
   /** Whether members can dial this node. */
   readonly reachability: Reachability
   /** The addresses that others should dial, best first, circuit addresses included. Each ends in this node's peer id. */

@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises'
 import type { Parts } from '../host/node-context.ts'
 import { bad, good, type Finding } from '../host/findings.ts'
+import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
 
 /** Of the block quota: above it the next `add` may be refused. */
 const QUOTA_WARNING = 0.9
@@ -52,14 +53,9 @@ async function connected({ network, membership, config, refusals }: Parts): Prom
   )
 }
 
-function keys({ network, membership }: Parts): Finding {
-  const twins = network.twins.map((peerId) => membership.member(peerId)?.name || peerId)
-  return finding(
-    'keys',
-    twins.length === 0,
-    twins.length === 0 ? 'each is used by one machine' : `two machines use the key of ${twins.join(', ')}`,
-    'stop one of the two for good, and let it join anew with a ticket: what they sign contradicts itself',
-  )
+function keys(parts: Parts): Finding {
+  const twins = twinTexts(parts)
+  return twins.length === 0 ? good('keys', 'each is used by one machine') : bad('keys', twins.join('; '), TWIN_REMEDY)
 }
 
 async function store({ paths }: Parts): Promise<Finding> {

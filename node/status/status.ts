@@ -7,6 +7,7 @@ import { signalConfig } from '../coherence/settings.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { Refusal } from '../network/refusals.ts'
 import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.ts'
+import { twinTexts } from './twin-text.ts'
 
 /** Fewer operators than this, and one that lies decides. */
 const OPERATORS_FOR_ONE_FAULT = 4
@@ -48,7 +49,7 @@ export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<Sta
     pins: (await parts.pins?.summary()) ?? null,
     chain,
     memory: { rssBytes: process.memoryUsage.rss() },
-    warnings: warningsOf(parts, chain.operators),
+    warnings: [...twinTexts(parts), ...warningsOf(parts, chain.operators)],
   }
 }
 

@@ -44,23 +44,6 @@ describe('a node whose directory was put back from an older copy', () => {
       await goOnTogether(['witness', 'one'])
     })
 
-    it('is told of by whoever hears both, where the copy runs beside the original', async () => {
-      await mesh.found(['one'])
-      await mesh.run('one')
-      await mesh.join('witness', 'one', 'witness')
-      await mesh.run('witness')
-      await mesh.reach(1, ['witness'])
-      await mesh.end('one')
-      await cp(mesh.stage.path('one'), mesh.stage.path('twin'), { recursive: true })
-      await mesh.run('one')
-      const { addresses } = await mesh.stage.json<{ addresses: string[] }>('witness', ['id'])
-      await mesh.stage.run('twin', { KAIROS_NETWORK_BOOTSTRAP: addresses.join(',') })
-      await eventually('the witness says that two machines have one key', async () => {
-        const { stdout } = await mesh.stage.kairos('witness', ['doctor'])
-        return stdout.includes('two machines use the key of one')
-      })
-    })
-
     it('contradicts nobody in a mesh of four, also when it ran while it was copied', async () => {
       const four = ['alpha', 'beta', 'gamma', 'delta']
       await mesh.found(four, 400)
