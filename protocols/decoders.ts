@@ -9,6 +9,7 @@ import { pinsCodecs } from './pins/index.ts'
 import { queryCodecs } from './query/index.ts'
 import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
+import { recoveryCodecs } from './recovery/index.ts'
 import { statusCodec } from './status/index.ts'
 import { syncCodecs } from './sync/index.ts'
 
@@ -32,6 +33,7 @@ export const DECODERS: readonly Decoder[] = [
   ...queryCodecs,
   ...raftCodecs,
   ...reachCodecs,
+  ...recoveryCodecs,
   statusCodec,
   ...syncCodecs,
 ]

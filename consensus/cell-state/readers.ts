@@ -46,6 +46,10 @@ export function certificateOf(tree: Tree, subject: string): CertificateRecord | 
   return read(tree, KEY.certificate(subject), certificateRecord)
 }
 
+export function certificates(tree: Tree): Generator<CertificateRecord> {
+  return listed(tree, 'cert/', (_subject, value) => certificateRecord.decode(value))
+}
+
 export function revocationOf(tree: Tree, peerId: string): RevocationRecord | undefined {
   return read(tree, KEY.revocation(peerId), revocationRecord)
 }

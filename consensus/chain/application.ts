@@ -9,6 +9,7 @@ import { certificateCodec, extensionCodec } from './certificate-codec.ts'
 import { checkBlock, type EpochPorts } from './check-block.ts'
 import { plain } from './final.ts'
 import { PendingPool } from './pending-pool.ts'
+import type { Recovery } from './recovery/statement.ts'
 import { ReportPool } from './report-pool.ts'
 import { namedBy, reportersAfter, type Named } from './reports.ts'
 import { extensionBody } from './signed-bytes.ts'
@@ -36,6 +37,8 @@ export interface NewEpoch {
   readonly state: Uint8Array
   /** the validator sets that its header names */
   readonly sets: readonly (readonly Validator[])[]
+  /** The signed statement of a recovery epoch, which may skip heights. */
+  readonly recovery?: Uint8Array
 }
 
 /** What others decided, or this node with them. */
@@ -123,7 +126,8 @@ export class EpochApplication implements Application {
 
   /** @throws {CodedError} E_EPOCH_EXTENSION, E_EPOCH_REPORT_MISSING; E_ABORTED when the signal was */
   async propose(round: number, signal: AbortSignal): Promise<ProposedBlock> {
-    const [state, certificate] = [this.#state, this.#certificate]
+    const state = this.#state
+    const certificate = state.lastValidators.length === 0 ? null : this.#certificate
     const named = namedBy(witnessesFor(state, certificate), state.lastValidators, state.reporters)
     await this.#fetch(state.height, named, signal)
     const reports = this.reports.read(
@@ -195,6 +199,16 @@ export class EpochApplication implements Application {
       forgetBlock(decided[at]!.block.bytes, block)
       this.#enter(state, block, decided[at]!.certificate)
     }
+  }
+
+  /** Continues after a recovery epoch that is higher than the last final one. No driver may be running. */
+  async recover({ statement, certificate, bytes }: Recovery): Promise<void> {
+    const { block } = statement
+    const state = applyBlock(statement.state, block)
+    const stored = { block: statement.blockBytes, certificate: certificateCodec.encode(certificate), recovery: bytes }
+    const after = { height: state.height, state: encodedState(state).bytes, sets: [state.validators] }
+    await this.#init.store.commit([{ value: block.value, ...stored, ...after }])
+    this.#enter(state, block, certificate)
   }
 
   evidence(equivocation: Equivocation): void {

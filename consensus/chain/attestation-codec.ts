@@ -15,6 +15,7 @@ import {
   signature,
   tuple,
   whole,
+  withOptional,
 } from './fields.ts'
 import { MAX_ATTESTATION_BYTES, MAX_CELL_MEMBERS, MAX_CELL_VALIDATORS, MAX_REVOKED_AT_ONCE } from './limits.ts'
 import type { Attestation } from './types.ts'
@@ -32,17 +33,21 @@ export interface SignedAttestation {
 export const attestationCodec: Codec<Attestation> = defineCanonical(
   'cell attestation',
   MAX_ATTESTATION_BYTES / 2,
-  record<Attestation>({
-    mesh: cidBytes,
-    cell: cellName,
-    epoch: whole(),
-    index: whole(),
-    root: bytes(36),
-    t: orNull(complex),
-    members: keys(MAX_CELL_MEMBERS),
-    validators: keys(MAX_CELL_VALIDATORS),
-    revoked: keys(MAX_REVOKED_AT_ONCE),
-  }),
+  withOptional(
+    'generation',
+    whole(1),
+    record<Omit<Attestation, 'generation'>>({
+      mesh: cidBytes,
+      cell: cellName,
+      epoch: whole(),
+      index: whole(),
+      root: bytes(36),
+      t: orNull(complex),
+      members: keys(MAX_CELL_MEMBERS),
+      validators: keys(MAX_CELL_VALIDATORS),
+      revoked: keys(MAX_REVOKED_AT_ONCE),
+    }),
+  ),
 )
 
 /** ≤ 32 KiB: as it travels and stands in a block. */

@@ -14,6 +14,7 @@ export function applyAttestation(draft: Draft, bytes: Uint8Array, signatures: Si
   const { attestation } = opened
   const operator = draft.operator(attestation.cell)
   if (operator === undefined) return 'E_ATTESTATION_CELL'
+  if (attestation.generation !== operator.generation) return 'E_ATTESTATION_GENERATION'
   if (attestation.cell <= draft.lastAttested) return 'E_EPOCH_ORDER'
   if (attestation.epoch >= draft.height) return 'E_ATTESTATION_EPOCH'
   if (!isNewer(attestation, operator)) return 'E_ATTESTATION_STALE'

@@ -71,7 +71,9 @@ export function sealBlock(
 
 /** The fields of the next header that follow from the state before it. */
 export function expected(state: MeshState) {
+  const { recovery } = state
   return {
+    ...(recovery === undefined ? {} : { recovery: { height: recovery.height, after: recovery.after } }),
     v: 1,
     mesh: state.mesh,
     height: state.height + 1,
@@ -88,6 +90,8 @@ export function checkChain(state: MeshState, header: EpochHeader): string | unde
   if (!equalBytes(header.mesh, due.mesh)) return 'E_EPOCH_MESH'
   if (header.height !== due.height) return 'E_EPOCH_HEIGHT'
   if (!equalBytes(header.previous, due.previous)) return 'E_EPOCH_PREVIOUS'
+  if (header.recovery?.height !== due.recovery?.height || header.recovery?.after !== due.recovery?.after)
+    return 'E_EPOCH_PREVIOUS'
   if (!equalBytes(header.validators, due.validators)) return 'E_EPOCH_VALIDATORS'
   if (!equalBytes(header.nextValidators, due.nextValidators)) return 'E_EPOCH_NEXT_VALIDATORS'
   return equalBytes(header.state, due.state) ? undefined : 'E_EPOCH_STATE'

@@ -30,6 +30,12 @@ const operatorRemove = record<Extract<Change, { type: 'operator-remove' }>>({
   type: oneOf('operator-remove'),
   cell: cellName,
 })
+const cellGeneration = record<Extract<Change, { type: 'cell-generation' }>>({
+  type: oneOf('cell-generation'),
+  cell: cellName,
+  generation: whole(1),
+  members: keys(MAX_FIRST_MEMBERS),
+})
 const policySet = record<Extract<Change, { type: 'policy-set' }>>({
   type: oneOf('policy-set'),
   policy: readSomePolicy,
@@ -38,5 +44,6 @@ const policySet = record<Extract<Change, { type: 'policy-set' }>>({
 export const readChange: Read<Change> = (value) => {
   const type = (value as { type?: unknown } | null)?.type
   if (type === 'operator-set') return operatorSet(value)
+  if (type === 'cell-generation') return cellGeneration(value)
   return type === 'operator-remove' ? operatorRemove(value) : policySet(value)
 }

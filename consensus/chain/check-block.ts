@@ -43,7 +43,7 @@ export function timeAfter(state: MeshState, witnesses: readonly Witness[]): numb
 }
 
 function readPrecommits(state: MeshState, { precommits }: OpenedBlock): Witness[] | string {
-  if (state.height === 0) return precommits === null ? [] : 'E_EPOCH_PRECOMMITS'
+  if (state.lastValidators.length === 0) return precommits === null ? [] : 'E_EPOCH_PRECOMMITS'
   if (precommits === null) return 'E_EPOCH_PRECOMMITS'
   return witnessesOf(precommits, state.lastValidators, state.reporters.length) ?? 'E_EPOCH_EXTENSION'
 }

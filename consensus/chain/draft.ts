@@ -43,6 +43,11 @@ export class Draft {
     return this.revoked.some((each) => each.cell === cell && equalBytes(each.subject, key))
   }
 
+  /** Whether the key is free to be a member of this cell: no other cell has it, and it was not put out. */
+  mayBeMember(key: Uint8Array, cell: string): boolean {
+    return (this.ownerOf(key)?.cell ?? cell) === cell && !this.isOut(key) && !this.isRevoked(key, cell)
+  }
+
   putOut(key: Uint8Array): void {
     this.out = [...this.out, key].slice(-MAX_OUT)
   }

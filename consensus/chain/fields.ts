@@ -112,6 +112,19 @@ export function record<T extends object>(fields: { readonly [K in keyof T]-?: Re
   }
 }
 
+/** Adds a field that may be absent, so that a record without it has the same bytes as in earlier releases. */
+export function withOptional<T extends object, K extends string, V>(
+  name: K,
+  readField: Read<V>,
+  readRest: Read<T>,
+): Read<T & { readonly [P in K]?: V }> {
+  return (value) => {
+    if (!isMap(value) || !Object.hasOwn(value, name)) return readRest(value)
+    const { [name]: field, ...rest } = value
+    return { ...readRest(rest), [name]: readField(field) }
+  }
+}
+
 export const tuple =
   <T extends readonly unknown[]>(...reads: { readonly [K in keyof T]: Read<T[K]> }): Read<T> =>
   (value) =>

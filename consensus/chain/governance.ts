@@ -121,6 +121,7 @@ interface Changed {
 /** @returns what a change makes of the set and the policy, or the code of why it cannot */
 function changed(draft: Draft, change: Change, signatures: Signatures): Changed | string {
   if (change.type === 'policy-set') return changedPolicy(draft, change.policy)
+  if (change.type === 'cell-generation') return changedGeneration(draft, change, signatures)
   const operators =
     change.type === 'operator-set' ? setOperator(draft, change, signatures) : removeOperator(draft, change.cell)
   if (typeof operators === 'string') return operators
@@ -135,6 +136,22 @@ function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Cha
       ? operator
       : { ...operator, validators: operator.validators.slice(0, next.maxValidators) }
   return { operators: operators.map(fit), policy: next }
+}
+
+/** The weights stay as they are. The cell's last attestation is dropped, because its state may have gone back. */
+function changedGeneration(
+  draft: Draft,
+  { cell, generation, members }: Extract<Change, { type: 'cell-generation' }>,
+  { isKey }: Signatures,
+): Changed | string {
+  const known = draft.operator(cell)
+  if (known === undefined) return 'E_GOVERNANCE_CELL'
+  if (generation <= (known.generation ?? 0)) return 'E_GOVERNANCE_GENERATION'
+  if (members.length === 0) return 'E_GOVERNANCE_MEMBERS'
+  if (!members.every((key) => draft.mayBeMember(key, cell) && isKey(key))) return 'E_GOVERNANCE_KEY'
+  const validators = members.slice(0, draft.policy.maxValidators)
+  const operators = withOperator(draft.operators, { ...known, generation, members, validators, attested: undefined })
+  return problemOf(operators, SET_CODES) ?? { operators, policy: draft.policy }
 }
 
 function setOperator(

@@ -1,13 +1,13 @@
 import { CID } from 'multiformats/cid'
 import type { Codec } from '../../protocols/shared/codec.ts'
 import { cidOf } from './cid.ts'
-import { cidBytes, complex, defineCanonical, flag, key, link, record, refuse, whole } from './fields.ts'
+import { cidBytes, complex, defineCanonical, flag, key, link, record, refuse, whole, withOptional } from './fields.ts'
 import { MAX_HEADER_BYTES, MAX_ROUND, MAX_TOTAL_WEIGHT } from './limits.ts'
-import type { EpochDecision, EpochHeader } from './types.ts'
+import type { Break, EpochDecision, EpochHeader } from './types.ts'
 
 const power = whole(0, MAX_TOTAL_WEIGHT - 1)
 
-const read = record<EpochHeader>({
+const readRequired = record<Omit<EpochHeader, 'recovery'>>({
   v: (value) => (value === 1 ? 1 : refuse('of another version')),
   mesh: cidBytes,
   height: whole(1),
@@ -32,6 +32,8 @@ const read = record<EpochHeader>({
     totalWeight: power,
   }),
 })
+
+const read = withOptional('recovery', record<Break>({ height: whole(1), after: whole() }), readRequired)
 
 /** The lists are links, so that who pins a header pins its whole epoch, and no other. */
 function write(header: EpochHeader): unknown {

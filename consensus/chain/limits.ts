@@ -48,6 +48,9 @@ export const MAX_EVIDENCE = 16
 /** Older evidence is void, so that what was seen need not be kept for good. */
 export const EVIDENCE_HEIGHTS = 100_000
 
+/** Of the blocks that one signer of a recovery has precommitted, the last ones are named. */
+export const MAX_PRECOMMITTED = 4
+
 /** A Date's last instant, Unix ms. */
 export const MAX_TIME = 8.64e15
 export const MAX_ROUND = 2 ** 31 - 1

@@ -18,6 +18,7 @@ import {
   record,
   tuple,
   whole,
+  withOptional,
 } from './fields.ts'
 import {
   MAX_CELL_MEMBERS,
@@ -26,17 +27,18 @@ import {
   MAX_MOTIONS,
   MAX_OPERATORS,
   MAX_OUT,
+  MAX_PRECOMMITTED,
   MAX_REVOKED,
   MAX_STATE_BYTES,
   MAX_TOTAL_WEIGHT,
   MAX_VALIDATORS,
 } from './limits.ts'
 import { readSet, writeSet } from './set-codec.ts'
-import type { Attested, MeshState, Motion, Operator, Reporter, Revocation } from './types.ts'
+import type { Attested, MeshState, Motion, Operator, RecoveryRecord, Reporter, Revocation } from './types.ts'
 
 const attested = record<Attested>({ epoch: whole(), index: whole(), root: bytes(36), t: orNull(complex) })
 
-const operator = record<Operator>({
+const firstOperator = record<Omit<Operator, 'generation'>>({
   name: personName,
   cell: cellName,
   weight: whole(1, MAX_TOTAL_WEIGHT - 1),
@@ -44,6 +46,8 @@ const operator = record<Operator>({
   validators: keys(MAX_CELL_VALIDATORS),
   attested: orUndefined(attested),
 })
+
+const operator = withOptional('generation', whole(1), firstOperator)
 
 const motion = record<Motion>({
   id: bytes(32),
@@ -68,7 +72,14 @@ const revocation = (value: unknown): Revocation => {
   return { subject, cell, height }
 }
 
-const read = record<MeshState>({
+const recovery = record<RecoveryRecord>({
+  height: whole(1),
+  after: whole(),
+  removed: listOf(cellName, MAX_OPERATORS),
+  abandoned: listOf(cidBytes, MAX_VALIDATORS * MAX_PRECOMMITTED),
+})
+
+const readRequired = record<Omit<MeshState, 'recovery'>>({
   mesh: cidBytes,
   height: whole(),
   time: whole(),
@@ -83,6 +94,8 @@ const read = record<MeshState>({
   revoked: listOf(revocation, MAX_REVOKED),
   out: listOf(key, MAX_OUT),
 })
+
+const read = withOptional('recovery', recovery, readRequired)
 
 function write(state: MeshState): unknown {
   return {

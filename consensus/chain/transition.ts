@@ -32,16 +32,20 @@ export function transition(state: MeshState, sundry: Sundry, signatures: Signatu
 /** @returns the state after the epoch whose parts have been applied */
 export function settled(draft: Draft, header: { time: number; value: Uint8Array }): MeshState {
   const { before } = draft
+  const { recovery } = before
+  // The signers of a recovery epoch said nothing beside their signatures, so the next block carries nothing of them.
+  const isRecovery = recovery?.height === draft.height
   return {
+    ...(recovery === undefined ? {} : { recovery }),
     mesh: before.mesh,
     height: draft.height,
     time: header.time,
     head: header.value,
     operators: draft.operators,
-    lastValidators: before.validators,
+    lastValidators: isRecovery ? [] : before.validators,
     validators: before.nextValidators,
     nextValidators: draft.operators === before.operators ? before.nextValidators : setOf(draft),
-    reporters: reportersAfter(before),
+    reporters: isRecovery ? [] : reportersAfter(before),
     policy: draft.policy,
     motions: draft.motions,
     revoked: draft.revoked,

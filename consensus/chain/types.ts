@@ -15,6 +15,8 @@ export interface Operator {
   readonly validators: readonly Uint8Array[]
   /** what the cell last attested; undefined before it first did */
   readonly attested: Attested | undefined
+  /** The generation of the cell whose attestations count. It is absent for generation 0. */
+  readonly generation?: number
 }
 
 export interface Attested {
@@ -55,6 +57,13 @@ export type Change =
       readonly members: readonly Uint8Array[]
     }
   | { readonly type: 'operator-remove'; readonly cell: string }
+  /** The cell was recovered or restored: these members of its new generation replace the old ones. */
+  | {
+      readonly type: 'cell-generation'
+      readonly cell: string
+      readonly generation: number
+      readonly members: readonly Uint8Array[]
+    }
   | { readonly type: 'policy-set'; readonly policy: Partial<Policy> }
 
 /** A change that is being voted on. Its id is the sha-256 of the proposing command, 32 bytes. */
@@ -94,7 +103,7 @@ export interface MeshState {
   readonly head: Uint8Array
   /** in the order of their cells' names */
   readonly operators: readonly Operator[]
-  /** who decided `height`, and so signed the certificate in block `height + 1`; empty at height 0 */
+  /** who decided `height`, and so signed the certificate in block `height + 1`; empty at height 0 and after a recovery */
   readonly lastValidators: readonly Validator[]
   /** who decides `height + 1`, and `height + 2` */
   readonly validators: readonly Validator[]
@@ -106,6 +115,23 @@ export interface MeshState {
   readonly revoked: readonly Revocation[]
   /** keys that voted twice and are out for good */
   readonly out: readonly Uint8Array[]
+  /** The last recovery. It is absent in a chain that has had none. */
+  readonly recovery?: RecoveryRecord
+}
+
+/** Where a recovery broke the chain (adr/0002-recovery-of-a-halted-chain.md). The heights between the two are empty. */
+export interface Break {
+  /** The height of the recovery epoch. */
+  readonly height: number
+  /** The height of the last final epoch before it. */
+  readonly after: number
+}
+
+export interface RecoveryRecord extends Break {
+  /** The cells whose operators were removed, in order. */
+  readonly removed: readonly string[]
+  /** CIDs of the blocks that signers had precommitted after the last final epoch. They may be final at a lost node. */
+  readonly abandoned: readonly Uint8Array[]
 }
 
 export interface Reporter {
@@ -140,6 +166,8 @@ export interface EpochHeader {
   readonly t: ComplexQ30
   readonly median: ComplexQ30
   readonly decision: EpochDecision
+  /** The last recovery, which may be this epoch. It is absent in a chain that has had none. */
+  readonly recovery?: Break
 }
 
 /** Whether the mesh has collapsed, and the weights that this follows from. */
@@ -154,7 +182,7 @@ export interface EpochDecision {
 /** A whole epoch: what a proposal's parts carry. */
 export interface EpochBlock {
   readonly header: EpochHeader
-  /** extended commit of the epoch before; null at height 1 */
+  /** extended commit of the epoch before; null at height 1, in a recovery epoch and in the epoch after it */
   readonly precommits: CommitCertificate | null
   /** signed envelopes of `/kairos/phase/1`, by author and bytes in bytewise order */
   readonly reports: readonly Uint8Array[]
@@ -242,4 +270,6 @@ export interface Attestation {
   readonly validators: readonly Uint8Array[]
   /** keys revoked since the attestation before, at most 64 at once */
   readonly revoked: readonly Uint8Array[]
+  /** The generation of the cell. It is absent for generation 0. */
+  readonly generation?: number
 }

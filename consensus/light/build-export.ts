@@ -1,8 +1,9 @@
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { certificateCodec } from '../chain/certificate-codec.ts'
 import { cidOf } from '../chain/cid.ts'
 import { partsCodec } from '../chain/block-codec.ts'
+import type { Break } from '../chain/types.ts'
 import { equalBytes } from './bytes.ts'
 import { powerAmong, sum } from './certificate.ts'
 import { encodeExport, readHop, type HopBytes } from './file.ts'
@@ -15,6 +16,8 @@ import { encodeCertificate, encodeSet, readHeader, readSet } from './wire.ts'
 export interface ExportChain {
   /** canonical bytes */
   readonly genesis: Uint8Array
+  /** The recoveries that are known here, oldest first. Their epochs are kept for ever. */
+  readonly recoveries?: readonly Break[]
   /** encoded block and certificate of a final epoch; undefined when it is not kept */
   epoch(height: number): Promise<{ readonly block: Uint8Array; readonly certificate: Uint8Array } | undefined>
   /** encoded validator set with this CID; undefined when it is not kept */
@@ -64,13 +67,42 @@ export async function buildExport(chain: ExportChain, height: number, from = 0):
 async function pathTo(chain: ExportChain, target: Hop, from: number): Promise<Hop[]> {
   const path: Hop[] = []
   let stand: Stand = { height: 0, next: readSet(encodeSet(foundingSet(readGenesis(chain.genesis).operators))) }
+  const ahead = (chain.recoveries ?? []).filter(({ height }) => from < height && height <= target.height)
   if (from > 0) {
-    const checkpoint = await hopAt(chain, from)
+    // The reader may have an epoch that a recovery has skipped, or one that is no longer kept before a recovery.
+    const checkpoint = (await hopAt(chain, from)) ?? (ahead[0] && (await hopAt(chain, ahead[0].height)))
+    if (checkpoint?.height === target.height) return []
     if (checkpoint === undefined || from > target.height) throw notKept(`no epoch ${from} is kept here before it`)
     path.push(checkpoint)
     stand = checkpoint
   }
-  while (!reaches(stand, target)) {
+  for (const { height, after } of ahead) {
+    if (height <= stand.height) continue
+    path.push(...(await approach(chain, stand, after)))
+    if (height === target.height) return path
+    const recovery = await hopAt(chain, height)
+    if (recovery === undefined) throw notKept(`the recovery epoch ${height} is not kept here`)
+    path.push(recovery)
+    stand = recovery
+  }
+  return [...path, ...(await between(chain, stand, target))]
+}
+
+/** The path to the last final epoch before a recovery, whose validators the recovery is compared with; empty if it is not kept. */
+async function approach(chain: ExportChain, stand: Stand, height: number): Promise<Hop[]> {
+  const last = height > stand.height ? await hopAt(chain, height) : undefined
+  if (last === undefined) return []
+  try {
+    return [...(await between(chain, stand, last)), last]
+  } catch (error) {
+    if (codeOf(error) === 'E_LIGHT_NOT_KEPT') return []
+    throw error
+  }
+}
+
+async function between(chain: ExportChain, start: Stand, target: Hop): Promise<Hop[]> {
+  const path: Hop[] = []
+  for (let stand = start; !reaches(stand, target);) {
     const farthest = await farthestFrom(chain, stand, target.height)
     if (farthest === undefined)
       throw notKept(`no epochs are kept here that lead from ${stand.height} to ${target.height}`)

@@ -3,6 +3,7 @@ import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import type { EpochHeader } from '../chain/types.ts'
 import { equalBytes } from './bytes.ts'
 import { powerAmong, sum, verifyCertificate, type Signed } from './certificate.ts'
+import { isRecovery, requireSigners } from './recovery.ts'
 import type { Verifier } from './strict.ts'
 import { cidText } from './text.ts'
 
@@ -22,6 +23,8 @@ export interface Trusted {
   readonly cid: Uint8Array
   /** who decides `height + 1` */
   readonly next: ValidatorSet
+  /** The height of the last recovery up to it, if there was one. */
+  readonly recovered?: number | undefined
 }
 
 /** An epoch that trust is to reach. */
@@ -52,7 +55,8 @@ export const MAX_CLOCK_AHEAD_MS = 10_000
  * one honest validator of it) and more than 2/3 of the target's own set have signed the target (docs/consensus.md,
  * "What a stranger can verify"). The next epoch must have the very set that the trusted one names.
  *
- * @throws {CodedError} E_LIGHT_MESH | E_LIGHT_CHAIN | E_LIGHT_CLOCK | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP
+ * @throws {CodedError} E_LIGHT_MESH | E_LIGHT_CHAIN | E_LIGHT_CLOCK | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP |
+ *   E_LIGHT_RECOVERY
  */
 export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy): Signed {
   const { header } = target
@@ -61,6 +65,14 @@ export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy
     throw broken(header.height, `it does not come after epoch ${trusted.height}, in height and in time`)
   }
   if (!equalBytes(header.mesh, trusted.mesh)) throw foreign(header.mesh, trusted.mesh)
+  if (isRecovery(header)) {
+    const signed = verifyTarget(target, policy)
+    requireSigners(trusted.next.validators, target, signed)
+    return signed
+  }
+  if (header.recovery?.height !== trusted.recovered) {
+    throw broken(header.height, `a recovery lies between it and epoch ${trusted.height}, and the path does not show it`)
+  }
   const isNext = header.height === trusted.height + 1
   if (isNext && !equalBytes(header.previous, trusted.cid)) {
     throw broken(header.height, `it does not follow on epoch ${trusted.height} as that is known`)

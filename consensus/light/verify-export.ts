@@ -3,9 +3,10 @@ import { cidOf } from '../chain/cid.ts'
 import type { EpochHeader } from '../chain/types.ts'
 import { equalBytes } from './bytes.ts'
 import type { Signed } from './certificate.ts'
-import { decodeExport, readEpoch, readHop, type ExportBytes, type HopBytes } from './file.ts'
+import { decodeExport, readEpoch, readHop, type ExportBytes } from './file.ts'
 import { readGenesis, type LightGenesis } from './genesis.ts'
 import { foundingSet } from './powers.ts'
+import { isRecovery, unaccepted, type VerifiedRecovery } from './recovery.ts'
 import {
   DEFAULT_TRUSTING_MS,
   foreign,
@@ -26,6 +27,8 @@ export interface ExportTrust {
   readonly mesh?: Uint8Array | undefined
   /** a recent epoch that somebody trusted vouches for; trust begins there and not at the genesis */
   readonly checkpoint?: Checkpoint | undefined
+  /** Checkpoints of recoveries that the reader accepts. Trust begins at the last one that the file passes. */
+  readonly recoveries?: readonly Checkpoint[] | undefined
   /** Unix ms */
   readonly now: number
   /** of the mesh's policy; 14 days, as a genesis has it, unless told */
@@ -41,6 +44,8 @@ export interface VerifiedExport extends Signed {
   readonly mesh: Uint8Array
   /** heights over which trust went: from the genesis (0) or the checkpoint to the epoch */
   readonly path: readonly number[]
+  /** The breaks on that path, and the last one before it, oldest first. Empty for a chain that was never recovered. */
+  readonly recoveries: readonly VerifiedRecovery[]
   /** of the header */
   readonly cid: Uint8Array
   readonly header: EpochHeader
@@ -52,7 +57,8 @@ export interface VerifiedExport extends Signed {
  * Verifies an exported epoch by what the reader trusts. Nothing in the file is believed for being there.
  *
  * @throws {CodedError} E_LIGHT_FILE: it is no exported epoch. Else it proves nothing: E_LIGHT_UNTRUSTED | E_LIGHT_MESH |
- *   E_LIGHT_CHECKPOINT | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CLOCK | E_LIGHT_CHAIN | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP
+ *   E_LIGHT_CHECKPOINT | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CLOCK | E_LIGHT_CHAIN | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP |
+ *   E_LIGHT_RECOVERY
  */
 export function verifyExport(bytes: Uint8Array, trust: ExportTrust): VerifiedExport {
   const content = decodeExport(bytes)
@@ -66,43 +72,67 @@ export function verifyExport(bytes: Uint8Array, trust: ExportTrust): VerifiedExp
     trustingMs: trust.trustingMs ?? DEFAULT_TRUSTING_MS,
     verify: trust.verify ?? verifyStrict,
   }
-  const walk = trust.checkpoint === undefined ? fromGenesis : fromCheckpoint(trust.checkpoint)
-  const { signed, path } = walk({ mesh, genesis, path: content.path }, target, policy)
+  const hops = content.path.map(readHop)
+  const checkpoint = checkpointOf(trust, [...hops, target])
+  const walk = checkpoint === undefined ? fromGenesis : fromCheckpoint(checkpoint)
+  const { signed, path, passed } = walk({ mesh, genesis, hops }, target, policy)
   const { cid, header } = target
-  const kind = trust.checkpoint === undefined ? 'genesis' : 'checkpoint'
-  return { trust: kind, name: genesis.name, mesh, path, cid, header, content, ...signed }
+  const kind = checkpoint === undefined ? 'genesis' : 'checkpoint'
+  const recoveries = recoveriesOn([...passed, target], checkpoint)
+  return { trust: kind, name: genesis.name, mesh, path, recoveries, cid, header, content, ...signed }
+}
+
+/** The reader's checkpoint, or a later recovery in the file that the reader accepts. */
+function checkpointOf({ checkpoint, recoveries = [] }: ExportTrust, epochs: readonly Target[]): Checkpoint | undefined {
+  const isInFile = ({ height, cid }: Checkpoint): boolean =>
+    epochs.some((epoch) => epoch.header.height === height && equalBytes(epoch.cid, cid))
+  const later = recoveries.filter((one) => one.height > (checkpoint?.height ?? 0) && isInFile(one))
+  return later.toSorted((a, b) => a.height - b.height).at(-1) ?? checkpoint
+}
+
+function recoveriesOn(passed: readonly Target[], checkpoint: Checkpoint | undefined): VerifiedRecovery[] {
+  return passed.flatMap(({ header, cid }): VerifiedRecovery[] => {
+    const isRoot = header.height === checkpoint?.height
+    if (header.recovery === undefined || !(isRoot || isRecovery(header))) return []
+    const acceptedBy = isRoot ? 'checkpoint' : 'signers'
+    return [{ ...header.recovery, cid: isRecovery(header) ? cid : undefined, acceptedBy }]
+  })
 }
 
 interface Walk {
   readonly signed: Signed
   readonly path: readonly number[]
+  /** The epochs of the file's path that were verified or trusted. */
+  readonly passed: readonly Hop[]
 }
 
 /** What a file says besides its epoch. */
 interface Way {
   readonly mesh: Uint8Array
   readonly genesis: LightGenesis
-  readonly path: readonly HopBytes[]
+  readonly hops: readonly Hop[]
 }
 
-function fromGenesis({ mesh, genesis, path }: Way, target: Target, policy: TrustPolicy): Walk {
+function fromGenesis({ mesh, genesis, hops }: Way, target: Target, policy: TrustPolicy): Walk {
   const next = readSet(encodeSet(foundingSet(genesis.operators)))
-  return along({ mesh, height: 0, time: genesis.created, cid: mesh, next }, path.map(readHop), target, policy)
+  return along({ mesh, height: 0, time: genesis.created, cid: mesh, next }, hops, target, policy)
 }
 
 /** The file's path may begin before the checkpoint: what lies before it is not asked. */
 function fromCheckpoint(checkpoint: Checkpoint) {
-  return ({ mesh, path }: Way, target: Target, policy: TrustPolicy): Walk => {
+  return ({ mesh, hops }: Way, target: Target, policy: TrustPolicy): Walk => {
     if (!equalBytes(target.header.mesh, mesh)) throw foreign(target.header.mesh, mesh)
     if (target.header.height === checkpoint.height) {
       requireSame(checkpoint, target.cid)
-      return { signed: verifyTarget(target, policy), path: [checkpoint.height] }
+      return { signed: verifyTarget(target, policy), path: [checkpoint.height], passed: [] }
     }
-    const hops = path.map(readHop)
     const at = hops.findIndex(({ header }) => header.height === checkpoint.height)
+    const first = hops[0] ?? target
+    if (at < 0 && isRecovery(first.header) && first.header.height > checkpoint.height)
+      throw unaccepted(first, `no path leads there from the checkpoint ${checkpoint.height}`)
     if (at < 0) throw notPassed(checkpoint, target.header.height)
     requireSame(checkpoint, hops[at]!.cid)
-    return along(trustedFrom(hops[at]!), hops.slice(at + 1), target, policy)
+    return { ...along(trustedFrom(hops[at]!), hops.slice(at + 1), target, policy), passed: hops.slice(at) }
   }
 }
 
@@ -116,12 +146,12 @@ function along(root: Trusted, hops: readonly Hop[], target: Target, policy: Trus
     trusted = trustedFrom(hop)
     path.push(trusted.height)
   }
-  return { signed: verifySkip(trusted, target, policy), path: [...path, target.header.height] }
+  return { signed: verifySkip(trusted, target, policy), path: [...path, target.header.height], passed: hops }
 }
 
 /** What a verified epoch, or a checkpoint, is to the next. */
-export function trustedFrom({ header: { mesh, height, time }, cid, next }: Hop): Trusted {
-  return { mesh, height, time, cid, next }
+export function trustedFrom({ header: { mesh, height, time, recovery }, cid, next }: Hop): Trusted {
+  return { mesh, height, time, cid, next, recovered: recovery?.height }
 }
 
 function requireSame(checkpoint: Checkpoint, cid: Uint8Array): void {

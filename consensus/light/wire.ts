@@ -1,6 +1,6 @@
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import { cidOf } from '../chain/cid.ts'
-import type { ComplexQ30, EpochDecision, EpochHeader } from '../chain/types.ts'
+import type { Break, ComplexQ30, EpochDecision, EpochHeader } from '../chain/types.ts'
 import { compareBytes } from './bytes.ts'
 import { encode, type Data } from './cbor.ts'
 import {
@@ -28,9 +28,12 @@ const SET: Limits = { maxBytes: 4096, maxItems: 3 * MAX_VALIDATORS + 1 }
 const CERTIFICATE: Limits = { maxBytes: 8192, maxItems: 3 * MAX_VALIDATORS + 5 }
 
 export function readHeader(bytes: Uint8Array): EpochHeader {
-  const { v, height, round, time, proposer, t, median, decision, ...cids } = fieldsOf(
+  const fields = decodeWithin('a header', bytes, HEADER)
+  const hasRecovery = fields instanceof Map && fields.has('recovery')
+  const { v, height, round, time, proposer, t, median, decision, recovery, ...cids } = fieldsOf(
     'a header',
-    decodeWithin('a header', bytes, HEADER),
+    fields,
+    ...(hasRecovery ? (['recovery'] as const) : []),
     ...(['v', 'mesh', 'height', 'round', 'time', 'proposer', 'previous', 'validators', 'nextValidators'] as const),
     ...(['state', 'precommits', 'reports', 'attestations', 'governance', 'evidence'] as const),
     ...(['t', 'median', 'decision'] as const),
@@ -56,7 +59,13 @@ export function readHeader(bytes: Uint8Array): EpochHeader {
     t: complexOf(t),
     median: complexOf(median),
     decision: decisionOf(decision),
+    ...(hasRecovery ? { recovery: breakOf(recovery) } : {}),
   }
+}
+
+function breakOf(value: Data): Break {
+  const { height, after } = fieldsOf('a recovery', value, 'height', 'after')
+  return { height: wholeOf('its height', height, 1), after: wholeOf('the epoch before it', after) }
 }
 
 function complexOf(value: Data): ComplexQ30 {

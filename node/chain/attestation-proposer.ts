@@ -14,6 +14,7 @@ import {
 import { equalBytes, compareBytes } from '../../consensus/light/bytes.ts'
 import {
   attestedOf,
+  generationOf,
   memberOf,
   revocationOf,
   revocations,
@@ -152,14 +153,14 @@ function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): b
 }
 
 /** What a cell attests beside its state and its T. */
-export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked'>
+export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation'>
 
 /**
  * The attestation of a cell at one entry of its log, for the epoch that the entry names: the same on every member.
  *
  * @param mark - the state with just that entry applied
  * @param state - the mesh's, after that epoch
- * @returns undefined where the cell has no operator on the chain, or no member to name
+ * @returns undefined where the chain does not have this generation of the cell, or the cell has no member to name
  */
 export function attestationOf(cell: string, { tree, index }: Mark, state: MeshState): Attestation | undefined {
   const attested = attestedOf(tree)
@@ -176,7 +177,8 @@ export function operatorOf(cell: string, { operators }: Pick<MeshState, 'operato
 /** @returns undefined as {@link attestationOf} */
 export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts | undefined {
   const operator = operatorOf(cell, state)
-  if (operator === undefined) return undefined
+  const generation = generationOf(tree)?.number
+  if (operator === undefined || operator.generation !== generation) return undefined
   const others = state.operators.filter((one) => one !== operator)
   const known = state.revoked.filter((one) => one.cell === cell).map(({ subject }) => hex(subject))
   // One key that the chain refuses, or one too many, and it refuses the whole attestation.
@@ -186,6 +188,7 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   if (kept.length === 0) return undefined
   const room = MAX_VALIDATORS - others.reduce((sum, { validators }) => sum + validators.length, 0)
   return {
+    ...(generation === undefined ? {} : { generation }),
     members: keysOf(kept),
     validators: keysOf(kept.slice(0, Math.min(room, state.policy.maxValidators, mostOf(kept.length, others.length)))),
     revoked: revokedOf(tree, new Set(known), Math.floor(MAX_REVOKED / state.operators.length)),

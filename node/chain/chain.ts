@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Database } from '../storage/database.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
+import { Gaps } from './gaps.ts'
 import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './store-head.ts'
 
 const count = z.int().min(0)
@@ -48,6 +49,7 @@ export const STATE_EVERY = 256
 const FORGOTTEN_PER_BATCH = 64
 /** Heights before the head whose rows are looked for at the start. */
 const PROVEN_AT_START = 4096
+const HEIGHT_BYTES = 8
 /** Of the newest epochs, kept in memory. */
 const MAX_RECENT_EPOCHS = 64
 const MAX_RECENT_BYTES = 8_388_608
@@ -57,6 +59,8 @@ export interface FinalRow extends StoredEpoch {
   height: number
   /** encoded, after it */
   state: Uint8Array
+  /** The signed statement of a recovery epoch, which may skip heights. */
+  recovery?: Uint8Array
 }
 
 /** An encoded validator set. */
@@ -89,6 +93,9 @@ export class ChainStore {
   readonly #heights: Sublevel
   /** CID to validator set. All are kept: the way from the genesis to the last epoch may need an old one. */
   readonly #sets: Sublevel
+  /** By height: the height that this store had before a recovery, then its statement. All are kept, for exports and for joiners. */
+  readonly #recoveries: Sublevel
+  #gaps = new Gaps()
   /** CID to block, of the height that is being decided. */
   readonly #proposals: Sublevel
   /** Keys of `#proposals`: to list them there, LevelDB would pass the deleted one of each earlier epoch. */
@@ -114,6 +121,7 @@ export class ChainStore {
     this.#values = database.sublevel('mesh-values')
     this.#heights = database.sublevel('mesh-heights')
     this.#sets = database.sublevel('mesh-sets')
+    this.#recoveries = database.sublevel('mesh-recoveries')
     this.#proposals = database.sublevel('mesh-proposals')
   }
 
@@ -126,6 +134,17 @@ export class ChainStore {
 
   get head(): ChainHead {
     return this.#head
+  }
+
+  get gaps(): Gaps {
+    return this.#gaps
+  }
+
+  /** The signed statements of the recoveries that this node has followed, oldest first. */
+  async recoveries(): Promise<Uint8Array[]> {
+    const found: Uint8Array[] = []
+    for await (const [, row] of this.#recoveries.entries()) found.push(row.subarray(HEIGHT_BYTES))
+    return found
   }
 
   /** Of the head; undefined at height 0. */
@@ -182,17 +201,20 @@ export class ChainStore {
   }
 
   async #commit(epochs: readonly FinalRow[], sets: readonly StoredSet[]): Promise<void> {
-    for (const [at, { height }] of epochs.entries()) {
-      const due = this.#head.height + 1 + at
-      if (height !== due) throw outOfOrder(`epoch ${height} after ${due - 1}`)
+    let [last, gaps] = [this.#head.height, this.#gaps]
+    for (const { height, recovery } of epochs) {
+      const isInOrder = recovery === undefined ? height === last + 1 : height > last && epochs.length === 1
+      if (!isInOrder) throw outOfOrder(`epoch ${height} after ${last}`)
+      if (recovery !== undefined) gaps = gaps.with({ after: last, height })
+      last = height
     }
     const { keep } = this.#init
     const { height, value } = epochs.at(-1)!
-    const oldest = keep === 0 ? this.#head.oldest : Math.max(this.#head.oldest, height - keep + 1)
+    const oldest = keep === 0 ? this.#head.oldest : Math.max(this.#head.oldest, gaps.back(height, keep - 1))
     const end = Math.min(oldest, this.#head.oldest + FORGOTTEN_PER_BATCH, this.#head.height + 1)
     const gone = await this.#gone(end)
-    if (epochs.length > 1) gone.states.push(...oldStateAt(this.#head.height))
-    await this.#write({ ...this.#head, height, value, oldest: end }, epochs, sets, gone)
+    if (height > this.#head.height + 1) gone.states.push(...oldStateAt(this.#head.height))
+    await this.#write({ ...this.#head, height, value, oldest: gaps.atOrAfter(end) }, epochs, sets, gone, gaps)
   }
 
   /**
@@ -207,7 +229,7 @@ export class ChainStore {
     const gone = await this.#gone(this.#head.height + 1)
     gone.states.push(...removalsOf([this.#head.height - 1, this.#head.height]))
     this.#recent.clear()
-    await this.#write(head, [epoch], sets, gone)
+    await this.#write(head, [epoch], sets, gone, this.#gaps)
   }
 
   /** Writes the head once more, so that damage of the last epoch's record shows: a later record follows it. */
@@ -218,12 +240,21 @@ export class ChainStore {
     await this.#store.meta.batch(this.#store.writes(this.#head))
   }
 
-  async #write(head: ChainHead, epochs: readonly FinalRow[], sets: readonly StoredSet[], gone: Gone): Promise<void> {
+  async #write(
+    head: ChainHead,
+    epochs: readonly FinalRow[],
+    sets: readonly StoredSet[],
+    gone: Gone,
+    gaps: Gaps,
+  ): Promise<void> {
     const next = { ...head, sequence: this.#head.sequence + 1 }
     const before = await this.#trimmed(epochs[0]!.height - 1, head)
     const certificates = [...before, ...epochs]
     const states = epochs.filter(({ height }) => height >= head.height - 1 || height % STATE_EVERY === 0)
     const { rows } = gone
+    const recoveries = epochs.flatMap(({ height, recovery }) =>
+      recovery === undefined ? [] : [byHeight(height, Buffer.concat([heightKey(this.#head.height), recovery]))],
+    )
     await this.#init.database.batch([
       { sublevel: this.#blocks, writes: [...rows, ...epochs.map(({ height, block }) => byHeight(height, block))] },
       {
@@ -240,10 +271,12 @@ export class ChainStore {
         writes: [...rows, ...gone.states, ...states.map(({ height, state }) => byHeight(height, state))],
       },
       { sublevel: this.#sets, writes: sets.map(({ cid, bytes }) => putOf(cid, bytes)) },
+      { sublevel: this.#recoveries, writes: recoveries },
       { sublevel: this.#proposals, writes: gone.proposals },
       { sublevel: this.#store.meta, writes: this.#store.writes(next) },
     ])
     this.#head = next
+    this.#gaps = gaps
     for (const { height, value, block, certificate } of certificates) {
       this.#recent.put(height, { value, block, certificate })
     }
@@ -258,7 +291,7 @@ export class ChainStore {
   /** Rows before `end`, and the proposals of the height that is decided now. */
   async #gone(end: number): Promise<Gone> {
     const gone: Gone = { rows: [], heights: [], states: [], proposals: [] }
-    for (let height = this.#head.oldest; height < end; height++) {
+    for (let height = this.#head.oldest; height < end; height = this.#gaps.atOrAfter(height + 1)) {
       const value = await this.#values.get(heightKey(height))
       gone.rows.push(...removalsOf([height]))
       if (value !== undefined) gone.heights.push({ type: 'del', key: value })
@@ -273,6 +306,8 @@ export class ChainStore {
     if (found !== undefined) {
       this.#head = found
       for await (const key of this.#proposals.keys()) this.#proposed.push(key)
+      for await (const [key, row] of this.#recoveries.entries())
+        this.#gaps = this.#gaps.with({ after: heightOfKey(row), height: heightOfKey(key) })
       return proveChain(this, this.#values)
     }
     for (const rows of [this.#blocks, this.#values, this.#heights, this.#states]) {
@@ -330,9 +365,10 @@ async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
     throw damagedChain(`epoch ${height} is ${CID.decode(epoch.value)}, ${CID.decode(value)} was written`)
   }
   if ((await kept.heightOf(value)) !== height) throw damagedChain(`the head ${CID.decode(value)} has no height`)
-  let expected = Math.max(oldest, height - PROVEN_AT_START)
+  let expected = Math.max(oldest, kept.gaps.back(height, PROVEN_AT_START))
   for await (const key of values.keys({ gte: heightKey(expected) })) {
-    if (heightOfKey(key) !== expected++) throw damagedChain(`there is no epoch ${expected - 1}`)
+    if (heightOfKey(key) !== expected) throw damagedChain(`there is no epoch ${expected}`)
+    expected = kept.gaps.atOrAfter(expected + 1)
   }
   if (expected !== height + 1) throw damagedChain(`it ends at epoch ${expected - 1}, ${height} was written`)
 }

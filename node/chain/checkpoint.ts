@@ -16,7 +16,7 @@ import {
 } from '../../consensus/chain/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import { cidText, type Checkpoint } from '../../consensus/light/text.ts'
-import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { SyncClient, SyncEpoch } from '../../protocols/sync/index.ts'
 import type { ChainStore, StoredEpoch } from './chain.ts'
 
@@ -36,6 +36,8 @@ export interface FetchCheckpointInit {
   verify: Verify
   /** Why it takes so long. */
   onProblem: (problem: CodedError) => void
+  /** The peer says that a recovery is at that height, or has skipped it. */
+  onRecovered?: (peer: PeerId) => void
   signal: AbortSignal
 }
 
@@ -55,6 +57,7 @@ export async function fetchCheckpoint(init: FetchCheckpointInit): Promise<Beginn
         return await fetchFrom(peer, init)
       } catch (error) {
         if (signal.aborted) return undefined
+        if (codeOf(error) === 'E_SYNC_RECOVERED') init.onRecovered?.(peer)
         onProblem(notThere(init.checkpoint, error))
       }
     }

@@ -51,7 +51,8 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be away')
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total) return warning('record quorum', message, 'start it, or see with kairos peers why not')
-  const remedy = 'start validators: epochs need more than two thirds of the power; nothing is lost meanwhile'
+  const remedy =
+    'start validators: epochs need more than two thirds of the power; nothing is lost meanwhile; if they are gone for good, see kairos chain recover'
   return bad('record quorum', `no quorum of validators: ${message}`, remedy)
 }
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { open } from 'node:fs/promises'
+import { recoveryText } from '../../consensus/light/recovery.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from './routes.ts'
 import type { EpochRow } from './schemas.ts'
@@ -139,7 +140,9 @@ export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
   const { readMembership } = await import('../membership/files.ts')
   const { resolvePaths } = await import('../config/paths.ts')
   const own = await readMembership(resolvePaths({ path: io.flags.path, env: io.env }))
-  return { mesh: own && parseCid(meshIdOf(own.genesis)), checkpoint: undefined }
+  const { acceptedRecoveries } = await import('./recovery/accepted.ts')
+  const recoveries = own && (await acceptedRecoveries(io))
+  return { mesh: own && parseCid(meshIdOf(own.genesis)), checkpoint: undefined, recoveries }
 }
 
 /** `HEIGHT:CID` as it is read. */
@@ -172,6 +175,7 @@ function verifiedText(verified: VerifiedEpoch, width: number | undefined): strin
       ['valid', 'yes'],
       ['trusted', trustedText(verified)],
       ['way', wayText(trust, path)],
+      ...verified.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
       [
         'recomputed',
         recomputed

@@ -74,6 +74,7 @@ function registerMove(validators: Command, io: Io): void {
   examples(move, 'kairos validators move remove-operator delta')
   registerOperator(move, io)
   registerRemove(move, io)
+  registerGeneration(move, io)
   registerPolicy(move, io)
 }
 
@@ -101,6 +102,22 @@ function registerRemove(move: Command, io: Io): void {
     move.command('remove-operator <cell>').description('an operator goes, with its vote and its weight'),
   ).action((cell: string, when: When) => send(io, { type: 'operator-remove', cell }, when))
   examples(command, 'kairos validators move remove-operator delta --effective-at 90000')
+}
+
+function registerGeneration(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('generation')
+      .argument('<cell>', 'the cell that was recovered or restored')
+      .argument('<number>', 'its new generation, as `kairos chain status` on that cell shows it', countArgument(1))
+      .description(
+        'accept the new generation of a cell, so that its attestations count and those of the old one do not',
+      )
+      .requiredOption('--member <peers...>', 'peer ids of its full nodes, or names where they are known'),
+  ).action((cell: string, generation: number, { member, ...when }: When & { member: string[] }) =>
+    send(io, { type: 'cell-generation', cell, generation, members: member }, when),
+  )
+  examples(command, `kairos validators move generation delta 1 --member ${PEER}`)
 }
 
 function registerPolicy(move: Command, io: Io): void {

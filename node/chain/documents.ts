@@ -11,8 +11,9 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { dequantise } from '../coherence/global/quantise.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import type { MotionRow } from './types.ts'
-import type { Named } from './peer-names.ts'
+import { peerIdOf, type Named } from './peer-names.ts'
 import type { ChainHead } from './chain.ts'
+import { wayOut } from './recovery/problems.ts'
 import type { ChainCounters } from './counters.ts'
 
 /** What this node knows of the keys on the chain. */
@@ -55,6 +56,7 @@ export function epochDocument(final: FinalEpoch, validators: readonly Validator[
     ...epochRow(final, naming),
     previous: cidText(header.previous),
     state: cidText(header.state),
+    ...(header.recovery === undefined ? {} : { recovery: { ...header.recovery } }),
     median: complexOf(header.median),
     decision: { collapsed, agreeing: part(agreeingWeight), reporting: part(reportingWeight) },
     validators: { cid: cidText(header.validators), nextCid: cidText(header.nextValidators) },
@@ -185,6 +187,8 @@ export function changeText(change: Change): string {
     }
     case 'operator-remove':
       return `the operator of cell ${change.cell} leaves the chain`
+    case 'cell-generation':
+      return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
     case 'policy-set':
       return `policy: ${Object.entries(change.policy)
         .map(([key, value]) => `${key} ${value}`)
@@ -252,12 +256,13 @@ export function lastOf({ block }: FinalEpoch): Pick<ChainSummary, 't' | 'collaps
   return { t: complexOf(t), collapsed: decision.collapsed }
 }
 
-function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {
+export function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }
 
 /** Why nothing can become final as far as this validator sees; undefined when enough of the others are connected. */
-export function missingQuorum({ validators }: MeshState, naming: Naming): CodedError | undefined {
+export function missingQuorum(state: MeshState, naming: Naming): CodedError | undefined {
+  const { validators } = state
   const powerOf = (of: MeshState['validators']): number => of.reduce((sum, { power }) => sum + power, 0)
   const absent = validators.filter(({ key }) => !naming.isConnected(key))
   const total = powerOf(validators)
@@ -265,6 +270,6 @@ export function missingQuorum({ validators }: MeshState, naming: Naming): CodedE
   const names = absent.map(({ key }) => naming.named(key).name).join(', ')
   const are = absent.length === 1 ? 'is' : 'are'
   return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
-    hint: 'start them, or see with kairos peers why not: more than two thirds of the power must be there',
+    hint: `start them, or see with kairos peers why not: more than two thirds of the power must be there; ${wayOut(state, naming)}`,
   })
 }

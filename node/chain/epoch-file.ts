@@ -2,7 +2,14 @@ import { checkBlock, openBlock, stateCodec, type FinalEpoch, type MeshState } fr
 import { genesisState } from '../../consensus/chain/genesis-state.ts'
 import { certificateCodec } from '../../consensus/chain/certificate-codec.ts'
 import { readSet } from '../../consensus/light/wire.ts'
-import { cidText, verifyExport, type ExportTrust, type VerifiedExport } from '../../consensus/light/index.ts'
+import {
+  cidText,
+  recoveryRow,
+  verifyExport,
+  type RecoveryRow,
+  type ExportTrust,
+  type VerifiedExport,
+} from '../../consensus/light/index.ts'
 import { genesisCodec } from '../../protocols/admission/codec.ts'
 import type { Genesis } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
@@ -20,6 +27,8 @@ export interface VerifiedEpoch {
   checkpoint: { height: number; cid: string } | null
   /** heights over which trust went; 0 is the genesis */
   path: number[]
+  /** The breaks of the chain on that way, and the last one before it. */
+  recoveries: RecoveryRow[]
   /** whether all in the block was recomputed from the state before it and its reports; else the signers' word stands for it */
   recomputed: boolean
   epoch: EpochDocument
@@ -40,12 +49,14 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
   const code = state && checkBlock(state, block, createEpochPorts(mesh))
   if (code !== undefined) throw wrong(header.height, code)
   const final: FinalEpoch = { block, certificate: certificateCodec.decode(content.certificate) }
-  const { checkpoint } = trust
+  const root = verified.recoveries.find(({ height, cid }) => height === path[0] && cid !== undefined)
+  const checkpoint = root === undefined ? trust.checkpoint : { height: root.height, cid: root.cid! }
   return {
     trust: verified.trust,
     mesh: { id: cidText(mesh), name: verified.name },
     checkpoint: checkpoint === undefined ? null : { height: checkpoint.height, cid: cidText(checkpoint.cid) },
     path: [...path],
+    recoveries: verified.recoveries.map(recoveryRow),
     recomputed: state !== undefined,
     epoch: epochDocument(final, readSet(content.validators).validators, namesIn(genesis)),
   }

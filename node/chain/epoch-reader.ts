@@ -1,6 +1,7 @@
 import {
   genesisState,
   applyBlock,
+  certificateCodec,
   openBlock,
   stateCodec,
   type FinalEpoch,
@@ -38,9 +39,14 @@ export class EpochReader {
   async *rows({ from, limit }: { from?: number; limit: number }): AsyncGenerator<EpochRow> {
     const { record, naming } = this.#init
     const { height: last, oldest } = record.chain.head
-    const step = from === undefined ? -1 : 1
-    let height = from === undefined ? last : Math.max(from, oldest)
-    for (let left = limit; left > 0 && height >= oldest && height <= record.state.height; left--, height += step) {
+    const { gaps } = record.chain
+    const next = (at: number): number => (from === undefined ? gaps.atOrBefore(at - 1) : gaps.atOrAfter(at + 1))
+    let height = from === undefined ? last : gaps.atOrAfter(Math.max(from, oldest))
+    for (
+      let left = limit;
+      left > 0 && height >= oldest && height <= record.state.height;
+      left--, height = next(height)
+    ) {
       const final = await record.final(height)
       // What was kept a moment ago may have made room since.
       if (final !== undefined) yield epochRow(final, naming)
@@ -95,6 +101,18 @@ export class EpochReader {
     const final = await record.final(wanted)
     if (final !== undefined) return final
     const { oldest, height: last } = record.chain.head
+    const recovered = record.chain.gaps.atOrAfter(wanted)
+    if (
+      recovered !== wanted &&
+      record.recoveries.some(({ statement }) => statement.record.after < wanted && wanted < statement.record.height)
+    )
+      throw new CodedError(
+        'E_EPOCH_UNKNOWN',
+        `there is no epoch ${wanted}: the recovery at epoch ${recovered} skipped it`,
+        {
+          hint: '`kairos chain status` lists the recoveries',
+        },
+      )
     const what = last === 0 ? 'no epoch is final yet' : `epochs ${oldest} to ${last} are kept here`
     throw new CodedError('E_EPOCH_UNKNOWN', `epoch ${wanted} is not here: ${what}`, {
       hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps all',
@@ -103,12 +121,20 @@ export class EpochReader {
 
   #exportChain(): ExportChain {
     const { record, genesis } = this.#init
-    const { chain } = record
+    const { chain, recoveries } = record
     return {
       genesis: genesisCodec.encode(genesis),
-      epoch: (height) => chain.epoch(height),
+      recoveries: recoveries.map(({ statement }) => statement.record),
+      async epoch(height) {
+        const recovery = recoveries.find(({ certificate }) => certificate.height === height)
+        if (recovery === undefined) return chain.epoch(height)
+        return { block: recovery.statement.blockBytes, certificate: certificateCodec.encode(recovery.certificate) }
+      },
       set: (cid) => chain.set(cid),
-      stateBefore: (height) => stateBefore(chain, genesisState(genesis, record.state.mesh), height),
+      stateBefore(height) {
+        const recovered = recoveries.findLast(({ certificate }) => certificate.height <= height)?.statement.state
+        return stateBefore(chain, recovered ?? genesisState(genesis, record.state.mesh), height)
+      },
     }
   }
 }
@@ -122,18 +148,18 @@ function backwards(from: number, height: number): CodedError {
 /**
  * The state before an epoch, computed from the nearest one that is kept. With it a stranger can recompute the epoch.
  *
- * @param genesis - the state that epoch 1 follows on
+ * @param first - the state that epoch 1 follows on, or the last recovery epoch up to this one
  * @returns encoded; undefined when neither it nor what it follows from is kept
  */
 export async function stateBefore(
   chain: Pick<ChainStore, 'stateAt' | 'epoch'>,
-  genesis: MeshState,
+  first: MeshState,
   height: number,
 ): Promise<Uint8Array | undefined> {
-  const kept = await chain.stateAt(height - 1)
+  const kept = height - 1 === first.height ? stateCodec.encode(first) : await chain.stateAt(height - 1)
   if (kept !== undefined) return kept
   const base = Math.floor((height - 1) / STATE_EVERY) * STATE_EVERY
-  const bytes = base === 0 ? stateCodec.encode(genesis) : await chain.stateAt(base)
+  const bytes = base <= first.height ? stateCodec.encode(first) : await chain.stateAt(base)
   if (bytes === undefined) return undefined
   let state = stateCodec.decode(bytes)
   while (state.height < height - 1) {

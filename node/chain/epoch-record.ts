@@ -4,6 +4,7 @@ import {
   cidOfSet,
   EpochApplication,
   genesisState,
+  openRecovery,
   plain,
   stateCodec,
   validatorsCodec,
@@ -12,6 +13,7 @@ import {
   type EpochStore,
   type FinalEpoch,
   type MeshState,
+  type Recovery,
 } from '../../consensus/chain/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import type { Validator } from '../../consensus/bft/index.ts'
@@ -50,6 +52,7 @@ export class EpochRecord {
   readonly #log: Log
   /** CIDs of the sets that are known to be stored. */
   #stored: Uint8Array[] = []
+  #recoveries: readonly Recovery[] = []
 
   private constructor(init: EpochRecordInit, stores: MeshStores, at: Place) {
     this.#init = init
@@ -63,7 +66,9 @@ export class EpochRecord {
     const firstVote = async (chain: ChainStore) => firstVoteAfter((await lastOf(chain, init)).state)
     const stores = await openMeshStores({ ...init, trim, firstVote })
     try {
-      return new EpochRecord(init, stores, await lastOf(stores.chain, init))
+      const record = new EpochRecord(init, stores, await lastOf(stores.chain, init))
+      record.#recoveries = await recoveriesOf(stores.chain, init)
+      return record
     } catch (error) {
       await stores.close()
       throw error
@@ -84,6 +89,18 @@ export class EpochRecord {
 
   get state(): MeshState {
     return this.application.state
+  }
+
+  /** Those that this node has followed, oldest first. */
+  get recoveries(): readonly Recovery[] {
+    return this.#recoveries
+  }
+
+  /** Continues after a recovery epoch. Neither the driver nor the follower may be running. */
+  async recover(recovery: Recovery): Promise<void> {
+    // Whoever is told of the epoch finds the recovery here. If the write fails, the node stops.
+    this.#recoveries = [...this.#recoveries, recovery]
+    await this.#application.recover(recovery)
   }
 
   /** @returns undefined when it is not final here, or no longer kept */
@@ -163,6 +180,14 @@ async function lastOf(chain: ChainStore, { genesis, mesh }: EpochRecordInit) {
     throw damagedChain(`the state that is kept is not that after epoch ${height}`)
   }
   return { state, certificate }
+}
+
+async function recoveriesOf(chain: ChainStore, { mesh, ports }: EpochRecordInit): Promise<Recovery[]> {
+  return (await chain.recoveries()).map((bytes) => {
+    const recovery = openRecovery(mesh, bytes, ports)
+    if (recovery === undefined) throw damagedChain('the statement of a recovery cannot be read')
+    return recovery
+  })
 }
 
 /**

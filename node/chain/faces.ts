@@ -4,11 +4,14 @@ import { serve } from '../http/serve.ts'
 import { checkMesh } from './checks.ts'
 import { publishMeshEvents } from './events.ts'
 import { observeMesh } from './metrics.ts'
+import { keyOfMember } from './operations.ts'
+import { checkRecovery } from './recovery/checks.ts'
 import * as route from './routes.ts'
 
 /** What a node answers about the chain, which is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { mesh } = node.operations
+  const { recovery } = node.mesh
   observeMesh(node.metrics, node.mesh)
   publishMeshEvents(node.mesh, node.events)
   return {
@@ -20,8 +23,17 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.listMotions, async () => ({ motions: await mesh.motions() })),
       serve(route.moveMotion, ({ params: { change, ...options } }) => mesh.move(change, options)),
       serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
+      serve(route.showRecovery, () => recovery.status()),
+      serve(route.recoverChain, ({ params: { without, accept } }) =>
+        recovery.recover(
+          without,
+          accept.map((peer) => keyOfMember(peer, node)),
+        ),
+      ),
+      serve(route.cancelRecovery, () => recovery.cancel()),
+      serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
-    checks: () => checkMesh(node),
+    checks: async () => [...(await checkMesh(node)), ...checkRecovery(await recovery.status())],
   }
 }
 

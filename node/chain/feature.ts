@@ -4,7 +4,11 @@ import { ERRORS } from './errors.ts'
 /** The epochs that validators of all operators agree on. */
 export const chain = defineFeature({
   name: 'chain',
-  verbs: { epoch: () => import('./cli-epoch.ts'), validators: () => import('./cli-validators.ts') },
+  verbs: {
+    epoch: () => import('./cli-epoch.ts'),
+    validators: () => import('./cli-validators.ts'),
+    chain: () => import('./recovery/cli.ts'),
+  },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./faces.ts'),

@@ -135,6 +135,6 @@ function decidedBefore(): CodedError {
 
 function noQuorum(): CodedError {
   return new CodedError('E_NO_QUORUM', 'it is in no epoch yet: validators of more than a third of the power are away', {
-    hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected',
+    hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos chain recover` helps if they are gone for good',
   })
 }

@@ -34,17 +34,17 @@ export function recordReasons({ mesh }: Pick<Parts, 'mesh'>): string[] {
 }
 
 function documentOf({ change, ...motion }: MotionRow): MotionDocument {
-  if (change.type !== 'operator-set') return { ...motion, change }
+  if (!('members' in change)) return { ...motion, change }
   return { ...motion, change: { ...change, members: change.members.map(peerIdOf) } }
 }
 
 function changeOf(change: ChangeDocument, parts: MeshParts): Change {
-  if (change.type !== 'operator-set') return change
+  if (!('members' in change)) return change
   return { ...change, members: change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare) }
 }
 
 /** @param text - a peer id, which need not be known here, or the name of a node that is */
-function keyOfMember(text: string, { membership }: MeshParts): Uint8Array {
+export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array {
   const named = peerIdNamed(membership.members(), text)
   try {
     return strictKeyFrom(named ?? text)

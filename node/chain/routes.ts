@@ -83,3 +83,5 @@ export const voteOnMotion = defineRoute({
   }),
   answers: { document: motionDocument },
 })
+
+export { cancelRecovery, followRecovery, recoverChain, showRecovery } from './recovery/routes.ts'

@@ -63,6 +63,10 @@ export const epochDocument = epochRow
   .extend({
     previous: z.string(),
     state: z.string(),
+    recovery: z
+      .object({ height: count, after: count })
+      .exactOptional()
+      .describe('The last recovery of the chain, which may be this epoch, and the last final epoch before it'),
     median: complex,
     decision: z.object({ collapsed: z.boolean(), agreeing: z.number(), reporting: z.number() }),
     validators: z.object({ cid: z.string(), nextCid: z.string() }),
@@ -155,6 +159,12 @@ export const changeDocument = z
       members: z.array(peer).max(64).readonly().describe('Of an operator that is new; peer ids, or names where known'),
     }),
     z.strictObject({ type: z.literal('operator-remove'), cell }),
+    z.strictObject({
+      type: z.literal('cell-generation'),
+      cell,
+      generation: z.number().int().min(1).max(Number.MAX_SAFE_INTEGER),
+      members: z.array(peer).min(1).max(32).readonly().describe('The members of the new generation'),
+    }),
     z.strictObject({
       type: z.literal('policy-set'),
       policy: policyChange.refine((given) => Object.keys(given).length > 0, 'give what is to change'),

@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import type { FinalEpoch, MeshState } from '../../consensus/chain/index.ts'
+import type { FinalEpoch, MeshState, Recovery } from '../../consensus/chain/index.ts'
 import { parseCheckpoint, type Checkpoint } from '../../consensus/light/text.ts'
 import type { BftTransport } from '../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../protocols/phase/index.ts'
@@ -18,6 +18,9 @@ import { createFollowing, followProblem, syncClient, type ChainSync } from './sy
 import { Motions } from './governance.ts'
 import { hearOthers, patienceOf } from './hear-others.ts'
 import { createNaming } from './peer-names.ts'
+import { readMemory } from './recovery/memory-file.ts'
+import { RecoveryOperations } from './recovery/operations.ts'
+import { ChainRecovery } from './recovery/service.ts'
 import { ReportFetch } from './report-fetch.ts'
 import { createServing, createMeshWire } from './wire.ts'
 import { ChainCounters } from './counters.ts'
@@ -32,6 +35,7 @@ const UNDER_WAY = 2
 /** The chain on this node: its store, how this node decides or follows it, and the answers to questions about it. */
 export class NodeMesh implements MeshService {
   readonly name = 'mesh'
+  recovery!: RecoveryOperations
   readonly #init: MeshServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -42,12 +46,15 @@ export class NodeMesh implements MeshService {
   #record!: EpochRecord
   #reader!: EpochReader
   #motions!: Motions
+  #recovery: ChainRecovery | undefined
   #transport: BftTransport | undefined
   #validating: Validating | undefined
   #attester: Attester | undefined
   #sync: SyncHandler | undefined
   #follow: ChainSync | undefined
   readonly #stopped = new AbortController()
+  /** Ends the wait for a checkpoint or for other nodes, when the node stops or follows a recovery. */
+  #waits = new AbortController()
   #beginning: Promise<void> = Promise.resolve()
   #releasing: Promise<void> | undefined
   /** Why the chain has not begun here yet. */
@@ -97,11 +104,54 @@ export class NodeMesh implements MeshService {
       naming: this.#naming,
       publish: (bytes) => this.#transport?.publishGovernance(bytes),
     })
+    const recovery = await this.#openRecovery()
     const { checkpoint } = this.#init.config
-    if (checkpoint === undefined) return this.#takePart()
-    await checkAgainst(record.chain, parseCheckpoint(checkpoint))
-    if (record.state.height > 0) return this.#takePart()
-    this.#beginning = this.#beginAt(parseCheckpoint(checkpoint)).catch(onFatal)
+    if (checkpoint !== undefined) await checkAgainst(record.chain, parseCheckpoint(checkpoint))
+    if (checkpoint === undefined || record.state.height > 0) await this.#takePart()
+    else this.#beginning = this.#beginAt(parseCheckpoint(checkpoint)).catch(onFatal)
+    await recovery.start()
+  }
+
+  async #openRecovery(): Promise<ChainRecovery> {
+    const record = this.#record
+    const recovery = new ChainRecovery({
+      ...this.#init,
+      record,
+      epochs: this.#ports,
+      memory: await readMemory(this.#init.directory),
+      validating: () => this.#validating,
+      isBeginning: () => this.#follow === undefined,
+      onBehind: (height) => this.#follow?.behind(height),
+      follow: (recovered) => this.#recover(recovered),
+    })
+    this.#recovery = recovery
+    const { signal } = this.#stopped
+    const problem = (): CodedError | undefined => this.#problem
+    this.recovery = new RecoveryOperations({ ...this.#init, recovery, record, naming: this.#naming, problem, signal })
+    return recovery
+  }
+
+  /** Stops all that writes epochs, stores the recovery epoch, and goes on from there. */
+  async #recover(recovery: Recovery): Promise<void> {
+    const { height, after, removed } = recovery.statement.record
+    this.#waits.abort()
+    await this.#beginning
+    await this.#follow?.stop()
+    await this.#releasing
+    await this.#validating?.withhold()
+    if (this.#stopped.signal.aborted) return
+    this.#waits = new AbortController()
+    this.#pending = undefined
+    const hasSigned = this.#record.wal?.height === height + 1
+    if (this.state.height < height) {
+      await this.#record.recover(recovery)
+      this.#log.warn('the chain continues after a recovery', { height, after, removed: removed.join(' ') })
+    }
+    if (this.#follow === undefined) return this.#takePart()
+    await this.#startFollowing()
+    // A signer's log proves that it has not voted since, so it need not ask others first.
+    if (hasSigned) await this.#validating?.release()
+    else this.#releaseSoon()
   }
 
   /** The node runs meanwhile: it may take long until a peer that has the checkpoint is connected. */
@@ -113,7 +163,8 @@ export class NodeMesh implements MeshService {
       peers: () => keepers(this.#init),
       verify: this.#ports.verify,
       onProblem: (problem) => (this.#pending = problem),
-      signal: this.#stopped.signal,
+      onRecovered: (peer) => this.#recovery?.ask(peer),
+      signal: this.#waits.signal,
     })
     if (beginning === undefined) return
     await this.#record.beginAt(beginning)
@@ -130,36 +181,50 @@ export class NodeMesh implements MeshService {
       this.#sync = createServing({ ...this.#init, record: this.#record, reader: this.#reader, tally: this.#tally })
       await this.#sync.start()
     }
+    await this.#startFollowing()
+    libp2p.addEventListener('peer:connect', this.#onConnect)
+    this.#releaseSoon()
+  }
+
+  async #startFollowing(): Promise<void> {
+    const recovery = this.#recovery!
     this.#follow = createFollowing({
       ...this.#init,
       record: this.#record,
       validating: this.#validating,
       isValidator: () => this.#isValidator,
+      keepers: () => recovery.keepers(),
+      onDiverged: (peer) => recovery.ask(peer),
       tally: this.#tally,
     })
     await this.#follow.start()
-    libp2p.addEventListener('peer:connect', this.#onConnect)
+  }
+
+  #releaseSoon(): void {
     if (this.#validating !== undefined) this.#releasing = this.#release(this.#validating).catch(this.#init.onFatal)
   }
 
   /** Before it signs, a validator asks those that it knows how far they are. */
   async #release(validating: Validating): Promise<void> {
     const { knowsPeers, membership } = this.#init
+    const { signal } = this.#waits
     const patienceMs = patienceOf({
       height: this.state.height,
       validators: this.#isValidator ? this.state.validators.length : 1,
       knowsPeers,
       genesisAgeMs: Date.now() - membership.genesis.created,
     })
-    if (patienceMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, patienceMs, this.#stopped.signal)
-    if (this.#stopped.signal.aborted) return
+    if (patienceMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, patienceMs, signal)
+    if (signal.aborted) return
     await validating.release()
-    if (!validating.mayStart)
+    if (!validating.mayStart && this.#recovery?.mayVote === true)
       this.#log.error('this node may have voted in later epochs than it has: it follows until it has them', {})
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
+    await this.#recovery?.stop()
+    this.#waits.abort()
     await this.#beginning
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
     await this.#follow?.stop()
@@ -246,7 +311,10 @@ export class NodeMesh implements MeshService {
   readonly exportEpoch: MeshOperations['exportEpoch'] = (height, from) => this.#reader.export(height, from)
   readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
   readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
-  readonly move: MeshOperations['move'] = (change, options) => this.#motions.move(change, options)
+  readonly move: MeshOperations['move'] = async (change, options) => {
+    await this.recovery.checkMotion(change)
+    return this.#motions.move(change, options)
+  }
   readonly vote: MeshOperations['vote'] = (motion, yes) => this.#motions.vote(motion, yes)
 
   async #validate(): Promise<void> {
@@ -267,6 +335,7 @@ export class NodeMesh implements MeshService {
       wal: record.wal!,
       transport,
       tally: this.#tally,
+      mayVote: () => this.#recovery?.mayVote === true,
       onBehind: (height) => this.#follow?.behind(height),
       log: this.#log,
     })
@@ -306,10 +375,12 @@ export class NodeMesh implements MeshService {
     const { wal } = this.#record
     if (this.#pending !== undefined) return this.#pending
     if (this.#validating?.hasTwin === true) return twin()
+    const recovering = this.recovery.problem
+    if (recovering !== undefined) return recovering
     if (this.#validating?.mayStart === false && wal !== undefined)
       return aheadOfEpochs(this.state.height + 1, wal.height)
-    if (this.#isValidator) return missingQuorum(this.state, this.#naming)
-    return this.#follow && followProblem(this.#follow.progress)
+    if (this.#isValidator) return missingQuorum(this.state, this.#naming) ?? this.recovery.silence
+    return (this.#follow && followProblem(this.#follow.progress)) ?? this.recovery.silence
   }
 }
 

@@ -1,10 +1,9 @@
-import type { Libp2p } from '@libp2p/interface'
+import type { Libp2p, PeerId } from '@libp2p/interface'
 import { codeOf, messageOf, CodedError } from '../../protocols/shared/errors.ts'
 import { openStream } from '../../protocols/shared/open-stream.ts'
 import { verifyAside } from '../../protocols/shared/signature.ts'
 import { createSyncClient, SYNC_PROTOCOL, type SyncClient } from '../../protocols/sync/index.ts'
 import type { Service } from '../host/service.ts'
-import { keepers } from './keepers.ts'
 import { catchUp } from './range-sync.ts'
 import { followOne } from './head-sync.ts'
 import {
@@ -252,11 +251,15 @@ class FollowPace {
   }
 }
 
-interface FollowingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'judge' | 'log' | 'onFatal'> {
+interface FollowingInit extends Pick<MeshServiceInit, 'libp2p' | 'judge' | 'log' | 'onFatal'> {
   record: EpochRecord
   /** Of a full node. */
   validating: Validating | undefined
   isValidator: () => boolean
+  /** Connected nodes that keep epochs. */
+  keepers: () => readonly PeerId[]
+  /** The epochs of this peer do not continue those here. */
+  onDiverged: (peer: PeerId) => void
   tally: ChainCounters
 }
 
@@ -276,13 +279,15 @@ export function createFollowing(init: FollowingInit): ChainSync {
   })
   return createChainSync({
     client: syncClient(libp2p),
-    peers: () => keepers(init),
+    peers: init.keepers,
     chain: intake,
     verify: (epochs) => intake.verify(epochs),
     take: () => intake.take(),
     isValidator: () => validating?.isRunning === true && init.isValidator(),
     judge(peer, verdict) {
       if (verdict.kind === 'reject') tally.refused(verdict.code)
+      if (verdict.kind === 'reject' || (verdict.kind === 'ignore' && verdict.code === 'E_SYNC_RECOVERED'))
+        init.onDiverged(peer)
       init.judge(peer, verdict)
     },
     onFatal: init.onFatal,

@@ -73,10 +73,17 @@ function headPairs(epoch: EpochDocument): Pair[] {
     ['T_global', `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}`],
     ['median', point(epoch.median)],
     ['previous', epoch.previous],
+    ...recoveryPairs(epoch),
     ['state before', epoch.state],
     ['validators', epoch.validators.cid],
     ['next validators', epoch.validators.nextCid],
   ]
+}
+
+function recoveryPairs({ height, recovery }: EpochDocument): Pair[] {
+  if (recovery === undefined) return []
+  const where = recovery.height === height ? 'by this epoch' : `at epoch ${recovery.height}`
+  return [['last break', `the chain halted after epoch ${recovery.after} and was recovered ${where}`]]
 }
 
 /** What else it says: mostly nothing. */

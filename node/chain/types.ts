@@ -3,6 +3,7 @@ import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { Change, FinalEpoch, MeshState } from '../../consensus/chain/types.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { Service } from '../host/service.ts'
+import type { RecoveryOperations } from './recovery/operations.ts'
 import type { MotionOptions } from './routes.ts'
 import type {
   changeDocument,
@@ -26,6 +27,7 @@ export interface MeshService extends Service, MeshOperations {
   readonly head: Uint8Array
   /** Told of each epoch that becomes final here, in order; by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
+  readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow'>
   /** Whoever counts what happens here sets these. */
   readonly observe: MeshObserver
 }

@@ -51,6 +51,8 @@ export interface ValidatingInit extends Pick<MeshServiceInit, 'privateKey' | 'co
   wal: MeshWal
   transport: BftTransport
   tally: ChainCounters
+  /** False while this node takes part in a recovery. */
+  mayVote: () => boolean
   /** Others decide this height, or so they say. */
   onBehind: (height: number) => void
   log: Log
@@ -97,8 +99,26 @@ export class Validating {
     return this.#inTurn(() => this.#startIfReady())
   }
 
+  /** Stops the driver. It starts again only when `mayVote` allows it. */
+  hold(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#driver?.stop()
+      this.#driver = undefined
+    })
+  }
+
+  /** Stops the driver until the next `release`. */
+  withhold(): Promise<void> {
+    this.#isReleased = false
+    return this.hold()
+  }
+
+  resume(): Promise<void> {
+    return this.#inTurn(async () => (this.isRunning ? undefined : this.#startIfReady()))
+  }
+
   async #startIfReady(): Promise<void> {
-    if (this.#isReleased && this.mayStart && !this.hasTwin) await this.#start()
+    if (this.#isReleased && this.mayStart && !this.hasTwin && this.#init.mayVote()) await this.#start()
   }
 
   async #start(): Promise<void> {

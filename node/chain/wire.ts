@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { strictKeyOf } from '../../protocols/admission/index.ts'
 import { createBftTransport, type BftPorts, type BftTransport, type BftPeer } from '../../protocols/bft/index.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import type { MeshState } from '../../consensus/chain/index.ts'
 import { createSyncHandler, type SyncHandler } from '../../protocols/sync/index.ts'
@@ -119,6 +120,7 @@ export function createServing({ libp2p, membership, judge, log, record, reader, 
     chain: {
       head: () => ({ height: chain.head.height, value: record.state.head, lowest: chain.head.oldest }),
       epoch: async (height) => {
+        requireNoRecovery(record, height)
         const epoch = await chain.epoch(height)
         return epoch && { height, block: epoch.block, certificate: epoch.certificate }
       },
@@ -131,4 +133,13 @@ export function createServing({ libp2p, membership, judge, log, record, reader, 
     judge,
     log: log.forComponent('kairos:sync'),
   })
+}
+
+/** A recovery epoch travels by `/kairos/recovery`, because the asker must decide whether it follows. */
+function requireNoRecovery({ chain, recoveries }: EpochRecord, height: number): void {
+  const next = chain.gaps.atOrAfter(height)
+  const { record } = recoveries.find(({ certificate }) => certificate.height === next)?.statement ?? {}
+  if (record === undefined || height <= record.after) return
+  const message = `the chain was recovered after epoch ${record.after}; a node of an earlier release needs an upgrade to follow it`
+  throw new CodedError('E_SYNC_RECOVERED', message)
 }

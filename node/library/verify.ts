@@ -11,12 +11,15 @@
  *
  * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
  *
+ * `epoch.recoveries` lists the breaks of a chain that halted and was recovered by its operators. If too few of the earlier
+ * validators signed a recovery, the file is refused with `E_LIGHT_RECOVERY` until the reader supplies its checkpoint.
+ *
  * A file that proves nothing is refused with a {@link CodedError}, whose `code` says why.
  *
  * @packageDocumentation
  */
 export { CodedError } from '../../protocols/shared/errors.ts'
-export type { ComplexQ30, EpochDecision, EpochHeader } from '../../consensus/chain/types.ts'
+export type { Break, ComplexQ30, EpochDecision, EpochHeader } from '../../consensus/chain/types.ts'
 export type { Signed } from '../../consensus/light/certificate.ts'
 export { MAX_EXPORT_BYTES, type ExportBytes, type HopBytes } from '../../consensus/light/file.ts'
 export {
@@ -25,6 +28,7 @@ export {
   type NameVersion,
   type VerifiedName,
 } from '../../consensus/light/name-proof.ts'
+export type { VerifiedRecovery } from '../../consensus/light/recovery.ts'
 export { DEFAULT_TRUSTING_MS } from '../../consensus/light/skip.ts'
 export { verifyStrict, type Verifier } from '../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../consensus/light/text.ts'

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { recoveryRow, recoveryText } from '../../consensus/light/recovery.ts'
 import { verifyBytes } from '../../protocols/shared/signature.ts'
 import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/cli-epoch.ts'
 import { createClient } from '../cli/client.ts'
@@ -35,6 +36,7 @@ export function registerProofs(name: Command, io: Io): void {
           ['set', `${document.time}, asked of ${document.by}`],
           ['proved by', `epoch ${document.epoch.height}, and entry ${document.index} of the cell`],
           ['trusted', `the ${document.trust} of the mesh “${document.mesh.name}” (${document.mesh.id})`],
+          ...document.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
         ],
         width,
       ),
@@ -57,6 +59,7 @@ async function verified(bytes: Uint8Array, trust: Awaited<ReturnType<typeof trus
     index,
     epoch: { height: header.height, time: new Date(header.time).toISOString() },
     trust: epoch.trust,
+    recoveries: epoch.recoveries.map(recoveryRow),
     mesh: { id: cidText(mesh), name: epoch.name },
   }
 }

@@ -1,5 +1,12 @@
 import { decodeExport, readEpoch } from '../../../consensus/light/file.ts'
-import { cidText, parseCid, verifyExport, type Checkpoint, type VerifiedExport } from '../../library/verify.ts'
+import {
+  cidText,
+  parseCid,
+  verifyExport,
+  type Break,
+  type Checkpoint,
+  type VerifiedExport,
+} from '../../library/verify.ts'
 import type { exportEpoch, showEpoch } from '../../chain/routes.ts'
 import type { showId, showStatus } from '../../status/routes.ts'
 import { bytes, get, isAway, refusalOf } from './api.ts'
@@ -16,6 +23,8 @@ export interface VerifiedEpoch {
   signed: number
   /** The epoch that the node named and that was believed, and when, in Unix ms; null: all is verified from the genesis on. */
   since: { height: number; at: number } | null
+  /** The last break of the chain. */
+  recovery?: Break | undefined
 }
 
 /**
@@ -41,10 +50,10 @@ async function orElse(way: Promise<VerifiedEpoch>, next: () => Promise<VerifiedE
   }
 }
 
-/** The genesis, or what was verified last, is no beginning any more: too old, or the way from there is not kept. */
+/** The genesis, or what was verified last, is no beginning any more: too old, not kept, or before a recovery. */
 function hasNoWay(error: unknown): boolean {
   const { code = '' } = error as { code?: string }
-  return ['E_LIGHT_TRUST_EXPIRED', 'E_LIGHT_OVERLAP', 'E_LIGHT_NOT_KEPT'].includes(code)
+  return ['E_LIGHT_TRUST_EXPIRED', 'E_LIGHT_OVERLAP', 'E_LIGHT_NOT_KEPT', 'E_LIGHT_RECOVERY'].includes(code)
 }
 
 async function goOn({ height, cid, mesh, since }: VerifiedEpoch): Promise<VerifiedEpoch> {
@@ -69,7 +78,14 @@ const trustIn = (mesh: string) => ({ mesh: parseCid(mesh), now: Date.now() })
 
 function told(verified: VerifiedExport, since: VerifiedEpoch['since']): VerifiedEpoch {
   const { header, cid, mesh } = verified
-  return { height: header.height, cid: cidText(cid), mesh: cidText(mesh), signed: signedPartOf(verified), since }
+  return {
+    height: header.height,
+    cid: cidText(cid),
+    mesh: cidText(mesh),
+    signed: signedPartOf(verified),
+    since,
+    recovery: header.recovery,
+  }
 }
 
 /** An exported epoch that somebody has, and what it says. */
@@ -85,6 +101,8 @@ export interface CheckedFile {
   magnitudeSquared: number
   /** The genesis is too old to prove it: what counts is that the node has the same epoch. */
   byNode: boolean
+  /** The last break of the chain before it. */
+  recovery: Break | undefined
 }
 
 /** @throws {ApiError} why the file proves nothing about this mesh */
@@ -101,6 +119,7 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
       magnitudeSquared: (t[0] / Q30_ONE) ** 2 + (t[1] / Q30_ONE) ** 2,
       signed: signedPartOf(verified),
       byNode: verified.trust === 'checkpoint',
+      recovery: verified.header.recovery,
     }
   } catch (error) {
     throw refusalOf(error)

@@ -1,6 +1,8 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import { stateCodec } from '../../../../consensus/chain/state-codec.ts'
 import type { MeshState } from '../../../../consensus/chain/types.ts'
+import { decodeExport, readEpoch, readHop } from '../../../../consensus/light/file.ts'
+import { isRecovery, unaccepted } from '../../../../consensus/light/recovery.ts'
 import { parseCid, verifyExport, type Checkpoint } from '../../../../consensus/light/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { shuffled } from '../../../../protocols/shared/shuffled.ts'
@@ -9,8 +11,14 @@ import type { LightEpoch, LightError } from './messages.ts'
 
 /** An epoch may be a megabyte: not every one is asked for where they come fast. */
 const EVERY_MS = 5000
+/** An epoch that is this old shows that the chain has halted here. */
+const HALTED_MS = 60_000
 /** For a browser that was away for too long, or was put out. */
 export const AGAIN = 'leave the mesh here, and join again'
+const HINTS: Readonly<Record<string, string>> = {
+  E_LIGHT_TRUST_EXPIRED: AGAIN,
+  E_LIGHT_RECOVERY: 'this browser follows the recovery as soon as a full node of its own cell does',
+}
 /** What only a peer can have done that made something up. */
 const LIES = /^E_(FRAME_.*|SYNC_PROTOCOL|LIGHT_(FILE|MESH|CHAIN|CERTIFICATE|OVERLAP|CHECKPOINT))$/
 
@@ -19,6 +27,8 @@ export interface EpochsInit {
   meshId: string
   /** Connected members that keep epochs. */
   keepers(): PeerId[]
+  /** Whether the peer is a full node of this node's cell: only those are followed across a recovery. */
+  isOfCell(peer: PeerId): boolean
   /** Verified in an earlier run. */
   last: LightEpoch | undefined
   /** Where trust begins instead of at the genesis. */
@@ -65,7 +75,7 @@ export class Epochs {
     const { libp2p, onLie } = this.#init
     try {
       const file = await askProof(libp2p, peer, this.#from?.height ?? 0, this.#stopped.signal)
-      this.#take(file)
+      this.#take(file, peer)
       this.problem = undefined
       return true
     } catch (error) {
@@ -73,13 +83,14 @@ export class Epochs {
       const code = codeOf(error)
       if (LIES.test(code)) onLie(peer, code)
       const { message, hint } = error as CodedError
-      this.problem = { code, message, hint: code === 'E_LIGHT_TRUST_EXPIRED' ? AGAIN : hint }
+      this.problem = { code, message, hint: HINTS[code] ?? hint }
       return false
     }
   }
 
-  #take(file: Uint8Array): void {
-    const verified = verifyExport(file, { mesh: this.#mesh, checkpoint: this.#from, now: Date.now() })
+  #take(file: Uint8Array, peer: PeerId): void {
+    const recoveries = this.#recoveriesIn(file, peer)
+    const verified = verifyExport(file, { mesh: this.#mesh, checkpoint: this.#from, recoveries, now: Date.now() })
     const { header, cid, signedPower, totalPower, content } = verified
     if (header.height === this.last?.height) return
     this.last = {
@@ -88,8 +99,22 @@ export class Epochs {
       time: header.time,
       signed: Number(signedPower) / Number(totalPower),
       trust: this.last?.trust ?? verified.trust,
+      recovery: header.recovery,
     }
     this.#init.onVerified(this.last, content.state === null ? undefined : stateCodec.decode(content.state))
+  }
+
+  /** @throws {CodedError} E_LIGHT_RECOVERY when the file passes a recovery that this node's operator does not stand for */
+  #recoveriesIn(file: Uint8Array, peer: PeerId): Checkpoint[] {
+    const content = decodeExport(file)
+    const height = this.#from?.height ?? 0
+    const epochs = [...content.path.map(readHop), readEpoch(content)]
+    const ahead = epochs.filter(({ header }) => isRecovery(header) && header.height > height)
+    const [first] = ahead
+    if (first === undefined) return []
+    const hasHalted = height <= first.header.recovery!.after + 1 || Date.now() - (this.last?.time ?? 0) > HALTED_MS
+    if (!hasHalted || !this.#init.isOfCell(peer)) throw unaccepted(first, 'no node of this cell has confirmed that yet')
+    return ahead.map(({ header, cid }) => ({ height: header.height, cid }))
   }
 
   get #from(): Checkpoint | undefined {

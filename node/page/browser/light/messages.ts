@@ -27,6 +27,8 @@ export interface LightEpoch {
   signed: number
   /** What the first verified epoch was believed by. */
   trust: 'genesis' | 'checkpoint'
+  /** The last break of the chain: the recovery epoch, and the last final epoch before it. */
+  recovery?: { height: number; after: number } | undefined
 }
 
 export interface LightJoin {

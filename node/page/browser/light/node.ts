@@ -17,6 +17,7 @@ import { createNetwork } from '../../../network/network.ts'
 import type { Network, NetworkConfig } from '../../../network/types.ts'
 import { AGAIN, Epochs } from './epochs.ts'
 import { fetchFile } from './fetch.ts'
+import { RECOVERY_PROTOCOL } from '../../../../protocols/recovery/constants.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { readEpoch, values, writeEpoch, type Place } from './store.ts'
 
@@ -151,10 +152,16 @@ export class LightNode {
     membership.addEventListener('revoked', ({ detail: { peerId } }) => {
       void libp2p.hangUp(peerIdFromString(peerId)).catch(() => undefined)
     })
+    // A browser learns of recoveries from proofs. It answers to this protocol so that nodes do not take it for an old release.
+    void libp2p.handle(RECOVERY_PROTOCOL, (stream) => stream.close(), { runOnLimitedConnection: true })
     return new Epochs({
       libp2p,
       meshId: membership.meshId,
       keepers: () => keepers({ libp2p, membership }),
+      isOfCell: (peer) => {
+        const member = membership.member(peer)
+        return member?.role === 'full' && member.cell === membership.self.cell
+      },
       last,
       checkpoint: checkpoint === null ? undefined : parseCheckpoint(checkpoint),
       onVerified: (epoch, state) => {

@@ -105,12 +105,13 @@ const wrong = (why: LightError | null): TemplateResult | typeof nothing =>
     ? nothing
     : html`<p class="watch">${sentence(why.message)} ${why.hint === undefined ? nothing : sentence(why.hint)}</p>`
 
-function verified({ height, time, signed, trust }: LightEpoch): TemplateResult {
+function verified({ height, time, signed, trust, recovery }: LightEpoch): TemplateResult {
   const from =
     trust === 'genesis' ? t('from the genesis on') : t('from the epoch on that its node told it when it joined')
   return html`<p>
     ${t('It has verified epoch {0} of {1}, {2}.', count(height), clock(time), from)}
     <b class="good">${t('Signed by {0} % of the votes', Math.round(signed * 100))}.</b>
+    ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
   </p>`
 }
 

@@ -275,6 +275,11 @@ export const de = {
   Weight: 'Gewicht',
   Validators: 'Validatoren',
   'The file is genuine.': 'Die Datei ist echt.',
+  'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.':
+    'Die Kette blieb nach Epoche {0} stehen, und ihre Betreiber haben sie mit Epoche {1} wiederhergestellt.',
+  'What counts is that the node has the same epoch.': 'Es zählt, dass der Knoten dieselbe Epoche hat.',
+  'Epochs are verified from {0} on, as the node told it on {1}':
+    'Epochen sind ab {0} geprüft, die der Knoten am {1} so genannt hat',
   'The genesis is too old to prove it: what counts is that the node has the same epoch.':
     'Die Genesis ist als Beweis zu alt: es zählt, dass der Knoten dieselbe Epoche hat.',
   'Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the votes.':

@@ -166,11 +166,25 @@ function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): Templa
     </p>`
 }
 
-function checked({ height, time, collapsed, magnitudeSquared, signed, mesh, byNode }: CheckedFile): TemplateResult {
+function checked({
+  height,
+  time,
+  collapsed,
+  magnitudeSquared,
+  signed,
+  mesh,
+  byNode,
+  recovery,
+}: CheckedFile): TemplateResult {
+  const reason =
+    recovery === undefined
+      ? t('The genesis is too old to prove it: what counts is that the node has the same epoch.')
+      : t('What counts is that the node has the same epoch.')
   return html`<p>
     <span class="good">${t('The file is genuine.')}</span>
     ${t('Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the votes.', count(height), mesh, date(time), collapsed ? t('in phase') : t('not in phase'), decimal(magnitudeSquared, 3), percent(signed))}
-    ${byNode ? t('The genesis is too old to prove it: what counts is that the node has the same epoch.') : nothing}
+    ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
+    ${byNode ? reason : nothing}
   </p>`
 }
 

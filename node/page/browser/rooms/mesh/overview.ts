@@ -17,6 +17,7 @@ export interface Known {
   lacking: readonly PinStatusDocument[] | undefined
   /** From where on this page has verified the epochs, where that is not the genesis. */
   believed: VerifiedEpoch['since']
+  recovery?: VerifiedEpoch['recovery']
 }
 
 export interface MeshNode {
@@ -129,7 +130,18 @@ function rhythmOf(nodes: readonly MeshNode[]): Note[] {
   return [{ tone: 'quiet', text: t('Listening to another rhythm: {0}', list(others)) }]
 }
 
-function beliefOf({ believed }: Known): Note[] {
+function beliefOf({ believed, recovery }: Known): Note[] {
+  if (recovery !== undefined) {
+    const text = t(
+      'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.',
+      count(recovery.after),
+      count(recovery.height),
+    )
+    const from =
+      believed &&
+      t('Epochs are verified from {0} on, as the node told it on {1}', count(believed.height), date(believed.at))
+    return [{ tone: 'quiet', text: from === null ? text : `${text} ${from}` }]
+  }
   if (believed === null) return []
   const text = t(
     'The genesis is too old to begin at: epochs are verified from {0} on, as the node told it on {1}',

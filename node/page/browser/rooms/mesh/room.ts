@@ -78,6 +78,7 @@ export default class MeshRoom extends Room {
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
       believed: this.#epoch.value?.since ?? null,
+      recovery: this.#epoch.value?.recovery,
     }
     const nodes = nodesOf(known)
     const chosen = nodes.find(({ peerId }) => peerId === this.#chosen)

@@ -1,0 +1,135 @@
+import { compareBytes, equalBytes } from '../../light/bytes.ts'
+import { hex } from '../cid.ts'
+import { Draft, problemOf } from '../draft.ts'
+import type { Signatures } from '../signed-bytes.ts'
+import type { MeshState, Operator } from '../types.ts'
+import { includesKey, inOrder } from '../validators.ts'
+import { recoveredState } from './statement.ts'
+import type { CellEntry, Obstacle, Pledge } from './types.ts'
+
+/** A recovery epoch is at least this far above the last final one, so that it is above any block that was being decided. */
+export const MIN_SKIP = 3
+
+/** A pledge, and the node that the transport has proven it to come from. */
+export interface Pledged {
+  readonly key: Uint8Array
+  readonly cell: string
+  readonly pledge: Pledge
+}
+
+export interface PlanInit {
+  /** After the last final epoch here. */
+  readonly state: MeshState
+  readonly own: Pledged
+  readonly others: readonly Pledged[]
+  readonly accept: readonly Uint8Array[]
+  readonly isKey: Signatures['isKey']
+}
+
+/**
+ * Computes the statement from the pledges. Only pledges of the new validators enter it, so all nodes that have heard
+ * those compute the same one.
+ *
+ * @returns the state of the statement, or what it is waiting for
+ */
+export function planRecovery(init: PlanInit): MeshState | Obstacle[] {
+  const { state, own, others } = init
+  const { without } = own.pledge
+  const alike = [own, ...others].filter(({ pledge }) => pledge.without.join() === without.join())
+  const remaining = state.operators.filter(({ cell }) => !without.includes(cell))
+  const parts = remaining.map((operator) => partOf(operator, alike, init))
+  const obstacles = parts.flatMap((part) => ('signers' in part ? [] : part))
+  if (obstacles.length > 0) return obstacles
+  const agreed = parts.filter((part) => 'signers' in part)
+  const operators = agreed.map(({ operator }) => operator)
+  const members = operators.flatMap((operator) => operator.members.map(hex))
+  if (problemOf(operators, { last: 'last', full: 'full' }) !== undefined || new Set(members).size < members.length)
+    return [{ kind: 'invalid', cell: own.cell }]
+  const pledges = agreed.flatMap(({ signers }) => signers.map(({ pledge }) => pledge))
+  const precommitted = new Map(pledges.flatMap((pledge) => pledge.precommitted.map((value) => [hex(value), value])))
+  precommitted.delete(hex(state.head))
+  return recoveredState(state, {
+    operators,
+    height: Math.max(state.height + MIN_SKIP, ...pledges.map(({ floor }) => floor)),
+    after: state.height,
+    // The earliest clock, because verifiers refuse an epoch from the future.
+    time: Math.min(...pledges.map(({ time }) => time)),
+    removed: state.operators.map(({ cell }) => cell).filter((cell) => without.includes(cell)),
+    abandoned: inOrder([...precommitted.values()]),
+  })
+}
+
+interface Part {
+  readonly operator: Operator
+  readonly signers: readonly Pledged[]
+}
+
+function partOf(operator: Operator, alike: readonly Pledged[], init: PlanInit): Part | Obstacle[] {
+  const { cell } = operator
+  const { state } = init
+  const groups = groupsOf(alike.filter((one) => one.cell === cell))
+  const entry = entryOf(operator, groups, init)
+  if (entry === undefined) {
+    const claimant = groups.find((group) => isMajority(group, group[0]!.pledge.entry.members))?.[0]
+    return [claimant === undefined ? { kind: 'operator', cell } : { kind: 'unaccepted', cell, key: claimant.key }]
+  }
+  if (!isValid(entry, operator, init)) return [{ kind: 'invalid', cell }]
+  const group = groups.find(([first]) => nameOf(first!.pledge.entry) === nameOf(entry)) ?? []
+  const needed = isMajority(group, entry.members) ? entry.validators : entry.members
+  const absent = needed.filter((key) => !group.some((one) => equalBytes(one.key, key)))
+  const signers = group.filter(({ key }) => includesKey(entry.validators, key))
+  // A member that does not sign may be behind, but no epoch that it has may be lost.
+  const elsewhere = group.filter((one) =>
+    signers.includes(one) ? !equalBytes(one.pledge.head, state.head) : one.pledge.height > state.height,
+  )
+  const obstacles = [
+    ...absent.map((key): Obstacle => ({ kind: 'absent', cell, key })),
+    ...elsewhere.map(({ key }): Obstacle => ({ kind: 'elsewhere', cell, key })),
+  ]
+  return obstacles.length > 0 ? obstacles : { operator: withEntry(operator, entry), signers }
+}
+
+/** Another cell speaks through a majority of the members that the chain has, or through a node that the operator accepts. */
+function entryOf(operator: Operator, groups: readonly Pledged[][], { own, accept }: PlanInit): CellEntry | undefined {
+  if (operator.cell === own.cell) return own.pledge.entry
+  const isKnown = (group: readonly Pledged[]): boolean =>
+    group[0]!.pledge.entry.generation === (operator.generation ?? 0) && isMajority(group, operator.members)
+  const accepted = groups.find((group) => group.some(({ key }) => includesKey(accept, key)))
+  return (accepted ?? groups.find(isKnown))?.[0]!.pledge.entry
+}
+
+/** Members of one cell, grouped by what they say that the cell is. */
+function groupsOf(pledges: readonly Pledged[]): Pledged[][] {
+  const members = pledges.filter(({ key, pledge }) => includesKey(pledge.entry.members, key))
+  return [...Map.groupBy(members, ({ pledge }) => nameOf(pledge.entry)).values()]
+}
+
+function nameOf({ generation, members, validators }: CellEntry): string {
+  return `${generation} ${members.map(hex).join()} ${validators.map(hex).join()}`
+}
+
+function isMajority(group: readonly Pledged[], members: readonly Uint8Array[]): boolean {
+  return group.filter(({ key }) => includesKey(members, key)).length * 2 > members.length
+}
+
+function isValid(
+  { generation, members, validators }: CellEntry,
+  operator: Operator,
+  { state, isKey }: PlanInit,
+): boolean {
+  const draft = new Draft(state)
+  return (
+    generation >= (operator.generation ?? 0) &&
+    validators.length > 0 &&
+    validators.length <= state.policy.maxValidators &&
+    [members, validators].every((keys) => keys.every((key, at) => at === 0 || compareBytes(keys[at - 1]!, key) < 0)) &&
+    validators.every((key) => includesKey(members, key)) &&
+    members.every((key) => draft.mayBeMember(key, operator.cell) && isKey(key))
+  )
+}
+
+function withEntry(operator: Operator, { generation, members, validators }: CellEntry): Operator {
+  if (generation === (operator.generation ?? 0)) return { ...operator, members, validators }
+  // The state of a new generation may have gone back, so the old attestation no longer describes it.
+  return { ...operator, members, validators, generation, attested: undefined }
+}

@@ -1,0 +1,380 @@
+import { equalBytes } from '../../light/bytes.ts'
+import type { Checkpoint } from '../../light/text.ts'
+import type { EpochPorts } from '../check-block.ts'
+import { hex } from '../cid.ts'
+import { DOMAIN } from '../signed-bytes.ts'
+import { cidOfState, encodedState, stateCodec } from '../state-codec.ts'
+import type { MeshState } from '../types.ts'
+import { powerOf } from '../validators.ts'
+import { MIN_SKIP, planRecovery, type Pledged } from './plan.ts'
+import { openRecovery, sealRecovery, signedBody, statementOf, type Recovery, type Statement } from './statement.ts'
+import type {
+  CellEntry,
+  FollowedRecovery,
+  Obstacle,
+  Pledge,
+  RecoveryMemory,
+  RecoveryRequest,
+  Standing,
+} from './types.ts'
+
+/** A node signs only on pledges that are this recent, because a pledge can be withdrawn. */
+const FRESH_MS = 10_000
+/** Peers whose standing is kept; the one that was heard longest ago is dropped. */
+const MAX_HEARD = 1024
+const MAX_TRUSTED = 64
+
+/** A node that the transport has authenticated, with the cell that its certificate names. */
+export interface RecoveryPeer {
+  readonly key: Uint8Array
+  readonly cell: string
+}
+
+/** A recovery that another node follows, and this one does not. */
+export interface Told extends FollowedRecovery {
+  readonly by: RecoveryPeer
+}
+
+export interface RecovererPorts {
+  readonly self: RecoveryPeer
+  /** From the configuration. */
+  readonly checkpoint: Checkpoint | undefined
+  readonly epochs: EpochPorts
+  /** After the last final epoch here. */
+  state(): MeshState
+  followed(): readonly FollowedRecovery[]
+  /** Unix ms */
+  now(): number
+  /** Monotonic ms */
+  elapsed(): number
+  /** What this node's cell is now; undefined on a node that is no member of a cell. */
+  entry(without: readonly string[]): CellEntry | undefined
+  /** The generation of this node's cell; undefined on a node that is no member of a cell. */
+  generation(): number | undefined
+  /** Whether the cell is the only operator and has lost its validators, so that it recovers without being asked. */
+  isDue(): boolean
+  /** Whether the peer is a full node of this node's cell, and so speaks for its operator. */
+  speaksForCell(peer: RecoveryPeer): boolean
+  /** Whether no epoch has become final here for longer than the slowest pace allows. */
+  isStalled(): boolean
+  /** Whether this node has the epochs that other nodes can give it, or those up to a height. */
+  isCurrent(upTo?: number): Promise<boolean>
+  /** Durable when it resolves. */
+  save(memory: RecoveryMemory): Promise<void>
+  /** The highest height at which this node may have voted. It votes at no lower one. */
+  votedHeight(): number
+  /** Stops the engine. @returns CIDs of the blocks that this node has precommitted after its last final epoch */
+  stopVoting(): Promise<readonly Uint8Array[]>
+  resumeVoting(): Promise<void>
+  /** Durable when it resolves: this node never votes below the height. */
+  voteFrom(height: number): Promise<void>
+  sign(domain: string, body: Uint8Array): Promise<Uint8Array>
+  /** @returns undefined when the peer does not give the recovery */
+  fetch(peer: RecoveryPeer, height: number): Promise<Uint8Array | undefined>
+  /** Stores the recovery epoch, unless the chain here has passed its height meanwhile, and takes part again. */
+  follow(recovery: Recovery): Promise<void>
+}
+
+interface Heard {
+  readonly peer: RecoveryPeer
+  readonly standing: Standing
+  readonly at: number
+}
+
+/**
+ * One node's part in the recoveries of the chain (../adr/0002-recovery-of-a-halted-chain.md). It has no timer and no
+ * socket. While `isActive`, the caller exchanges `standing` with other nodes and calls `step`.
+ */
+export class Recoverer {
+  /** Why the last step did not complete the recovery. */
+  obstacles: readonly Obstacle[] = []
+  readonly #ports: RecovererPorts
+  readonly #heard = new Map<string, Heard>()
+  #memory: RecoveryMemory
+  #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
+  /** False until the engine has stopped in this process. */
+  #hasStopped = false
+  #turn: Promise<unknown> = Promise.resolve()
+
+  constructor(ports: RecovererPorts, memory: RecoveryMemory) {
+    this.#ports = ports
+    this.#memory = memory
+  }
+
+  /** The cells that this node is recovering without. While there are any such terms, it must not vote. */
+  get without(): readonly string[] | undefined {
+    const request = this.#request
+    if (request?.isWithdrawn === false) return request.without
+    if (this.hasSigned) return this.#memory.stopped?.without
+    return this.#ports.isDue() ? [] : undefined
+  }
+
+  /** Whether this node has signed a recovery that may still be completed. */
+  get hasSigned(): boolean {
+    return this.#memory.signed !== null && this.#ports.state().height + 1 < this.#ports.votedHeight()
+  }
+
+  /** Whether a step may have something to do. */
+  get isActive(): boolean {
+    return this.without !== undefined || this.#memory.stopped !== null || this.told.length > 0
+  }
+
+  get standing(): Standing {
+    return { request: this.#request, pledge: this.#pledge() ?? null, followed: this.#ports.followed() }
+  }
+
+  /** Recoveries after this node's last one that other nodes follow, the lowest first. */
+  get told(): Told[] {
+    const last = this.#ports.state().recovery?.height ?? 0
+    return [...this.#heard.values()]
+      .flatMap(({ peer, standing }) => standing.followed.map((one) => ({ ...one, by: peer })))
+      .filter(({ height }) => height > last)
+      .sort((a, b) => a.height - b.height)
+  }
+
+  /** Of `told`, those that this node has a reason to follow and has not passed. */
+  get accepted(): Told[] {
+    const { height } = this.#ports.state()
+    return this.told.filter((one) => one.height > height && (this.#isTrusted(one.value) || this.#isVouched(one)))
+  }
+
+  /** What other nodes have pledged lately. */
+  get pledges(): Pledged[] {
+    const since = this.#ports.elapsed() - FRESH_MS
+    return [...this.#heard.values()].flatMap(({ peer, standing: { pledge }, at }) =>
+      pledge === null || at < since ? [] : [{ ...peer, pledge }],
+    )
+  }
+
+  hear(peer: RecoveryPeer, standing: Standing): void {
+    const id = hex(peer.key)
+    this.#heard.delete(id)
+    if (standing.request === null && standing.pledge === null && standing.followed.length === 0) return
+    this.#heard.set(id, { peer, standing, at: this.#ports.elapsed() })
+    if (this.#heard.size > MAX_HEARD) this.#heard.delete(this.#heard.keys().next().value!)
+  }
+
+  /** Records the operator's request, or its withdrawal. It is durable when this resolves. */
+  request(terms: Pick<RecoveryRequest, 'without' | 'accept' | 'isWithdrawn'>): Promise<void> {
+    return this.#inTurn(() => {
+      const issued = Math.max(this.#ports.now(), (this.#newestRequest?.issued ?? 0) + 1)
+      return this.#save({ request: { ...terms, at: this.#ports.state().height, issued } })
+    })
+  }
+
+  /** Records that the operator has supplied the checkpoint of a recovery epoch. */
+  trust(checkpoint: Checkpoint): Promise<void> {
+    return this.#inTurn(() => this.#trust(checkpoint))
+  }
+
+  /** Resolves when nothing is under way. */
+  async settled(): Promise<void> {
+    await this.#turn
+  }
+
+  /** Does what is possible now. @throws what the disk throws */
+  step(): Promise<void> {
+    return this.#inTurn(async () => {
+      const newest = this.#newestRequest
+      if (newest !== this.#memory.request) await this.#save({ request: newest })
+      // The chain here has passed the statement, by the recovery itself or without it.
+      if (this.#memory.signed !== null && !this.hasSigned) await this.#forget()
+      await this.#recallSignature()
+      const [offer] = this.accepted
+      if (offer !== undefined) await this.#followOffer(offer)
+      const { without } = this
+      if (without === undefined) return this.#resume()
+      await this.#stop(without)
+      // A node does not begin a second recovery while it is about to follow one.
+      this.obstacles = this.accepted.length > 0 ? [{ kind: 'catching-up' }] : await this.#advance()
+    })
+  }
+
+  /** A request lapses when the chain goes on without a recovery. */
+  get #request(): RecoveryRequest | null {
+    const { request } = this.#memory
+    return request !== null && this.#ports.state().height < request.at + MIN_SKIP ? request : null
+  }
+
+  get #newestRequest(): RecoveryRequest | null {
+    let newest = this.#memory.request
+    for (const { peer, standing } of this.#heard.values()) {
+      const { request } = standing
+      if (request !== null && request.issued > (newest?.issued ?? -1) && this.#ports.speaksForCell(peer))
+        newest = request
+    }
+    return newest
+  }
+
+  #isTrusted(value: Uint8Array): boolean {
+    const own = [this.#signed?.statement.block.value, this.#ports.checkpoint?.cid]
+    return [...own, ...this.#memory.trusted.map(({ cid }) => cid)].some((cid) => cid && equalBytes(cid, value))
+  }
+
+  async #trust(checkpoint: Checkpoint): Promise<void> {
+    const { trusted } = this.#memory
+    if (trusted.some(({ cid }) => equalBytes(cid, checkpoint.cid))) return
+    await this.#save({ trusted: [...trusted, checkpoint].slice(-MAX_TRUSTED) })
+  }
+
+  /** One node of the cell cannot pull this node away from a chain that is alive. */
+  #isVouched({ by, after }: Told): boolean {
+    const ports = this.#ports
+    return ports.speaksForCell(by) && (ports.state().height <= after + 1 || ports.isStalled())
+  }
+
+  async #followOffer({ by, height, after, value }: Told): Promise<void> {
+    const ports = this.#ports
+    if (ports.state().height < after && !(await ports.isCurrent(after))) return
+    const bytes = await ports.fetch(by, height)
+    const recovery = bytes && openRecovery(ports.state().mesh, bytes, ports.epochs)
+    const statement = recovery?.statement
+    const isGiven = statement?.record.after === after && equalBytes(statement.block.value, value)
+    // The peer is asked again when it has told of the recovery again. Meanwhile other peers get their turn.
+    if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
+    // A member of an older generation stays out of a recovery that another generation of its cell has made.
+    const { generation = 0 } = statement.state.operators.find(({ cell }) => cell === ports.self.cell) ?? {}
+    if (this.#isTrusted(value) || generation <= (ports.generation() ?? Infinity)) await this.#follow(recovery)
+  }
+
+  async #follow(recovery: Recovery): Promise<void> {
+    const { height, value } = recovery.certificate
+    await this.#trust({ height, cid: value })
+    await this.#ports.follow(recovery)
+    // After a crash at this point, the request has lapsed and the next step does the same.
+    if (this.#ports.state().recovery?.height === height) await this.#resume()
+  }
+
+  async #resume(): Promise<void> {
+    this.obstacles = []
+    if (this.#memory.stopped !== null) await this.#forget()
+    await this.#ports.resumeVoting()
+  }
+
+  async #forget(): Promise<void> {
+    this.#hasStopped = false
+    await this.#save({ stopped: null, signed: null })
+    this.#signed = undefined
+  }
+
+  async #stop(without: readonly string[]): Promise<void> {
+    const ports = this.#ports
+    const { stopped } = this.#memory
+    if (this.#hasStopped && stopped?.without.join() === without.join()) return
+    const precommitted = await ports.stopVoting()
+    const { height, time, policy } = ports.state()
+    const now = Math.floor(ports.now())
+    // The lost validators may have gone on alone, or this node may have forgotten epochs, but only at the chain's pace.
+    const floor = height + MIN_SKIP + Math.ceil(Math.max(0, now - time) / policy.epochMs)
+    await this.#save({ stopped: { floor, time: now, precommitted, ...stopped, without } })
+    this.#hasStopped = true
+  }
+
+  #pledge(): Pledge | undefined {
+    const ports = this.#ports
+    const { stopped } = this.#memory
+    const entry = stopped === null || !this.#hasStopped ? undefined : ports.entry(stopped.without)
+    if (stopped === null || entry === undefined || this.without === undefined) return undefined
+    const { height, head } = ports.state()
+    if (this.#signed === undefined) {
+      const floor = Math.max(stopped.floor, ports.votedHeight() + 1)
+      return { ...stopped, floor, height, head, entry, signed: null }
+    }
+    const { statement, signature } = this.#signed
+    const signed = { height: statement.record.height, value: statement.block.value, signature }
+    return { ...stopped, floor: signed.height, height, head, entry, signed }
+  }
+
+  /** @returns what the recovery is waiting for */
+  async #advance(): Promise<Obstacle[]> {
+    const { self, epochs } = this.#ports
+    if (await this.#complete()) return []
+    const pledge = this.#pledge()
+    if (pledge === undefined) return [{ kind: 'operator', cell: self.cell }]
+    const state = this.#ports.state()
+    const accept = this.#memory.request?.accept ?? []
+    const planned = planRecovery({ state, own: { ...self, pledge }, others: this.pledges, accept, isKey: epochs.isKey })
+    if (Array.isArray(planned)) return planned
+    if (this.#signed !== undefined && this.#isDead(this.#signed.statement, planned)) {
+      await this.#giveUp()
+      return this.#advance()
+    }
+    if (this.#signed === undefined && powerOf(planned.validators, self.key) > 0) {
+      if (!(await this.#ports.isCurrent()) || this.#ports.state() !== state) return [{ kind: 'catching-up' }]
+      await this.#sign(planned)
+      if (await this.#complete()) return []
+    }
+    const { operators } = this.#signed?.statement.state ?? planned
+    const isUnsigned = (key: Uint8Array): boolean =>
+      this.#signed === undefined || this.#signatureOf(key, this.#signed.statement) === undefined
+    return operators.flatMap(({ cell, validators }) =>
+      validators.filter(isUnsigned).map((key): Obstacle => ({ kind: 'unsigned', cell, key })),
+    )
+  }
+
+  async #sign(state: MeshState): Promise<void> {
+    // A node signs only above every height at which it has voted or signed. Its next pledge tells the others.
+    if (state.height + 1 <= this.#ports.votedHeight()) return
+    await this.#ports.voteFrom(state.height + 2)
+    await this.#save({ signed: encodedState(state).bytes })
+    await this.#recallSignature()
+  }
+
+  async #recallSignature(): Promise<void> {
+    const { signed } = this.#memory
+    if (signed === null || this.#signed !== undefined) return
+    const statement = statementOf(stateCodec.decode(signed), this.#ports.epochs)
+    this.#signed = { statement, signature: await this.#ports.sign(DOMAIN.vote, signedBody(statement)) }
+  }
+
+  /** The write-ahead log stays ahead, so the next statement that this node signs is higher. */
+  async #giveUp(): Promise<void> {
+    await this.#save({ signed: null })
+    this.#signed = undefined
+  }
+
+  /** Whether a statement lacks a signature that will never come, now that the pledges lead to another one. */
+  #isDead(statement: Statement, planned: MeshState): boolean {
+    if (equalBytes(cidOfState(statement.state), cidOfState(planned))) return false
+    const { height } = statement.record
+    return statement.state.validators.some(({ key }) => {
+      if (this.#signatureOf(key, statement) !== undefined) return false
+      const pledge = this.#heard.get(hex(key))?.standing.pledge
+      const hasMovedOn = (pledge?.floor ?? 0) > height || (pledge?.signed?.height ?? 0) >= height
+      return hasMovedOn || powerOf(planned.validators, key) === 0
+    })
+  }
+
+  #signatureOf(key: Uint8Array, statement: Statement): Uint8Array | undefined {
+    if (equalBytes(key, this.#ports.self.key)) return this.#signed?.signature
+    const signed = this.#heard.get(hex(key))?.standing.pledge?.signed ?? undefined
+    if (signed === undefined || !equalBytes(signed.value, statement.block.value)) return undefined
+    const isValid = this.#ports.epochs.verify(key, DOMAIN.vote, signedBody(statement), signed.signature)
+    return isValid ? signed.signature : undefined
+  }
+
+  /** Follows the statement that this node has signed, if all of its validators have signed it. */
+  async #complete(): Promise<boolean> {
+    if (this.#signed === undefined) return false
+    const { statement } = this.#signed
+    const signatures = statement.state.validators.flatMap(({ key }) => {
+      const signature = this.#signatureOf(key, statement)
+      return signature === undefined ? [] : [{ validator: key, signature }]
+    })
+    if (signatures.length < statement.state.validators.length) return false
+    await this.#follow(sealRecovery(statement, signatures))
+    return true
+  }
+
+  async #save(changes: Partial<RecoveryMemory>): Promise<void> {
+    const memory = { ...this.#memory, ...changes }
+    await this.#ports.save(memory)
+    this.#memory = memory
+  }
+
+  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+    const done = this.#turn.then(run)
+    this.#turn = done.catch(() => undefined)
+    return done
+  }
+}

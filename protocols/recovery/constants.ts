@@ -1,0 +1,1 @@
+export const RECOVERY_PROTOCOL = '/kairos/recovery/1.0.0'

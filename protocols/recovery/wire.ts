@@ -1,0 +1,102 @@
+import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { ask } from '../shared/ask.ts'
+import type { Codec } from '../shared/codec.ts'
+import { CodedError, codeOf } from '../shared/errors.ts'
+import { writeFrame } from '../shared/frames.ts'
+import { openStream } from '../shared/open-stream.ts'
+import { readRequest } from '../shared/read-request.ts'
+import { reject, type Verdict } from '../shared/verdict.ts'
+import { WorkCount } from '../shared/work-count.ts'
+import { recoveryCodec, requestCodec, standingCodec, type WireStanding } from './codec.ts'
+import { RECOVERY_PROTOCOL } from './constants.ts'
+
+const STANDING_TIMEOUT_MS = 5_000
+const RECOVERY_TIMEOUT_MS = 20_000
+const MAX_ANSWERS_PER_PEER = 4
+const MAX_ANSWERS = 128
+const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL)$/
+
+export interface RecoveryWireInit {
+  libp2p: Libp2p
+  isMember(peer: PeerId): boolean
+  standing(): WireStanding
+  /** A peer has told its standing, in a request or in an answer. */
+  onStanding(peer: PeerId, standing: WireStanding): void
+  /** @returns the encoded recovery at this height, if this node follows one */
+  recovery(height: number): Uint8Array | undefined
+  judge(peer: PeerId, verdict: Verdict): void
+}
+
+/** Both ends of `/kairos/recovery/1.0.0` (spec.md). */
+export class RecoveryWire {
+  readonly #init: RecoveryWireInit
+  readonly #answers = new WorkCount(MAX_ANSWERS_PER_PEER, MAX_ANSWERS)
+  readonly #stopped = new AbortController()
+
+  constructor(init: RecoveryWireInit) {
+    this.#init = init
+  }
+
+  async start(): Promise<void> {
+    const onStream = (stream: Stream, { remotePeer }: Connection) => this.#onStream(stream, remotePeer)
+    await this.#init.libp2p.handle(RECOVERY_PROTOCOL, onStream, { runOnLimitedConnection: true })
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#init.libp2p.unhandle(RECOVERY_PROTOCOL)
+  }
+
+  /** Tells the peer this node's standing and hears its own. @returns `outdated` if the peer does not know the protocol */
+  async exchange(peer: PeerId): Promise<'answered' | 'failed' | 'outdated'> {
+    const request = requestCodec.encode({ type: 'standing', standing: this.#init.standing() })
+    try {
+      const { standing } = await this.#ask(peer, request, standingCodec, STANDING_TIMEOUT_MS)
+      this.#init.onStanding(peer, standing)
+      return 'answered'
+    } catch (error) {
+      return ((error as Error).cause as Error | undefined)?.name === 'UnsupportedProtocolError' ? 'outdated' : 'failed'
+    }
+  }
+
+  /** @returns the encoded recovery, unchecked; undefined when the peer does not give it */
+  async fetch(peer: PeerId, height: number): Promise<Uint8Array | undefined> {
+    const request = requestCodec.encode({ type: 'get', height })
+    const answer = await this.#ask(peer, request, recoveryCodec, RECOVERY_TIMEOUT_MS).catch(() => undefined)
+    return answer?.bytes ?? undefined
+  }
+
+  async #ask<T>(peer: PeerId, request: Uint8Array, codec: Codec<T>, timeoutMs: number): Promise<T> {
+    const open = (signal: AbortSignal) => openStream(this.#init.libp2p, peer, RECOVERY_PROTOCOL, { signal })
+    const { signal } = this.#stopped
+    const options = { signal, timeoutMs, maxFrameBytes: codec.maxBytes, brokenCode: 'E_STREAM_CLOSED' }
+    for await (const frame of ask(open, request, options)) return codec.decode(frame)
+    throw new CodedError('E_STREAM_CLOSED', 'the peer did not answer')
+  }
+
+  async #onStream(stream: Stream, peer: PeerId): Promise<void> {
+    try {
+      const isAllowed = this.#init.isMember(peer)
+      const done = isAllowed ? await this.#answers.run(peer.toString(), () => this.#answer(stream, peer)) : undefined
+      if (done === undefined) stream.abort(new Error('the request is not answered'))
+    } catch (error) {
+      const code = codeOf(error)
+      if (FAULT.test(code)) this.#init.judge(peer, reject(code))
+      stream.abort(new Error(code))
+    }
+  }
+
+  async #answer(stream: Stream, peer: PeerId): Promise<void> {
+    const init = this.#init
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(RECOVERY_TIMEOUT_MS)])
+    const patience = { timeoutMs: STANDING_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
+    const request = await readRequest(stream, requestCodec, patience)
+    if (request.type === 'standing') init.onStanding(peer, request.standing)
+    const answer =
+      request.type === 'standing'
+        ? standingCodec.encode({ type: 'standing', standing: init.standing() })
+        : recoveryCodec.encode({ type: 'recovery', bytes: init.recovery(request.height) ?? null })
+    await writeFrame(stream, answer, signal)
+    await stream.close({ signal })
+  }
+}
