@@ -43,8 +43,10 @@ export interface RecovererPorts {
   /** After the last final epoch here. */
   state(): MeshState
   followed(): readonly FollowedRecovery[]
-  /** Unix ms */
+  /** What the machine's clock shows, Unix ms. */
   now(): number
+  /** The time that this node would give an epoch, Unix ms. It is earlier than `now` while a jump of the clock is in doubt. */
+  epochTime(): number
   /** Monotonic ms */
   elapsed(): number
   /** What this node's cell is now; undefined on a node that is no member of a cell. */
@@ -207,8 +209,7 @@ export class Recoverer {
   }
 
   #isTrusted(value: Uint8Array): boolean {
-    const own = [this.#signed?.statement.block.value, this.#ports.checkpoint?.cid]
-    return [...own, ...this.#memory.trusted.map(({ cid }) => cid)].some((cid) => cid && equalBytes(cid, value))
+    return [this.#ports.checkpoint, ...this.#memory.trusted].some((one) => one && equalBytes(one.cid, value))
   }
 
   async #trust(checkpoint: Checkpoint): Promise<void> {
@@ -263,10 +264,9 @@ export class Recoverer {
     if (this.#hasStopped && stopped?.without.join() === without.join()) return
     const precommitted = await ports.stopVoting()
     const { height, time, policy } = ports.state()
-    const now = Math.floor(ports.now())
     // The lost validators may have gone on alone, or this node may have forgotten epochs, but only at the chain's pace.
-    const floor = height + MIN_SKIP + Math.ceil(Math.max(0, now - time) / policy.epochMs)
-    await this.#save({ stopped: { floor, time: now, precommitted, ...stopped, without } })
+    const floor = height + MIN_SKIP + Math.ceil(Math.max(0, ports.now() - time) / policy.epochMs)
+    await this.#save({ stopped: { floor, time: Math.floor(ports.epochTime()), precommitted, ...stopped, without } })
     this.#hasStopped = true
   }
 
@@ -324,6 +324,8 @@ export class Recoverer {
     const { signed } = this.#memory
     if (signed === null || this.#signed !== undefined) return
     const statement = statementOf(stateCodec.decode(signed), this.#ports.epochs)
+    // Another node may complete the statement after this one has given it up.
+    await this.#trust({ height: statement.record.height, cid: statement.block.value })
     this.#signed = { statement, signature: await this.#ports.sign(DOMAIN.vote, signedBody(statement)) }
   }
 

@@ -48,7 +48,8 @@ export function needsRecovery(cell: string, tree: Tree, state: MeshState): boole
  */
 export function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState): boolean {
   const began = generationOf(tree)?.previous.time ?? 0
-  if (state.time + 2 * state.policy.idleEpochMs + OLD_EPOCHS_MS > began && state.height > 0) return false
+  const marginMs = state.height === 0 ? 0 : 2 * state.policy.idleEpochMs + OLD_EPOCHS_MS
+  if (state.time + marginMs > began) return false
   const isOfOtherCell = (bytes: Uint8Array): boolean => {
     const certificate = certificateCodec.decode(bytes)
     return certificate.role === 'full' && certificate.cell !== cell

@@ -233,6 +233,7 @@ export class ChainRecovery {
           }) => ({ height, after, value: block.value }),
         ),
       now: Date.now,
+      epochTime: this.#init.now,
       elapsed: () => performance.now(),
       entry: (without) => cell && entryOf(this.#cell, cell.tree, record.state, without),
       generation: () => cell && (generationOf(cell.tree)?.number ?? 0),

@@ -1,4 +1,4 @@
-import type { EpochStore } from '../../../consensus/chain/index.ts'
+import type { EpochStore, RecoveryMemory } from '../../../consensus/chain/index.ts'
 import { certificateCodec, hex, plain } from '../../../consensus/chain/index.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Dice } from '../dice.ts'
@@ -8,6 +8,7 @@ export interface StoredEpoch {
   readonly block: Uint8Array
   readonly certificate: Uint8Array
   readonly state: Uint8Array
+  readonly recovery?: Uint8Array
 }
 
 /** What a power cut leaves: log and epochs are two databases, as a node has them. */
@@ -17,7 +18,9 @@ export interface MeshImage {
   /** named by votes, by height and digest */
   readonly reports: Map<number, Map<string, Uint8Array>>
   readonly proposals: Map<string, Uint8Array>
+  /** It has holes where a recovery has skipped heights. */
   readonly chain: StoredEpoch[]
+  recovery?: RecoveryMemory
 }
 
 export interface MeshDiskPorts {
@@ -125,6 +128,7 @@ function append(
 }
 
 function commit({ chain, proposals }: MeshImage, height: number, epoch: StoredEpoch): void {
+  if (epoch.recovery !== undefined && chain.length < height) chain.length = height - 1
   if (chain.length !== height - 1) throw new Error(`epoch ${height} after ${chain.length}`)
   const last = chain.at(-1)
   if (last !== undefined) chain[chain.length - 1] = { ...last, certificate: trimmed(last.certificate) }

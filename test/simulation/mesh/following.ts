@@ -43,7 +43,10 @@ export class Following {
   }
 
   give(to: MeshNode, from: number, ticket: number): void {
-    const found = this.#node.disk.image.chain.slice(from - 1, from - 1 + AT_ONCE)
+    const range = this.#node.disk.image.chain.slice(from - 1, from - 1 + AT_ONCE)
+    // Sync ends at a recovery.
+    const end = range.findIndex((epoch) => epoch === undefined || epoch.recovery !== undefined)
+    const found = end < 0 ? range : range.slice(0, end)
     const epochs = found.map(({ block, certificate }) => ({ block, certificate }))
     this.#node.say(to, { type: 'epochs', ticket, epochs: this.#node.liar?.sync(this.#node, from, epochs) ?? epochs })
   }

@@ -13,6 +13,7 @@ import type { OpenDisk } from './disk.ts'
 import { Following } from './following.ts'
 import { eventsOf, transportOf, watched } from './life-ports.ts'
 import type { MeshNode } from './node.ts'
+import { Recovering } from './recovering.ts'
 import { Reporting } from './reporting.ts'
 import type { World } from './world.ts'
 
@@ -26,6 +27,7 @@ export interface Life {
   readonly reporting: Reporting
   readonly following: Following
   readonly mesh: BftDriver
+  readonly recovering: Recovering | undefined
   /** contradictions that this process has seen, by validator's number */
   readonly accused: Set<number>
   failedAt: number | undefined
@@ -50,7 +52,9 @@ export function begin(world: World, node: MeshNode): Life {
   life.following = new Following(world, node, life, world.mutant?.checkFinal ?? checkFinal)
   for (const named of node.disk.image.reports.values())
     for (const bytes of named.values()) life.application.reports.put(bytes)
-  life.mesh = meshOf(world, node, life)
+  const drive = (isVoting: boolean) => void (life.mesh = meshOf(world, node, life, isVoting))
+  if (world.cells === undefined) drive(true)
+  else life.recovering = new Recovering(world, node, life, drive)
   return life
 }
 
@@ -67,14 +71,15 @@ function applicationOf(world: World, node: MeshNode, life: Life): EpochApplicati
     fetchReports: (epoch, missing, signal) => life.reporting.fetch(epoch, missing, signal),
     now: () => node.now,
     onFinal: ({ certificate }, state) => {
-      observer.final(node, before, state, certificate)
+      observer.final(node, state.recovery?.height === state.height ? life.recovering!.before! : before, state, certificate)
       before = state
       life.reporting.enter()
     },
   })
 }
 
-function meshOf(world: World, node: MeshNode, life: Life): BftDriver {
+/** A driver that is not to vote is told a key that no validator has. */
+function meshOf(world: World, node: MeshNode, life: Life, isVoting: boolean): BftDriver {
   const { keys, mutant } = world
   const mutated = node.isHonest ? mutant : undefined
   let named: readonly Uint8Array[] = []
@@ -90,7 +95,7 @@ function meshOf(world: World, node: MeshNode, life: Life): BftDriver {
   return BftDriver.start({
     mesh: keys.mesh,
     seed: node.identity.seed,
-    key: node.identity.key,
+    key: isVoting ? node.identity.key : new Uint8Array(32),
     loadEngine: async () => mutated?.engine?.(keys.bft) ?? keys.bft,
     decode: decodeMessage,
     proposerOf,

@@ -7,6 +7,7 @@ import type { Trace } from '../trace.ts'
 import type { Keys } from './keys.ts'
 import type { MeshNode } from './node.ts'
 import type { MeshObserver } from './observer.ts'
+import type { Cells } from './recovering.ts'
 import type { Lie, MeshProfile } from './options.ts'
 
 /** A planted defect: what of every honest node is another than the product's own. */
@@ -31,6 +32,8 @@ export interface World {
   readonly genesis: MeshState
   readonly observer: MeshObserver
   readonly mutant: MeshMutant | undefined
+  /** Only where nodes recover the chain. */
+  readonly cells?: Cells
   /** in the order of their ids, which begin at 1 */
   readonly nodes: readonly MeshNode[]
 }

@@ -23,6 +23,7 @@ describe('the way to the newest epoch', () => {
     const record = {
       state: mesh.state,
       onFinal: () => () => undefined,
+      recoveries: [],
       chain: {
         epoch: (height: number) => mesh.epoch(height),
         set: (cid: Uint8Array) => mesh.set(cid),
