@@ -7,8 +7,7 @@ import { recoveryOf, untilAttested, untilRecovered, untilState } from '../helper
 
 const CID = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
 
-describe('a chain of three operators, one of which is killed for good', function () {
-  this.bail(true)
+describe('a chain of three operators, one of which is killed for good', () => {
   let mesh: Operators
   let checkpoint: string
   const kairos = (name: string, ...args: string[]) => mesh.stage.kairos(name, args)
@@ -114,8 +113,7 @@ describe('a chain of three operators, one of which is killed for good', function
   })
 })
 
-describe('the chain of one operator', function () {
-  this.bail(true)
+describe('the chain of one operator', () => {
   let mesh: Operators
   const did = (name: string, ...args: string[]) => mesh.stage.did(name, args)
 

@@ -4,7 +4,7 @@ import type { FinalEpoch, MeshState, Motion } from '../../consensus/chain/types.
 import type { MeshService } from '../../node/chain/types.ts'
 import type { ChainSummary, MotionRow } from '../../node/operations.ts'
 import { ALPHA_1, ALPHA_2 } from './fake-cell.ts'
-import { CHAIN, EPOCH, EPOCH_ROW, MOTION, VALIDATORS } from './fake-record.ts'
+import { CHAIN, EPOCH, EPOCH_ROW, MOTION, RECOVERY, VALIDATORS } from './fake-record.ts'
 
 export const KEY_1 = peerIdFromString(ALPHA_1).publicKey!.raw
 export const KEY_2 = peerIdFromString(ALPHA_2).publicKey!.raw
@@ -79,6 +79,7 @@ export function fakeMesh(changes: Partial<MeshService> & { chain?: ChainSummary;
     rows: [MOTION_ROW],
     calls,
     observe: {},
+    recovery: RECOVERY,
     start: async () => undefined,
     stop: async () => undefined,
     onFinal(listener) {

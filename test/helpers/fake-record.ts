@@ -159,3 +159,19 @@ export function fakeRecord(calls: string[]): RecordOperations {
     },
   }
 }
+
+const running = async () => ({
+  state: 'running' as const,
+  height: CHAIN.height,
+  problem: null,
+  without: null,
+  hasSigned: false,
+  waiting: [],
+  recoveries: [],
+  offered: [],
+  needUpgrade: [],
+  generation: null,
+})
+
+/** Of a chain that needs no recovery. */
+export const RECOVERY = { status: running, recover: running, cancel: running, follow: running }

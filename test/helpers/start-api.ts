@@ -19,7 +19,7 @@ import { createLog, type NodeLog } from '../../node/telemetry/log.ts'
 import { createMetrics } from '../../node/telemetry/metrics.ts'
 import { FAKE_PEER, FAKE_REACH } from './fake-operations.ts'
 import { cellWithSite } from './fake-names.ts'
-import { CHAIN } from './fake-record.ts'
+import { CHAIN, RECOVERY } from './fake-record.ts'
 import { GLYPH_CONTENT } from './glyphs.ts'
 import { MemorySublevel } from './memory-sublevel.ts'
 import { SignedLog } from './signed-log.ts'
@@ -78,6 +78,7 @@ async function featuresOf(
       summary: () => CHAIN,
       async *epochs() {},
       observe: {},
+      recovery: RECOVERY,
       onFinal: () => () => undefined,
       ...NAMED.mesh,
     },

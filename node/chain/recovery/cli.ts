@@ -7,6 +7,7 @@ import { list, printable } from '../../cli/text.ts'
 import { EXIT, type ExitCode } from '../../host/error-kinds.ts'
 import { cancelRecovery, followRecovery, recoverChain, showRecovery, type RecoveryDocument } from './routes.ts'
 
+const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 const CHECKPOINT = '1200:bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 
 export const register: Register = (program, io) => {
@@ -51,7 +52,7 @@ function registerRecover(chain: Command, io: Io): void {
       io.exitCode = exitCodeOf(document)
       await io.document(document, (width) => recoveryText(document, width))
     })
-  examples(command, 'kairos chain recover --without gamma delta', 'kairos chain recover --accept beta-2')
+  examples(command, 'kairos chain recover --without gamma delta', `kairos chain recover --accept ${PEER}`)
 }
 
 /** This operator has done its part if the recovery waits only for other operators to run the command. */

@@ -141,12 +141,21 @@ class RecoverySchedule {
       if (this.#remaining.every(isGoingOn)) return true
       for (const node of this.#remaining) {
         node.armed = 0
+        this.#moveChainAway(node)
         node.start()
         this.#ask(node)
       }
     }
     this.#observer.report('a recovered chain goes on', this.#remaining.map((node) => node.describe()).join('; '))
     return false
+  }
+
+  /** A node that went on with returning validators beyond the recovery cannot follow it. Its operator does as it is told. */
+  #moveChainAway(node: MeshNode): void {
+    const [recovery] = this.#remaining.flatMap((one) => recoveriesOf(this.#world, one))
+    if (recovery === undefined || node.state.recovery !== undefined || node.height < recovery.certificate.height) return
+    node.crash()
+    node.disk.image.chain.length = 0
   }
 
   /** The lost nodes return. None follows by itself; their operators then supply the checkpoint. */

@@ -1,0 +1,16 @@
+import { expect } from 'chai'
+import { newSeeds } from '../helpers/seeds.ts'
+import { ACCIDENTS, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
+
+const SCHEDULES = Number(process.env['MESH_SCHEDULES'] ?? 2_000)
+
+describe('recoveries of a halted chain, for long', function () {
+  this.timeout(0)
+
+  for (const accident of ACCIDENTS) {
+    it(`keep every invariant in ${SCHEDULES} schedules (${accident})`, async () => {
+      for (const seed of newSeeds(SCHEDULES))
+        expect((await simulateRecovery(accident, seed)).violation, `seed ${seed}`).to.equal(undefined)
+    })
+  }
+})

@@ -1,0 +1,12 @@
+import { expect } from 'chai'
+import { newSeeds } from '../helpers/seeds.ts'
+import { ACCIDENTS, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
+
+describe('recoveries of a halted chain under virtual time, with lost nodes that return at any moment', () => {
+  for (const accident of ACCIDENTS) {
+    it(`give their followers one epoch at each height, and the chain goes on (${accident})`, async () => {
+      for (const seed of newSeeds(4))
+        expect((await simulateRecovery(accident, seed)).violation, `seed ${seed}`).to.equal(undefined)
+    })
+  }
+})
