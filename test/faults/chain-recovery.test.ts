@@ -35,7 +35,12 @@ describe('a chain of three operators, one of which is killed for good', () => {
     await did('alpha', 'epoch', 'export', 'latest', '-o', mesh.stage.path('old'))
     await mesh.kill('gamma')
     await untilState(mesh, 'alpha', 'halted')
-    for (const args of [['status'], ['doctor'], ['validators', 'move', 'remove-operator', 'gamma'], ['chain', 'recover']]) {
+    for (const args of [
+      ['status'],
+      ['doctor'],
+      ['validators', 'move', 'remove-operator', 'gamma'],
+      ['chain', 'recover'],
+    ]) {
       const { code, stdout, stderr } = await kairos('alpha', ...args)
       expect(code, args.join(' ')).to.not.equal(0)
       expect((stdout + stderr).replace(/\s+/g, ' '), args.join(' ')).to.include('kairos chain recover --without gamma')
@@ -43,7 +48,11 @@ describe('a chain of three operators, one of which is killed for good', () => {
   })
 
   it('refuses cells that cannot be removed, and a node that is no full one', async () => {
-    for (const [name, cell] of [['alpha', 'alpha'], ['alpha', 'nobody'], ['lamp', 'gamma']] as const)
+    for (const [name, cell] of [
+      ['alpha', 'alpha'],
+      ['alpha', 'nobody'],
+      ['lamp', 'gamma'],
+    ] as const)
       expect((await kairos(name, 'chain', 'recover', '--without', cell)).code, cell).to.equal(4)
   })
 
@@ -58,7 +67,10 @@ describe('a chain of three operators, one of which is killed for good', () => {
   })
 
   it('continues when both have signed, also on a light node and on a node that joins later', async () => {
-    await eventually('beta signs', async () => (await kairos('beta', 'chain', 'recover', '--without', 'gamma')).code === 0)
+    await eventually(
+      'beta signs',
+      async () => (await kairos('beta', 'chain', 'recover', '--without', 'gamma')).code === 0,
+    )
     const recovery = await untilRecovered(mesh, 1, ['alpha', 'beta', 'lamp'])
     checkpoint = recovery.checkpoint
     expect(recovery.removed).to.deep.equal(['gamma'])
@@ -76,13 +88,17 @@ describe('a chain of three operators, one of which is killed for good', () => {
     expect(await did('stranger', 'epoch', 'verify', mesh.stage.path('old'), ...genesis)).to.not.include('recovered')
     for (const height of [checkpoint.split(':')[0]!, 'latest']) {
       await did('beta', 'epoch', 'export', height, '-o', mesh.stage.path(height))
-      expect(await did('stranger', 'epoch', 'verify', mesh.stage.path(height), ...genesis)).to.match(/break +the chain halted/)
+      expect(await did('stranger', 'epoch', 'verify', mesh.stage.path(height), ...genesis)).to.match(
+        /break +the chain halted/,
+      )
     }
     await did('beta', 'name', 'set', 'site', CID)
     await eventually('the name is proved', async () => {
       return (await kairos('beta', 'name', 'prove', 'site', '-o', mesh.stage.path('proof'))).code === 0
     })
-    expect(await did('stranger', 'name', 'verify', mesh.stage.path('proof'), ...genesis)).to.match(/break +the chain halted/)
+    expect(await did('stranger', 'name', 'verify', mesh.stage.path('proof'), ...genesis)).to.match(
+      /break +the chain halted/,
+    )
   })
 
   it('tells the operator who returns, whose node follows only with the checkpoint', async () => {
@@ -100,7 +116,8 @@ describe('a chain of three operators, one of which is killed for good', () => {
     await did('beta', 'cell', 'recover', '--yes')
     await mesh.run('beta')
     const { generation } = await untilState(mesh, 'beta', 'running')
-    const attested = async () => (await mesh.validators('alpha')).operators.find(({ cell }) => cell === 'beta')!.attested
+    const attested = async () =>
+      (await mesh.validators('alpha')).operators.find(({ cell }) => cell === 'beta')!.attested
     await mesh.reach((await mesh.chain('beta'))!.height + 2, ['alpha'])
     const before = await attested()
     await did('beta', 'name', 'set', 'other', CID)
@@ -121,7 +138,11 @@ describe('the chain of one operator', () => {
     mesh = await Operators.open()
     await mesh.found(['one'], 100)
     await mesh.runApart('one')
-    for (const [name, role] of [['two', 'full'], ['three', 'full'], ['lamp', 'light']] as const) {
+    for (const [name, role] of [
+      ['two', 'full'],
+      ['three', 'full'],
+      ['lamp', 'light'],
+    ] as const) {
       await mesh.join(name, 'one', role)
       await mesh.run(name)
     }
@@ -144,7 +165,9 @@ describe('the chain of one operator', () => {
     expect(await did('three', 'epoch', 'verify', file)).to.match(/break +the chain halted/)
     const trust = { mesh: parseCid((await mesh.status('two'))!.meshId), now: Date.now() }
     const bytes = await readFile(file)
-    expect(() => verifyExport(bytes, trust)).to.throw().with.property('code', 'E_LIGHT_RECOVERY')
+    expect(() => verifyExport(bytes, trust))
+      .to.throw()
+      .with.property('code', 'E_LIGHT_RECOVERY')
     const { recoveries } = verifyExport(bytes, { ...trust, checkpoint: parseCheckpoint(checkpoint) })
     expect(recoveries.map(({ acceptedBy }) => acceptedBy)).to.deep.equal(['checkpoint'])
   })

@@ -158,9 +158,11 @@ export class Recoverer {
 
   /** Records the operator's request, or its withdrawal. It is durable when this resolves. */
   request(terms: Pick<RecoveryRequest, 'without' | 'accept' | 'isWithdrawn'>): Promise<void> {
+    // A step that is under way may complete a recovery. The request must then lapse, and not halt the recovered chain.
+    const at = this.#ports.state().height
     return this.#inTurn(() => {
       const issued = Math.max(this.#ports.now(), (this.#newestRequest?.issued ?? 0) + 1)
-      return this.#save({ request: { ...terms, at: this.#ports.state().height, issued } })
+      return this.#save({ request: { ...terms, at, issued } })
     })
   }
 

@@ -96,6 +96,10 @@ export class RecoveryOperations {
     const without = [...new Set(cells)].sort()
     const before = this.#state.recovery?.height
     await recovery.survey()
+    const removed = this.#state.recovery?.removed ?? []
+    const isRemoved = (name: string) => removed.includes(name) && operatorOf(name, this.#state) === undefined
+    // The command was repeated, or run on a second node of the cell.
+    if (without.length > 0 && without.every(isRemoved)) return this.status()
     this.#requireRecoverable(without)
     await recoverer.request({ without, accept, isWithdrawn: false })
     recovery.wake()

@@ -71,7 +71,12 @@ function applicationOf(world: World, node: MeshNode, life: Life): EpochApplicati
     fetchReports: (epoch, missing, signal) => life.reporting.fetch(epoch, missing, signal),
     now: () => node.now,
     onFinal: ({ certificate }, state) => {
-      observer.final(node, state.recovery?.height === state.height ? life.recovering!.before! : before, state, certificate)
+      observer.final(
+        node,
+        state.recovery?.height === state.height ? life.recovering!.before! : before,
+        state,
+        certificate,
+      )
       before = state
       life.reporting.enter()
     },

@@ -186,7 +186,8 @@ export class MeshNode {
     else if (packet.type === 'want-reports') reporting.give(from, packet.epoch, packet.digests)
     else if (packet.type === 'governance') application.pending.putGovernance(packet.bytes)
     else if (packet.type === 'attestation') application.pending.putAttestation(packet.bytes)
-    else if (packet.type === 'standing') life.recovering!.recoverer.hear({ key, cell: this.#world.cells!.cellOf(from) }, packet.standing)
+    else if (packet.type === 'standing')
+      life.recovering!.recoverer.hear({ key, cell: this.#world.cells!.cellOf(from) }, packet.standing)
     else if (packet.type === 'want-epochs') following.give(from, packet.from, packet.ticket)
     else following.take(packet.epochs, packet.ticket)
   }

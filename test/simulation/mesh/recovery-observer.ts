@@ -44,7 +44,11 @@ export class RecoveryObserver extends MeshObserver {
   }
 
   /** @returns whether a block that the recovery abandoned was final at some node */
-  checkStatement({ statement: { record, state } }: Recovery, signers: readonly MeshNode[], genesis: MeshState): boolean {
+  checkStatement(
+    { statement: { record, state } }: Recovery,
+    signers: readonly MeshNode[],
+    genesis: MeshState,
+  ): boolean {
     const { after, abandoned } = record
     const base = signers.map((node) => node.disk.image.chain[after - 1]).find((epoch) => epoch !== undefined)
     const last = base === undefined ? genesis : stateCodec.decode(base.state)

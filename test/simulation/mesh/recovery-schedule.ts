@@ -58,7 +58,18 @@ class RecoverySchedule {
     const genesis = accident === 'operators' ? several : oneCell(several, keys)
     const nodes: MeshNode[] = []
     const observer = (this.#observer = new RecoveryObserver(keys))
-    this.#world = { time, trace, network, profile, keys, genesis, observer, mutant: undefined, nodes, cells: this.#cells() }
+    this.#world = {
+      time,
+      trace,
+      network,
+      profile,
+      keys,
+      genesis,
+      observer,
+      mutant: undefined,
+      nodes,
+      cells: this.#cells(),
+    }
     for (const identity of keys.identities.slice(0, -1)) {
       const init = { id: nodes.length + 1, identity, role: 'honest', dice: this.#dice.fork(), liar: undefined } as const
       nodes.push(new MeshNode({ world: this.#world, ...init }))
@@ -70,7 +81,8 @@ class RecoverySchedule {
     for (const node of nodes) node.start()
     await this.#pass(this.#dice.between(300, 1500))
     await this.#happen()
-    for (const end = time.now + FAULTS_MS; time.now < end; await this.#pass(this.#dice.exponential(120))) this.#disturb()
+    for (const end = time.now + FAULTS_MS; time.now < end; await this.#pass(this.#dice.exponential(120)))
+      this.#disturb()
     for (const node of this.#lost) node.crash()
     const outcome = (await this.#heal()) ? await this.#judge() : { hasAbandoned: false, returned: 0 }
     const { violation } = this.#observer
@@ -134,10 +146,16 @@ class RecoverySchedule {
     const { time } = this.#world
     const isGoingOn = (node: MeshNode): boolean => {
       const { recovery, height, validators } = node.state
-      const isWithoutLost = validators.every(({ key }) => this.#remaining.some((one) => equalBytes(one.identity.key, key)))
+      const isWithoutLost = validators.every(({ key }) =>
+        this.#remaining.some((one) => equalBytes(one.identity.key, key)),
+      )
       return recovery !== undefined && isWithoutLost && height >= recovery.height + 3
     }
-    for (const end = time.now + HEAL_MS; time.now < end && this.#observer.violation === undefined; await this.#pass(500)) {
+    for (
+      const end = time.now + HEAL_MS;
+      time.now < end && this.#observer.violation === undefined;
+      await this.#pass(500)
+    ) {
       if (this.#remaining.every(isGoingOn)) return true
       for (const node of this.#remaining) {
         node.armed = 0
@@ -163,10 +181,12 @@ class RecoverySchedule {
     const world = this.#world
     const recovery = recoveriesOf(world, this.#remaining[0]!).at(-1)!
     const { height, value } = recovery.certificate
-    const follows = (node: MeshNode): boolean => equalBytes(node.disk.image.chain[height - 1]?.value ?? new Uint8Array(), value)
+    const follows = (node: MeshNode): boolean =>
+      equalBytes(node.disk.image.chain[height - 1]?.value ?? new Uint8Array(), value)
     for (const node of this.#lost) node.start()
     await this.#pass(1000)
-    const isSigner = ({ identity }: MeshNode) => recovery.statement.state.validators.some(({ key }) => equalBytes(key, identity.key))
+    const isSigner = ({ identity }: MeshNode) =>
+      recovery.statement.state.validators.some(({ key }) => equalBytes(key, identity.key))
     for (const node of this.#lost) {
       if (follows(node) && !isSigner(node)) this.#observer.report('nobody follows unasked', node.describe())
       void node.life?.recovering!.recoverer.trust({ height, cid: value })
