@@ -45,7 +45,12 @@ describe('reachability', () => {
       await found(server)
       for (const home of [a, b]) await home.did(['join', await server.did(['invite', '-q']), '--name', home.name])
       // Only a node with a signal speaks in gossip.
-      await Promise.all([a, b].map((home) => home.start({ env: { KAIROS_SIGNAL_SOURCE: 'synthetic' } })))
+      const env = {
+        KAIROS_SIGNAL_SOURCE: 'synthetic',
+        KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'tone',
+        KAIROS_SIGNAL_RATE_HZ: '100',
+      }
+      await Promise.all([a, b].map((home) => home.start({ env })))
       await untilLink(a, b, 'punched')
       await untilLink(b, a, 'punched')
       await untilVoters(a, 3)

@@ -187,7 +187,11 @@ function confirm(probe: Probe): void {
 }
 
 function ownSubnets(): AddressRanges {
-  return new AddressRanges(
-    Object.values(networkInterfaces()).flatMap((all) => all?.flatMap(({ cidr }) => cidr ?? []) ?? []),
-  )
+  try {
+    const addresses = Object.values(networkInterfaces()).flatMap((entries) => entries ?? [])
+    return new AddressRanges(addresses.flatMap(({ cidr }) => cidr ?? []))
+  } catch {
+    // Some sandboxes refuse to list interfaces. Every member then counts as far away.
+    return new AddressRanges([])
+  }
 }

@@ -29,7 +29,7 @@ export class Reservations {
   readonly #onChange: () => void
   readonly #failures = new WeakMap<Connection, { count: number; retryMs: number }>()
   readonly #asking = new Set<Connection>()
-  #held: PeerId[] = []
+  #held: Connection[] = []
 
   constructor(libp2p: Libp2p, onChange: () => void) {
     this.#libp2p = libp2p
@@ -37,11 +37,11 @@ export class Reservations {
   }
 
   relays(): string[] {
-    return this.#held.map(String)
+    return this.#held.map(({ remotePeer }) => remotePeer.toString())
   }
 
   circuits(): Multiaddr[] {
-    return this.#held.flatMap((relay) => circuitsOf(relay, this.#store.getReservation(relay)?.addrs ?? []))
+    return this.#held.flatMap((one) => circuitsOf(one, this.#store.getReservation(one.remotePeer)?.addrs ?? []))
   }
 
   /** A place that is held is kept when a nearer relay appears, so that the node's addresses stay valid. */
@@ -61,7 +61,7 @@ export class Reservations {
     this.#held = ranked
       .filter(isHeld)
       .slice(0, RELAYS_WANTED)
-      .map(({ connection }) => connection.remotePeer)
+      .map(({ connection }) => connection)
   }
 
   get #store(): ReservationStore {
@@ -86,9 +86,10 @@ export class Reservations {
   }
 }
 
-/** The relay's best addresses. The first one that it is given is the one that this node is connected to. */
-function circuitsOf(relay: PeerId, addresses: Uint8Array[]): Multiaddr[] {
+/** The relay's best addresses. The library puts that of the connection first, which nobody listens on if the relay dialled. */
+function circuitsOf({ remotePeer: relay, direction }: Connection, addresses: Uint8Array[]): Multiaddr[] {
   const usable = addresses
+    .slice(direction === 'inbound' && addresses.length > 1 ? 1 : 0)
     .filter((bytes) => bytes.byteLength <= MAX_ADDRESS_BYTES / 2)
     .map((bytes) => withoutPeer(multiaddr(bytes)))
     .filter((address) => isDiallable(address) && !isRelayed(address))

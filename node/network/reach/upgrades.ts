@@ -9,6 +9,7 @@ import { DCUTR_PROTOCOL, type HolePunch } from './hole-punch.ts'
 
 /** The pauses between attempts; the last one repeats. Some routers can never be punched. */
 const RETRY_MS = [1_000, 5_000, 15_000, 60_000, 300_000]
+const SHORTEST_PAUSE_MS = 5_000
 /** A peer on the same LAN has answered by then. */
 const HEAD_START_MS = 500
 const DIRECT_DIAL_TIMEOUT_MS = 5_000
@@ -59,13 +60,21 @@ export class Upgrades {
       } catch (error) {
         relayed.log('the connection stays relayed: %s', messageOf(error))
       }
-      // The first part of the pause is never cut short, so that a peer cannot keep this node dialling.
-      await delay(RETRY_MS[0]!, undefined, { signal: this.#signal }).catch(() => undefined)
-      if (!this.#open(peer).includes(relayed)) attempt = -1
-      const restMs = attempt < 0 ? 0 : RETRY_MS[Math.min(attempt, RETRY_MS.length - 1)]! - RETRY_MS[0]!
-      await delay(restMs, undefined, { signal: AbortSignal.any([this.#signal, news.signal]) }).catch(() => undefined)
+      if (this.#open(peer).includes(relayed)) await this.#pause(attempt, news.signal)
+      else {
+        attempt = -1
+        await this.#pause(0, news.signal)
+      }
     }
     this.#working.delete(peer.toString())
+  }
+
+  /** News of the peer cuts a long pause short, but never to nothing: a peer must not keep this node dialling. */
+  async #pause(attempt: number, news: AbortSignal): Promise<void> {
+    const wholeMs = RETRY_MS[Math.min(attempt, RETRY_MS.length - 1)]!
+    const leastMs = Math.min(wholeMs, SHORTEST_PAUSE_MS)
+    await delay(leastMs, undefined, { signal: this.#signal }).catch(() => undefined)
+    await delay(wholeMs - leastMs, undefined, { signal: AbortSignal.any([this.#signal, news]) }).catch(() => undefined)
   }
 
   /** Both ends dial the other's own addresses, since either may be the reachable one. The lower peer id leads the punch. */

@@ -168,6 +168,13 @@ export const de = {
   'not connected': 'nicht verbunden',
   'by a relay': 'über ein Relay',
   direct: 'direkt',
+  'direct, by hole punching': 'direkt, durch Hole Punching',
+  Reachability: 'Erreichbarkeit',
+  public: 'öffentlich',
+  hidden: 'verborgen',
+  'local only': 'nur lokal',
+  'This node is hidden and has no relay': 'Dieser Knoten ist verborgen und hat kein Relay',
+  'This node is hidden, and is reached through {0}': 'Dieser Knoten ist verborgen und wird über {0} erreicht',
 
   // Coherence
   'move it, or point at the picture': 'schieben, oder auf das Bild zeigen',

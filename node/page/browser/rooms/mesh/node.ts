@@ -39,6 +39,7 @@ class NodeDialog extends Dialog {
       [t('Operator'), node.cell],
       [t('Version'), node.version ?? t('not known')],
       [t('Connection'), connectionOf(node)],
+      [t('Reachability'), reachabilityOf(node)],
       [t('Signal |T|²'), node.t === null ? t('none is heard') : decimal(node.magnitudeSquared, 3)],
       [t('Peer id'), html`<code>${node.peerId}</code>`],
     ]
@@ -131,10 +132,15 @@ class NodeDialog extends Dialog {
   }
 }
 
-function connectionOf({ isSelf, isConnected, isRelayed, roundTripMs }: MeshNode): string {
+function connectionOf({ isSelf, isConnected, link, roundTripMs }: MeshNode): string {
   if (isSelf) return t('this node')
   if (!isConnected) return t('not connected')
-  return `${isRelayed ? t('by a relay') : t('direct')}${roundTripMs === null ? '' : `, ${milliseconds(roundTripMs)}`}`
+  const kinds = { direct: t('direct'), punched: t('direct, by hole punching'), relayed: t('by a relay') }
+  return `${kinds[link ?? 'direct']}${roundTripMs === null ? '' : `, ${milliseconds(roundTripMs)}`}`
+}
+
+function reachabilityOf({ reachability }: MeshNode): string {
+  return { public: t('public'), hidden: t('hidden'), local: t('local only'), unknown: t('not known') }[reachability]
 }
 
 customElements.define('node-dialog', NodeDialog)

@@ -28,7 +28,8 @@ export interface MeshNode {
   version: string | null
   isSelf: boolean
   isConnected: boolean
-  isRelayed: boolean
+  link: PeerRow['link']
+  reachability: PeerRow['reachability']
   roundTripMs: number | null
   /** null while nothing is heard of its signal */
   t: readonly [number, number] | null
@@ -46,11 +47,11 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
     return { t, magnitudeSquared, collapsed, dissents }
   }
   const { peerId, name, role, cell, version } = status
-  const here = { version, isSelf: true, isConnected: true, isRelayed: false, roundTripMs: null }
-  const self = { peerId, name, role, cell, ...here, ...heard(peerId) }
+  const here = { version, isSelf: true, isConnected: true, link: null, roundTripMs: null }
+  const self = { peerId, name, role, cell, reachability: status.network.reachability, ...here, ...heard(peerId) }
   const others = peers
     .filter((peer) => peer.role !== null && peer.peerId !== peerId)
-    .map(({ peerId, name, role, cell, version, connected, relayed, roundTripMs }) => ({
+    .map(({ peerId, name, role, cell, version, connected, link, reachability, roundTripMs }) => ({
       peerId,
       name,
       role: role!,
@@ -59,7 +60,8 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
       roundTripMs,
       isSelf: false,
       isConnected: connected,
-      isRelayed: relayed,
+      link,
+      reachability,
       ...heard(peerId),
     }))
   return [self, ...others.sort((a, b) => a.cell.localeCompare(b.cell) || a.name.localeCompare(b.name))]
@@ -82,7 +84,14 @@ export interface Overview {
 /** Whether all is well, in words. */
 export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
   const { status, validators } = known
-  const notes = [...problemsOf(known), ...absencesOf(nodes), ...pinNotes(known), ...rhythmOf(nodes), ...beliefOf(known)]
+  const notes = [
+    ...problemsOf(known),
+    ...absencesOf(nodes),
+    ...reachNotes(known),
+    ...pinNotes(known),
+    ...rhythmOf(nodes),
+    ...beliefOf(known),
+  ]
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
   const operators = validators?.operators.length ?? status.operators.total
   const who = t(
@@ -106,6 +115,12 @@ function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Know
     ...[...wrong].map((text): Note => ({ tone: 'bad', text })),
     ...warnings.map((text): Note => ({ tone: 'quiet', text })),
   ]
+}
+
+function reachNotes({ status: { network } }: Known): Note[] {
+  if (network.reachability !== 'hidden') return []
+  if (network.relays.length === 0) return [{ tone: 'watch', text: t('This node is hidden and has no relay') }]
+  return [{ tone: 'quiet', text: t('This node is hidden, and is reached through {0}', list(network.relays)) }]
 }
 
 /** Light nodes come and go. */

@@ -77,7 +77,7 @@ class MeshPicture extends LitElement {
 const operatorsIn = (count: number): string => plural(count, t('operator'), t('operators'))
 
 function link(from: Place, { x, y, node }: Place & { node: MeshNode }): TemplateResult {
-  const dashes = node.isRelayed ? '0.3 0.2' : nothing
+  const dashes = node.link === 'relayed' ? '0.3 0.2' : nothing
   return svg`<line class="link-line" x1=${from.x} y1=${from.y} x2=${x} y2=${y} stroke-dasharray=${dashes} />`
 }
 
