@@ -192,7 +192,7 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
     {
       hint:
         'its epochs were put back to an older copy, or the log of its votes was lost: it votes again when it has the ' +
-        'epochs up to there from other nodes',
+        'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or move mesh away',
     },
   )
 }

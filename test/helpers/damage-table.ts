@@ -95,6 +95,7 @@ export class DamagedCell {
     expect(files, kind).not.to.deep.equal([])
     for (const file of kind.includes('|') ? files : files.slice(-1)) await HARMS[harm](file)
     const refusals = await this.#start(harm)
+    if (this.#isAlone && kind === 'mesh/chain') await this.#followDoctor(harm)
     await writeFile(this.#path('config.yaml'), config)
     await this.#checkWhole(kind, last)
     return refusals
@@ -136,6 +137,17 @@ export class DamagedCell {
       if (!(error instanceof CodedError) || refusals.push(error.code) > MAX_REMEDIES) throw error
       await this.#follow(error, harm)
     }
+  }
+
+  /** Without its whole store of epochs a node looks like one that was away. It runs, and waits for other nodes. */
+  async #followDoctor(harm: Harm): Promise<void> {
+    const hint = await eventually('doctor names a remedy', async () => {
+      const { findings } = JSON.parse((await this.#mesh.stage.kairos(this.#victim, ['doctor', '--json'])).stdout)
+      return findings.find(({ remedy = '' }) => remedy.includes('move mesh away'))?.remedy
+    })
+    await this.#mesh.end(this.#victim)
+    await this.#follow(new CodedError('E_MESH_WAL_AHEAD', 'the chain stands still', { hint }), harm)
+    await this.#start(harm)
   }
 
   /** Does what the hint says, as an operator who knows whether the node is alone. */
