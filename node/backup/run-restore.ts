@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { confirm } from '../cli/confirm.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { createTemporary, writeNew } from '../cli/output.ts'
@@ -53,12 +54,12 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, { backup, sou
     return advise(io, 'next: kairos run')
   }
   const identity = await identityFor(backup, paths, config, flags.key)
-  const { db, cell } = placesOf(paths)
   const { created, pins } = backup.header
-  if (flags.yes !== true && [db, cell].some((directory) => existsSync(directory)))
+  if (flags.yes !== true && existsSync(placesOf(paths).cell))
     await confirm(io, `The cell of the node in ${paths.root} goes back to ${created}, and loses every later write.`)
-  const chunks = () => chunksOfFile(source, io.signal)
-  const { generation, kept } = await restore({ backup, chunks, identity, place: { paths, env }, signal: io.signal })
+  const { generation, kept } = await untilTerminated(io, (signal) =>
+    restore({ backup, chunks: () => chunksOfFile(source, signal), identity, place: { paths, env }, signal }),
+  )
   const { peerId, meshId, kind } = identity
   const document = { peerId, meshId, isNewMesh: kind === 'new', generation, created, pins, path: paths.root, kept }
   await io.document(document, () =>
@@ -71,6 +72,18 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, { backup, sou
   )
   for (const note of notesOn(backup, identity)) advise(io, note)
   reportIncomplete(io, backup)
+}
+
+/** SIGTERM and SIGHUP would end the process at once. Here they abort the work as Ctrl-C does, so that it cleans up. */
+async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const terminated = new AbortController()
+  const abort = () => terminated.abort(new CodedError('E_INTERRUPTED', 'the restore was interrupted before its commit'))
+  process.once('SIGTERM', abort).once('SIGHUP', abort)
+  try {
+    return await work(AbortSignal.any([io.signal, terminated.signal]))
+  } finally {
+    process.off('SIGTERM', abort).off('SIGHUP', abort)
+  }
 }
 
 function* notesOn({ header }: Verified, { kind }: Identity): Generator<string> {
