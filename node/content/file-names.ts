@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer'
 import { CodedError } from '../../protocols/shared/errors.ts'
 
 // On Linux and in UnixFS a name is bytes. In a string, each byte that is not UTF-8 stands as a lone surrogate, U+DC80 to
@@ -6,6 +5,11 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 
 const ESCAPE = 0xdc00
 const ESCAPED = /([\udc80-\udcff])/u
+
+/** The page uses this file too, and a browser has no `isUtf8`. Only valid UTF-8 comes back unchanged from a string. */
+function isUtf8(bytes: Buffer): boolean {
+  return Buffer.from(bytes.toString()).equals(bytes)
+}
 
 export function decodeName(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
