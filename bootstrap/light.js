@@ -14,6 +14,7 @@ const IN_PLACE_OF = {
   'node:crypto': 'crypto.ts',
   'node:events': 'events.ts',
   'node:net': 'net.ts',
+  'node:os': 'os.ts',
   'node:timers/promises': 'timers.ts',
   '@libp2p/tcp': 'tcp.ts',
 }
@@ -25,6 +26,8 @@ const LEFT_OUT = [
   // Messages of zod in forty languages, and its JSON schemas.
   '../locales/index.js',
   '../core/json-schema-processors.js',
+  // To ask the router for a port.
+  './port-mapping.ts',
   // To be a relay.
   './server/index.js',
   // Keys that no member of a mesh has.
