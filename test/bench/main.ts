@@ -19,6 +19,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   names: async () => (await import('./names.ts')).benchNames,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,
+  files: async () => (await import('./many-files.ts')).benchManyFiles,
   pins: async () => (await import('./pins.ts')).benchPins,
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet.ts')).benchInternet,
