@@ -30,6 +30,8 @@ export interface ExportChain {
 interface Stand {
   readonly height: number
   readonly next: ValidatorSet
+  /** The height of the last recovery up to it. */
+  readonly recovered?: number | undefined
 }
 
 interface Hop extends Stand {
@@ -129,7 +131,9 @@ async function farthestFrom(chain: ExportChain, stand: Stand, target: number): P
   return farthest
 }
 
-function reaches({ height, next }: Stand, hop: Hop): boolean {
+function reaches({ height, next, recovered }: Stand, hop: Hop): boolean {
+  // A node that began at a checkpoint does not have the recoveries before it.
+  if (hop.recovered !== recovered) return false
   if (hop.height === height + 1) return true
   const signers = hop.certificate.signatures.map(({ validator }) => ({ key: validator }))
   return powerAmong(next.validators, signers) * 3 > sum(next.validators)
@@ -146,7 +150,8 @@ async function hopAt(chain: ExportChain, height: number): Promise<Hop | undefine
   const certificate = encodeCertificate(certificateCodec.decode(epoch.certificate))
   const bytes = { header, validators: set, next, certificate }
   const hop = readHop(bytes)
-  return { height, next: hop.next, certificate: hop.certificate, state: hop.header.state, bytes }
+  const recovered = hop.header.recovery?.height
+  return { height, recovered, next: hop.next, certificate: hop.certificate, state: hop.header.state, bytes }
 }
 
 function notKept(what: string): CodedError {

@@ -303,6 +303,8 @@ export class NodeMesh implements MeshService {
   readonly release = async (peerId: string, signal: AbortSignal): Promise<boolean> => {
     // Where nothing becomes final there is nothing to wait for.
     if (this.#problem !== undefined) return false
+    // The members of a single cell are all connected, so they need not wait for a stall to know that.
+    if (this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined) return false
     return (await this.#attester?.release(peerId, signal)) ?? true
   }
 

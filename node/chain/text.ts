@@ -15,8 +15,13 @@ export function chainText(chain: ChainSummary): string {
       : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}`
   const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
   const late = behind === 0 ? '' : `, ${behind} behind`
-  const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})`
+  const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
   return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
+}
+
+/** A halted chain may stay so for good, so the line names the way out. */
+function remedyOf({ code, hint }: NonNullable<ChainSummary['problem']>): string {
+  return hint !== undefined && /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVER)/.test(code) ? `; ${hint}` : ''
 }
 
 function partText({ role, validators }: ChainSummary): string {

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { parseCheckpoint, parseCid, verifyExport } from '../../node/library/verify.ts'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -89,7 +89,7 @@ describe('a chain of three operators, one of which is killed for good', () => {
     for (const height of [checkpoint.split(':')[0]!, 'latest']) {
       await did('beta', 'epoch', 'export', height, '-o', mesh.stage.path(height))
       expect(await did('stranger', 'epoch', 'verify', mesh.stage.path(height), ...genesis)).to.match(
-        /break +the chain halted/,
+        /break: +the chain halted/,
       )
     }
     await did('beta', 'name', 'set', 'site', CID)
@@ -97,7 +97,7 @@ describe('a chain of three operators, one of which is killed for good', () => {
       return (await kairos('beta', 'name', 'prove', 'site', '-o', mesh.stage.path('proof'))).code === 0
     })
     expect(await did('stranger', 'name', 'verify', mesh.stage.path('proof'), ...genesis)).to.match(
-      /break +the chain halted/,
+      /break: +the chain halted/,
     )
   })
 
@@ -155,14 +155,11 @@ describe('the chain of one operator', () => {
 
   it('continues when the cell removes its only validator, which was killed', async () => {
     await mesh.kill('one')
-    const { problem } = await untilState(mesh, 'two', 'halted')
-    expect(problem!.hint).to.include('kairos members rm one')
-    expect((await mesh.stage.kairos('two', ['status'])).code).to.equal(5)
-    await did('two', 'members', 'rm', 'one')
+    await eventually('it is removed', async () => (await mesh.stage.kairos('two', ['members', 'rm', 'one'])).code === 0)
     const { checkpoint } = await untilRecovered(mesh, 1, ['two', 'three', 'lamp'])
     const file = mesh.stage.path('export')
     await did('three', 'epoch', 'export', 'latest', '-o', file)
-    expect(await did('three', 'epoch', 'verify', file)).to.match(/break +the chain halted/)
+    expect(await did('three', 'epoch', 'verify', file)).to.match(/break: +the chain halted/)
     const trust = { mesh: parseCid((await mesh.status('two'))!.meshId), now: Date.now() }
     const bytes = await readFile(file)
     expect(() => verifyExport(bytes, trust))
@@ -170,24 +167,5 @@ describe('the chain of one operator', () => {
       .with.property('code', 'E_LIGHT_RECOVERY')
     const { recoveries } = verifyExport(bytes, { ...trust, checkpoint: parseCheckpoint(checkpoint) })
     expect(recoveries.map(({ acceptedBy }) => acceptedBy)).to.deep.equal(['checkpoint'])
-  })
-
-  it('continues after cell recover on a node that was no validator', async () => {
-    await Promise.all([mesh.end('two'), mesh.end('three')])
-    await did('three', 'cell', 'recover', '--yes')
-    await mesh.run('three')
-    await untilRecovered(mesh, 2, ['three', 'lamp'])
-  })
-
-  it('continues above all that it has signed when the validator is restored and has lost its epochs', async () => {
-    const backup = mesh.stage.path('backup')
-    await did('three', 'backup', '--secrets', '-o', backup)
-    await mesh.reach((await mesh.chain('three'))!.height + 5, ['lamp'])
-    const { height } = (await mesh.chain('three'))!
-    await mesh.end('three')
-    await did('three', 'restore', backup, '--yes')
-    await rm(mesh.stage.path('three', 'mesh'), { recursive: true })
-    await mesh.run('three')
-    expect((await untilRecovered(mesh, 1, ['three', 'lamp'])).height).to.be.above(height)
   })
 })

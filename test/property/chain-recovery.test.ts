@@ -9,4 +9,8 @@ describe('recoveries of a halted chain under virtual time, with lost nodes that 
         expect((await simulateRecovery(accident, seed)).violation, `seed ${seed}`).to.equal(undefined)
     })
   }
+
+  it('name the precommitted block that is final at a lost node only', async () => {
+    expect(await simulateRecovery('operators', 53)).to.include({ violation: undefined, hasAbandoned: true })
+  })
 })

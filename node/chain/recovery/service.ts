@@ -23,7 +23,7 @@ import { delay } from '../sync-peers.ts'
 import type { MeshServiceInit } from '../types.ts'
 import type { Validating } from '../validating.ts'
 import { writeMemory } from './memory-file.ts'
-import { entryOf, isUnrecorded, mayHaveOtherOperators, needsRecovery } from './own-cell.ts'
+import { entryOf, mayHaveOtherOperators, needsRecovery } from './own-cell.ts'
 
 const PLEDGED_ROUND_MS = 500
 const TOLD_ROUND_MS = 1_000
@@ -207,10 +207,9 @@ export class ChainRecovery {
     return performance.now() - this.#behindSince.at > NO_PROGRESS_MS
   }
 
-  /** A node that was restored waits for others to connect, because they may have later epochs. */
+  /** A node that has just started waits for others to connect, because they may have later epochs. */
   get #patienceMs(): number {
-    const { cell, record, knowsPeers, membership } = this.#init
-    if (cell === undefined || !isUnrecorded(this.#cell, cell.tree, record.state)) return 0
+    const { record, knowsPeers, membership } = this.#init
     const genesisAgeMs = Date.now() - membership.genesis.created
     return patienceOf({ height: record.state.height, validators: 1, knowsPeers, genesisAgeMs })
   }

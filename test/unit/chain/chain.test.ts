@@ -26,6 +26,25 @@ describe('store of epochs', () => {
     })
   })
 
+  it('skips the heights of a recovery, and counts only real epochs when it forgets old ones', async () => {
+    await mesh.fill(1, 3)
+    const keep = { keep: 4 }
+    await mesh.using(async ({ chain }) => {
+      await chain.commit([{ ...rowOf(1_000_000), recovery: bytes('statement') }])
+      await chain.commit([rowOf(1_000_001)])
+    }, keep)
+    await mesh.using(async ({ chain }) => {
+      expect(chain.head).to.include({ height: 1_000_001, oldest: 2 })
+      expect([chain.gaps.atOrAfter(4), chain.gaps.atOrBefore(999_999)]).to.deep.equal([1_000_000, 3])
+      for (let height = 1_000_002; height <= 1_000_004; height++) await chain.commit([rowOf(height)])
+    }, keep)
+    await mesh.using(async ({ chain }) => {
+      expect(chain.head).to.include({ oldest: 1_000_001 })
+      expect([await chain.epoch(3), await chain.epoch(1_000_000)]).to.deep.equal([undefined, undefined])
+      expect((await chain.recoveries()).map((row) => Buffer.from(row).toString())).to.deep.equal(['statement'])
+    }, keep)
+  })
+
   it('keeps a proposed block until its height is decided, after a restart too', async () => {
     await mesh.using(async ({ chain }) => {
       await chain.persist(valueOf('1'), bytes('block 1'))

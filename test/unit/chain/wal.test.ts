@@ -1,6 +1,7 @@
 import { expect } from 'chai'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { MARK_FILE } from '../../../node/storage/sync-mark.ts'
 import { refused } from '../storage/refused.ts'
 import { bytes, MeshDirectory } from './mesh-directory.ts'
 import { newerIdentity } from './newer.ts'
@@ -95,9 +96,12 @@ describe('log of a validator’s votes', () => {
   it('cuts a torn tail: the append that was being written when the power went', async () => {
     const [whole, torn] = await mesh.using(async ({ wal }) => {
       await wal!.append(5, [bytes('a')])
+      await mesh.copy('before')
       await wal!.append(5, [bytes('a long record, to be cut')])
       return [await mesh.copy('whole'), await mesh.copy('torn')]
     })
+    // A write that the power cut has torn was never noted as synced.
+    await cp(join(mesh.root, 'before', 'wal', MARK_FILE), join(torn, 'wal', MARK_FILE))
     const file = await logFile(torn)
     const all = await readFile(file)
     await writeFile(file, all.subarray(0, all.length - 9))

@@ -24,6 +24,19 @@ describe('epoch: attestations', () => {
     expect(mesh.operator('a').attested).to.deep.equal({ epoch: 1, index: 12, root, t: [5, -5] })
   })
 
+  it('count for a new generation only after a motion, and then no longer for the old one', () => {
+    const survivor = nodes.slice(0, 1)
+    const renewed = () =>
+      mesh.attestation('a', { generation: 1, members: keysOf(survivor), validators: keysOf(survivor) })
+    expect(code(renewed(), survivor)).to.equal('E_ATTESTATION_GENERATION')
+    expect(code(renewed(), nodes)).to.equal('E_ATTESTATION_GENERATION')
+    const old = mesh.attestation('a')
+    mesh.carry({ type: 'cell-generation', cell: 'a', generation: 1, members: keysOf(survivor) })
+    expect(code(renewed(), survivor)).to.equal(undefined)
+    expect(code(old, nodes)).to.equal('E_ATTESTATION_GENERATION')
+    expect(code(renewed(), nodes.slice(1))).to.equal('E_ATTESTATION_STRANGER')
+  })
+
   it('are refused when forged, short of a majority, or signed by a stranger', () => {
     const attestation = mesh.attestation('a')
     expect(code(attestation, nodes.slice(0, 1))).to.equal('E_ATTESTATION_MAJORITY')
