@@ -19,6 +19,12 @@ export function randomBytes(size: number): Buffer {
   return Buffer.from(crypto.getRandomValues(new Uint8Array(size)))
 }
 
+/** Chooses ports and peers, where a slight bias does no harm. With one argument the range begins at 0. */
+export function randomInt(first: number, second?: number): number {
+  const [min, max] = second === undefined ? [0, first] : [first, second]
+  return min + (crypto.getRandomValues(new Uint32Array(1))[0]! % (max - min))
+}
+
 const KEY_BYTES = 32
 
 /** @returns the raw key, which is the end of its DER form */

@@ -28,3 +28,6 @@ export function once(target: EventTarget, type: string, { signal }: { signal: Ab
     signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
   })
 }
+
+/** A browser has no limit on listeners. */
+export function setMaxListeners(): void {}

@@ -16,3 +16,8 @@ export class BlockList {
     return this.#ranges.some((one) => one.family === family && one.range.contains(address))
   }
 }
+
+/** A browser cannot dial a member back. The stream of such a request is reset. */
+export function connect(): never {
+  throw new Error('a browser has no TCP')
+}
