@@ -1,4 +1,3 @@
-import { connect } from 'node:net'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import {
   answerDialBack,
@@ -78,6 +77,8 @@ export class DialBack implements Service {
 }
 
 function sendLine(host: string, port: number, line: string): void {
+  // The light node in a browser is built from this file too, and has no sockets.
+  const { connect } = process.getBuiltinModule('node:net')
   const socket = connect({ host, port }).unref()
   const late = setTimeout(() => socket.destroy(), DIAL_BACK_TIMEOUT_MS).unref()
   socket.on('error', () => undefined).once('close', () => clearTimeout(late))

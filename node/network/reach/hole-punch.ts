@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { Connection, IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -24,7 +23,7 @@ interface Dcutr {
 
 /** A port below the ephemeral ranges of Linux, macOS and Windows, so that no outgoing connection holds it. */
 export function choosePunchPort(): number {
-  return randomInt(20_000, 32_768)
+  return 20_000 + Math.floor(Math.random() * 12_768)
 }
 
 export interface HolePunchInit {

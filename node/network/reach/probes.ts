@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Connection } from '@libp2p/interface'
@@ -113,7 +113,7 @@ export class Probes {
   #nextMember(connection: Connection, probe: Probe, others: Connection[]): Connection {
     if (probe.outcome === 'reached' || probe.outcome === 'pending') return connection
     const free = others.filter((other) => !this.#probes.has(other) && isAlike(probe, this.#kindOf(other)!))
-    const next = free.length === 0 ? connection : free[randomInt(free.length)]!
+    const next = free[Math.floor(Math.random() * free.length)] ?? connection
     this.#probes.delete(connection)
     this.#probes.set(next, probe)
     return next

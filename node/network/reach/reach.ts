@@ -1,5 +1,4 @@
-import { setMaxListeners } from 'node:events'
-import type { Connection, IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
+import { setMaxListeners, type Connection, type IdentifyResult, type Libp2p, type PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { Service } from '../../host/service.ts'
