@@ -20,9 +20,16 @@ export async function startNginx(folder: string, api: string) {
   )
   const env = { PATH: `${process.env['PATH']}:/usr/sbin` }
   const child = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'error.log'], { env, stdio: 'ignore' })
-  await once(child, 'spawn').catch(() => Promise.reject(new Error('no nginx on the PATH; get one by: apt install nginx')))
+  await once(child, 'spawn').catch(() =>
+    Promise.reject(new Error('no nginx on the PATH; get one by: apt install nginx')),
+  )
   const ended = once(child, 'exit')
   const url = `http://127.0.0.1:${port}/kairos`
-  await eventually('nginx listens', () => fetch(`${url}/healthz`).then(({ ok }) => ok, () => false))
+  await eventually('nginx listens', () =>
+    fetch(`${url}/healthz`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  )
   return { url, stop: () => (child.kill(), ended) }
 }
