@@ -13,6 +13,8 @@ const GROUPS = [
   ['motion'],
   ['address'],
   ['change'],
+  ['checkpoint'],
+  ['without', 'accept'],
   ['component', 'level'],
   ['role', 'cell'],
   ['right'],

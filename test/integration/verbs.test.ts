@@ -63,8 +63,8 @@ describe('every verb of the program as users get it', () => {
     })
 
     it(`kairos ${verb} --json`, async () => {
-      const { stdout } = await run(verb, ['--json'])
-      if (has === false) expect(stdout).to.match(says)
+      const { stdout, stderr } = await run(verb, ['--json'])
+      if (has === false) expect(stdout + stderr).to.match(says)
       else
         expect(
           documentsIn(stdout).flatMap(Object.keys),

@@ -10,7 +10,7 @@ export interface Case {
   args?: string[] | ((scene: Scene) => string[] | Promise<string[]>)
   /** What the text must hold, on stdout or stderr. */
   says: RegExp
-  /** A property of the JSON document, or of one of its rows. `false` where the verb prints the same with `--json`. */
+  /** A property of the JSON document, or of one of its rows. `false` where `says` is to match with `--json` too. */
   has: string | false
   /** The exit codes that are right; by default 0. */
   codes?: number[]

@@ -21,7 +21,22 @@ async function twoCells(s) {
   return b
 }
 
+/** The chain of `one` runs, so there is nothing to recover. The tests of the recovery halt a chain, which takes long. */
+const REFUSED = { says: /E_RECOVERY_REFUSED/, has: false, codes: [4] }
+
 export const CASES: Cases = {
+  'chain status': { says: /at epoch \d+/, has: 'recoveries', codes: [0, 5] },
+  'chain recover': REFUSED,
+  'chain cancel': REFUSED,
+  'chain follow': { ...REFUSED, args: ['1200:bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'] },
+  'validators move generation': {
+    async args(s) {
+      const other = await twoCells(s)
+      return [other, '1', '--member', (await s.stage.json(other, ['id'])).peerId]
+    },
+    says: /motion/i,
+    has: 'change',
+  },
   'epoch ls': { says: /HEIGHT/, has: 'height' },
   'epoch show': { says: /baf/, has: 'cid' },
   'epoch export': { args: async (s) => ['latest', '-o', await s.file()], says: /saved to/, has: 'output' },
