@@ -35,7 +35,8 @@ describe('README.md across three hosts, two of them hidden', () => {
       await mkdir(join(internet.directory, '.kairos/tour'), { recursive: true })
       await cp(join(ROOT, 'README.md'), join(internet.directory, 'README.md'))
       // The real npx takes longer than the command that it starts, and each look at a starting node costs a process.
-      await writeFile(join(bin, 'npx'), `#!/bin/sh\nshift\nexec node "${BIN}" "$@"\n`, { mode: 0o755 })
+      // This npx stays alive like the real one, because a node that npm started stops when its parent has gone.
+      await writeFile(join(bin, 'npx'), `#!/bin/sh\nshift\nnode "${BIN}" "$@"\nexit $?\n`, { mode: 0o755 })
       await writeFile(join(bin, 'sleep'), '#!/bin/sh\nPATH=${PATH#*:} exec sleep 1\n', { mode: 0o755 })
 
       const [onServer, onDesk, onLaptop] = await blocksOf('internet')
