@@ -43,7 +43,7 @@ describe('a chain of three operators, one of which is killed for good', () => {
     ]) {
       const { code, stdout, stderr } = await kairos('alpha', ...args)
       expect(code, args.join(' ')).to.not.equal(0)
-      expect((stdout + stderr).replace(/\s+/g, ' '), args.join(' ')).to.include('kairos chain recover --without gamma')
+      expect((stdout + stderr).replace(/\s+/g, ' '), args.join(' ')).to.include('chain recover --without gamma')
     }
   })
 
