@@ -74,7 +74,6 @@ describe('grants and generations in a mesh of two operators', () => {
       const { stderr } = await mesh.stage.kairos('friend', ['peers', 'connect', await addressOf(name)])
       expect(stderr, name).to.include('E_CERT_NOT_FROM_GENESIS')
     }
-    await did('two', 'members', 'rm', 'three')
     expect(await cellOf('alpha')).to.include({ generation: 0 })
   })
 })
