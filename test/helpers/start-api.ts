@@ -102,7 +102,7 @@ async function featuresOf(
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },
     pool: { global: () => global, rows: () => [] },
-    paths: { memory: join(directory, 'memory') },
+    paths: { data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,
     clock: await NodeClock.open(new MemorySublevel(), Infinity),
     onCall: () => undefined,
