@@ -6,6 +6,7 @@ import { clock } from './clock/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
 import { glyphs } from './glyphs/feature.ts'
+import { addErrors } from './host/errors.ts'
 import type { Feature } from './host/feature.ts'
 import { journal } from './journal/feature.ts'
 import { membership } from './membership/feature.ts'
@@ -43,6 +44,11 @@ export const FEATURES: readonly Feature[] = [
   risks,
   page,
 ]
+
+for (const { errors = {} } of FEATURES) addErrors(errors)
+
+/** Every error code, now that those of the features are known. A test compares the table with the sources. */
+export { ERRORS } from './host/errors.ts'
 
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: NonNullable<Feature['verbs']> = Object.assign({}, ...FEATURES.map(({ verbs }) => verbs))

@@ -1,7 +1,7 @@
 import { constants, existsSync } from 'node:fs'
 import { access, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ConfigDocument } from '../../node/config/document.ts'
+import { readConfigFile } from '../../node/configuration.ts'
 import { resolvePaths } from '../../node/config/paths.ts'
 import { lockHolder } from '../../node/storage/lock.ts'
 import { storageError } from '../../node/storage/storage-error.ts'
@@ -138,7 +138,7 @@ export async function configure(node: PlacedNode, options: PrepareOptions): Prom
     'api.port': node.apiPort,
     ...plannedConfig(node, options.recording, options.daysPerSecond),
   }
-  const document = await ConfigDocument.read(resolvePaths({ path: node.path }).config)
+  const document = await readConfigFile(resolvePaths({ path: node.path }).config)
   for (const [key, value] of Object.entries(values)) document.set(key, String(value))
   await document.write()
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 
-const load = () => Promise.all([import('../config/load.ts'), import('../config/paths.ts'), import('yaml')] as const)
+const load = () => Promise.all([import('../configuration.ts'), import('../config/paths.ts'), import('yaml')] as const)
 
 export const register: Register = (program, io) => {
   const config = program.command('config').description('the configuration file of this node')
@@ -34,8 +34,7 @@ function registerGet(config: Command, io: Io): void {
     .command('get <key>')
     .description('the value in effect of one key or section')
     .action(async (key: string) => {
-      const [{ loadConfig }, { resolvePaths }, yaml] = await load()
-      const { getKey } = await import('../config/keys.ts')
+      const [{ getKey, loadConfig }, { resolvePaths }, yaml] = await load()
       const path = resolvePaths({ path: io.flags.path, env: io.env }).config
       const value = getKey((await loadConfig({ path, env: io.env })).config, key) ?? null
       await io.document(value, () => (typeof value === 'object' ? yaml.stringify(value) : String(value)))
@@ -50,14 +49,12 @@ function registerSet(config: Command, io: Io): void {
     // A value may begin with a dash: a negative number, a list.
     .allowUnknownOption()
     .action(async (key: string, value: string) => {
-      const [{ loadConfig }, { resolvePaths }] = await load()
-      const { ConfigDocument } = await import('../config/document.ts')
-      const { getKey } = await import('../config/keys.ts')
+      const [{ getKey, loadConfig, readConfigFile }, { resolvePaths }] = await load()
       const { dirname } = await import('node:path')
       const { ensureDirectory } = await import('../storage/files.ts')
       const { config: path } = resolvePaths({ path: io.flags.path, env: io.env })
       await ensureDirectory(dirname(path))
-      const document = await ConfigDocument.read(path)
+      const document = await readConfigFile(path)
       document.set(key, value)
       await document.write()
       const now = getKey((await loadConfig({ path, env: io.env })).config, key)

@@ -30,7 +30,7 @@ export const register: Register = (program, io) => {
 
 async function start({ flags, env }: Io, overrides: Record<string, unknown>): Promise<RunningNode> {
   const [{ loadConfig }, { checkConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
-    import('../config/load.ts'),
+    import('../configuration.ts'),
     import('../coherence/check-config.ts'),
     import('../config/paths.ts'),
     import('../telemetry/log.ts'),

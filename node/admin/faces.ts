@@ -26,7 +26,7 @@ export function create({ operations, config }: NodeContext): RunningFeature {
 }
 
 async function* keysOf(config: Config): AsyncGenerator<RowOf<typeof route.explainConfig>> {
-  const { getKey, KEYS } = await import('../config/keys.ts')
+  const { getKey, KEYS } = await import('../configuration.ts')
   const shown = redact(config) as Config
   for (const { key, type, isIdle, allowed, default: initial = null, description } of KEYS.values()) {
     if (type === 'section' || isIdle || key.includes('[]')) continue

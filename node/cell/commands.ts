@@ -9,7 +9,7 @@ import {
   type Result,
 } from '../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
-import { ERRORS } from '../errors.ts'
+import { ERRORS } from '../host/errors.ts'
 import { clock } from './clock.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never

@@ -1,4 +1,4 @@
-import { ERRORS } from '../errors.ts'
+import { ERRORS } from '../host/errors.ts'
 import type { MeshService } from './types.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { Metrics } from '../telemetry/metrics.ts'

@@ -4,9 +4,9 @@ import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
 import { readText } from '../storage/text-file.ts'
-import { keyAt, KEYS, unknownKey } from './keys.ts'
+import { keyAt, unknownKey, type Keys } from './keys.ts'
 import { parseConfig } from './parse.ts'
-import type { Config } from './schema.ts'
+import type { Config, Schema } from './schema.ts'
 import { fromText } from './text.ts'
 
 /** The source document puts everything under this key; ours may stand beside it or inside. */
@@ -15,11 +15,13 @@ const WRAPPER = 'becomingone'
 /** A configuration file with its comments. */
 export class ConfigDocument {
   readonly file: string
+  readonly #schema: Schema
   readonly #yaml: Document
   readonly #lines: LineCounter
 
-  private constructor(file: string, yaml: Document, lines: LineCounter) {
+  private constructor(schema: Schema, file: string, yaml: Document, lines: LineCounter) {
     this.file = file
+    this.#schema = schema
     this.#yaml = yaml
     this.#lines = lines
   }
@@ -28,16 +30,16 @@ export class ConfigDocument {
    * @param file - a missing one is an empty configuration
    * @throws {CodedError} E_CONFIG_INVALID with the line when it is no YAML or not UTF-8; E_STORAGE_*
    */
-  static async read(file: string): Promise<ConfigDocument> {
+  static async read(schema: Schema, file: string): Promise<ConfigDocument> {
     try {
-      return ConfigDocument.parse(await readText(file, 'E_CONFIG_INVALID'), file)
+      return ConfigDocument.parse(schema, await readText(file, 'E_CONFIG_INVALID'), file)
     } catch (error) {
-      if (isMissing(error)) return ConfigDocument.parse('', file)
+      if (isMissing(error)) return ConfigDocument.parse(schema, '', file)
       throw storageError(error, file)
     }
   }
 
-  static parse(text: string, file: string): ConfigDocument {
+  static parse(schema: Schema, text: string, file: string): ConfigDocument {
     const lines = new LineCounter()
     const yaml = parseDocument(text, { lineCounter: lines, prettyErrors: false })
     const fault = yaml.errors[0]
@@ -45,12 +47,15 @@ export class ConfigDocument {
     if (yaml.contents !== null && !isMap(yaml.contents) && !isEmptyScalar(yaml.contents)) {
       throw invalid(`${file}:1: not a list of keys and values`)
     }
-    return new ConfigDocument(file, yaml, lines)
+    return new ConfigDocument(schema, file, yaml, lines)
   }
 
   /** What the file says, the wrapper taken off; keys without a value are as if absent. */
   values(): Record<string, unknown> {
-    const { [WRAPPER]: wrapped, ...rest } = (dropEmpty(toPlain(this.#yaml)) ?? {}) as Record<string, unknown>
+    const { [WRAPPER]: wrapped, ...rest } = (dropEmpty(toPlain(this.#schema.keys, this.#yaml)) ?? {}) as Record<
+      string,
+      unknown
+    >
     if (wrapped === undefined) return rest
     if (wrapped === null || typeof wrapped !== 'object') throw invalid(`${this.file}: ${WRAPPER} holds no sections`)
     const twice = Object.keys(rest).find((key) => key in wrapped)
@@ -60,7 +65,7 @@ export class ConfigDocument {
 
   /** @throws {CodedError} E_CONFIG_UNKNOWN_KEY, E_CONFIG_INVALID */
   validate(): Config {
-    return parseConfig(this.values(), (path) => this.place(path))
+    return parseConfig(this.#schema, this.values(), (path) => this.place(path))
   }
 
   /** @returns `FILE:LINE` of the key, or of the nearest section above it */
@@ -80,8 +85,8 @@ export class ConfigDocument {
    * @throws {CodedError} E_CONFIG_UNKNOWN_KEY, E_CONFIG_INVALID, E_CONFIG_IDLE; the file is untouched then
    */
   set(key: string, text: string): void {
-    const info = KEYS.get(key)
-    if (info === undefined) throw unknownKey(key)
+    const info = this.#schema.keys.get(key)
+    if (info === undefined) throw unknownKey(this.#schema.keys, key)
     if (info.isIdle)
       throw new CodedError('E_CONFIG_IDLE', `${key} was not set: nothing reads it, so it would change nothing`, {
         hint: 'a file that has the key still loads',
@@ -94,7 +99,9 @@ export class ConfigDocument {
     this.#yaml.setIn(path, fromText(info, text))
     try {
       // The new value stands on no line of the file yet.
-      parseConfig(this.values(), (at) => (`${at.join('.')}.`.startsWith(`${key}.`) ? 'not set' : this.place(at)))
+      parseConfig(this.#schema, this.values(), (at) =>
+        `${at.join('.')}.`.startsWith(`${key}.`) ? 'not set' : this.place(at),
+      )
     } catch (error) {
       if (codeOf(error) !== 'E_CONFIG_INVALID') throw error
       throw new CodedError('E_CONFIG_INVALID', messageOf(error), { hint: `${this.file} is unchanged` })
@@ -124,21 +131,22 @@ export class ConfigDocument {
   }
 }
 
-function toPlain(yaml: Document): unknown {
+function toPlain(keys: Keys, yaml: Document): unknown {
   const copy = yaml.clone()
-  keepText(copy.contents, [])
+  keepText(keys, copy.contents, [])
   // maxAliasCount 0 would refuse aliases; the default bounds their expansion.
   return copy.toJS()
 }
 
 /** YAML reads `name: 007` and `name: true` as a number and a switch. Where a key takes text, they mean what was written. */
-function keepText(node: unknown, path: readonly PropertyKey[]): void {
-  if (isSeq(node)) for (const [at, item] of node.items.entries()) keepText(item, [...path, at])
+function keepText(keys: Keys, node: unknown, path: readonly PropertyKey[]): void {
+  if (isSeq(node)) for (const [at, item] of node.items.entries()) keepText(keys, item, [...path, at])
   if (isMap(node))
     for (const { key, value } of node.items)
-      keepText(value, path.length === 0 && String(key) === WRAPPER ? [] : [...path, String(key)])
+      keepText(keys, value, path.length === 0 && String(key) === WRAPPER ? [] : [...path, String(key)])
   if (!isScalar(node) || node.value === null || typeof node.value === 'string') return
-  const isText = keyAt(path)?.allowed === 'text' || keyAt(path.slice(0, -1))?.allowed === 'a list, each entry text'
+  const isText =
+    keyAt(keys, path)?.allowed === 'text' || keyAt(keys, path.slice(0, -1))?.allowed === 'a list, each entry text'
   if (isText && node.source !== undefined) node.value = node.source
 }
 

@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { configSchema, type Config } from './schema.ts'
 import { unitOf } from './units.ts'
 
 /** One key that a configuration may have: what the reference in the docs is made of. */
@@ -33,10 +32,13 @@ interface Node {
   idle?: true
 }
 
-const root = z.toJSONSchema(configSchema, { io: 'input' }) as Node
+/** Every key by its dotted name. A section comes before the keys in it. */
+export type Keys = ReadonlyMap<string, KeyInfo>
 
-/** Every key, sections before what they hold. */
-export const KEYS: ReadonlyMap<string, KeyInfo> = new Map(walk(root, '').map((info) => [info.key, info]))
+export function keysOf(schema: z.ZodType): Keys {
+  const root = z.toJSONSchema(schema, { io: 'input' }) as Node
+  return new Map(walk(root, '').map((info) => [info.key, info]))
+}
 
 /** @returns dotted key of a path; list entries as `[0]`, or `[]` with `generic` */
 export function formatKey(path: readonly PropertyKey[], generic = false): string {
@@ -47,25 +49,25 @@ export function formatKey(path: readonly PropertyKey[], generic = false): string
 }
 
 /** @returns what is known of the key at `path` */
-export function keyAt(path: readonly PropertyKey[]): KeyInfo | undefined {
-  return KEYS.get(formatKey(path, true))
+export function keyAt(keys: Keys, path: readonly PropertyKey[]): KeyInfo | undefined {
+  return keys.get(formatKey(path, true))
 }
 
 /** @throws {CodedError} E_CONFIG_UNKNOWN_KEY */
-export function getKey(config: Config, key: string): unknown {
-  if (!KEYS.has(key)) throw unknownKey(key)
+export function valueOfKey(keys: Keys, config: object, key: string): unknown {
+  if (!keys.has(key)) throw unknownKey(keys, key)
   return key.split('.').reduce<unknown>((value, part) => (value as Record<string, unknown> | undefined)?.[part], config)
 }
 
 /** @param place - where it was found, ends the sentence */
-export function unknownKey(key: string, place = ''): CodedError {
+export function unknownKey(keys: Keys, key: string, place = ''): CodedError {
   return new CodedError('E_CONFIG_UNKNOWN_KEY', `${place}unknown key ${key}`, {
-    hint: `did you mean ${nearestKey(key)}?`,
+    hint: `did you mean ${nearestKey(keys, key)}?`,
   })
 }
 
 /** @returns the known key that is fewest edits away; on a tie one of the same section */
-export function nearestKey(key: string): string {
+export function nearestKey(keys: Keys, key: string): string {
   const [section, name] = split(key.replace(/\[\d+\]/g, '[]'))
   const spelled = snakeCase(name)
   const distance = (known: string) => {
@@ -75,7 +77,7 @@ export function nearestKey(key: string): string {
       (knownSection === section ? 0 : 0.5 + editDistance(section, knownSection) / 100)
     )
   }
-  return [...KEYS.keys()].reduce((best, known) => (distance(known) < distance(best) ? known : best))
+  return [...keys.keys()].reduce((best, known) => (distance(known) < distance(best) ? known : best))
 }
 
 function walk(node: Node, key: string): KeyInfo[] {

@@ -1,7 +1,7 @@
 import { ConfigDocument } from './document.ts'
-import { KEYS, unknownKey } from './keys.ts'
+import { unknownKey, type Keys } from './keys.ts'
 import { parseConfig } from './parse.ts'
-import type { Config } from './schema.ts'
+import type { Config, Schema } from './schema.ts'
 import { fromText, fromVariables, variableOf } from './text.ts'
 
 export type Source = 'flag' | 'variable' | 'file' | 'default'
@@ -27,8 +27,8 @@ export interface LoadedConfig {
  *
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY, E_CONFIG_INVALID naming file and line, variable or flag
  */
-export async function loadConfig(options: LoadOptions = {}): Promise<LoadedConfig> {
-  const document = options.path === undefined ? undefined : await ConfigDocument.read(options.path)
+export async function loadConfigWith(schema: Schema, options: LoadOptions): Promise<LoadedConfig> {
+  const document = options.path === undefined ? undefined : await ConfigDocument.read(schema, options.path)
   const raw = document?.values() ?? {}
   const sources = new Map(leaves(raw).map((key): [string, Source] => [key, 'file']))
   const apply = (values: Iterable<[string, unknown]>, source: Source) => {
@@ -37,29 +37,29 @@ export async function loadConfig(options: LoadOptions = {}): Promise<LoadedConfi
       sources.set(key, source)
     }
   }
-  apply(fromVariables(options.env ?? process.env), 'variable')
-  apply(fromFlags(options.flags ?? {}), 'flag')
-  const config = parseConfig(raw, (path) => {
+  apply(fromVariables(schema.keys, options.env ?? process.env), 'variable')
+  apply(fromFlags(schema.keys, options.flags ?? {}), 'flag')
+  const config = parseConfig(schema, raw, (path) => {
     const key = path.filter((part) => typeof part === 'string').join('.')
     const source = sources.get(key)
     if (source === 'flag') return `flag for ${key}`
     return source === 'variable' ? variableOf(key) : (document?.place(path) ?? 'configuration')
   })
-  return { config, sources: sourcesOfAll(sources) }
+  return { config, sources: sourcesOfAll(schema.keys, sources) }
 }
 
-function fromFlags(flags: Readonly<Record<string, unknown>>): [string, unknown][] {
+function fromFlags(keys: Keys, flags: Readonly<Record<string, unknown>>): [string, unknown][] {
   return Object.entries(flags)
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => {
-      const info = KEYS.get(key)
-      if (info === undefined) throw unknownKey(key)
+      const info = keys.get(key)
+      if (info === undefined) throw unknownKey(keys, key)
       return [key, typeof value === 'string' ? fromText(info, value) : value]
     })
 }
 
-function sourcesOfAll(given: ReadonlyMap<string, Source>): Record<string, Source> {
-  const leafKeys = [...KEYS.values()].filter(({ key, type }) => type !== 'section' && !key.includes('[]'))
+function sourcesOfAll(keys: Keys, given: ReadonlyMap<string, Source>): Record<string, Source> {
+  const leafKeys = [...keys.values()].filter(({ key, type }) => type !== 'section' && !key.includes('[]'))
   return Object.fromEntries(leafKeys.map(({ key }) => [key, given.get(key) ?? 'default']))
 }
 

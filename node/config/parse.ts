@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { formatKey, keyAt, nearestKey } from './keys.ts'
-import { configSchema, type Config } from './schema.ts'
+import { formatKey, keyAt, nearestKey, type Keys } from './keys.ts'
+import type { Config, Schema } from './schema.ts'
 import { unitOf } from './units.ts'
 
 /** Where a value came from, for a person: `config.yaml:12`, `KAIROS_API_PORT`. */
@@ -15,33 +15,33 @@ type Issue = z.core.$ZodIssue
  *
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY when any key is unknown, else E_CONFIG_INVALID
  */
-export function parseConfig(raw: unknown, place: Place): Config {
+export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place): Config {
   // Read once: to compile a check for each of its sections takes longer than to check them.
-  const parsed = configSchema.safeParse(inNumbers(raw, scaleOf(raw)), { jitless: true })
+  const parsed = type.safeParse(inNumbers(keys, raw, scaleOf(keys, raw)), { jitless: true })
   if (parsed.success) return parsed.data
   const { issues } = parsed.error
   const unknown = issues.flatMap((issue) => unknownPaths(issue))
   const faults = issues
     .filter((issue) => issue.code !== 'unrecognized_keys')
-    .map((issue) => invalid(issue, valueAt(raw, issue.path), place(issue.path)))
+    .map((issue) => invalid(keys, issue, valueAt(raw, issue.path), place(issue.path)))
   const message = [...unknown.map((path) => `${place(path)}: unknown key ${formatKey(path)}`), ...faults].join('\n')
   if (unknown.length === 0)
     throw new CodedError('E_CONFIG_INVALID', message, { hint: 'kairos config validate checks it again' })
-  const nearest = unknown.map((path) => nearestKey(formatKey(path))).join(', ')
+  const nearest = unknown.map((path) => nearestKey(keys, formatKey(path))).join(', ')
   throw new CodedError('E_CONFIG_UNKNOWN_KEY', message, { hint: `did you mean ${nearest}?` })
 }
 
 /** Numbers and switches in quotes, and times, sizes and rates with their unit, as the values of their keys. */
-function inNumbers(value: unknown, scale: number, path: readonly (string | number)[] = []): unknown {
+function inNumbers(keys: Keys, value: unknown, scale: number, path: readonly (string | number)[] = []): unknown {
   if (typeof value === 'string') {
-    const type = keyAt(path)?.type
+    const type = keyAt(keys, path)?.type
     if (type === 'boolean' && /^(true|false)$/.test(value)) return value === 'true'
     return type === 'number' ? (numberIn(value) ?? unitOf(path.join('.'))?.read(value, scale) ?? value) : value
   }
   if (value === null || typeof value !== 'object') return value
-  if (Array.isArray(value)) return value.map((inner, at) => inNumbers(inner, scale, [...path, at]))
+  if (Array.isArray(value)) return value.map((inner, at) => inNumbers(keys, inner, scale, [...path, at]))
   return Object.fromEntries(
-    Object.entries(value).map(([name, inner]) => [name, inNumbers(inner, scale, [...path, name])]),
+    Object.entries(value).map(([name, inner]) => [name, inNumbers(keys, inner, scale, [...path, name])]),
   )
 }
 
@@ -49,8 +49,8 @@ function numberIn(text: string): number | undefined {
   return /^\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?\s*$/i.test(text) ? Number(text) : undefined
 }
 
-function scaleOf(raw: unknown): number {
-  const scale = inNumbers(valueAt(raw, ['kairos', 'tau_scale']), 1, ['kairos', 'tau_scale'])
+function scaleOf(keys: Keys, raw: unknown): number {
+  const scale = inNumbers(keys, valueAt(raw, ['kairos', 'tau_scale']), 1, ['kairos', 'tau_scale'])
   return typeof scale === 'number' && scale > 0 ? scale : 1
 }
 
@@ -58,8 +58,8 @@ function unknownPaths(issue: Issue): PropertyKey[][] {
   return issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, key]) : []
 }
 
-function invalid(issue: Issue, value: unknown, place: string): string {
-  const known = keyAt(issue.path)
+function invalid(keys: Keys, issue: Issue, value: unknown, place: string): string {
+  const known = keyAt(keys, issue.path)
   // "Text" does not tell what is wrong with a text.
   const isBadText = known?.allowed === 'text' && typeof value === 'string'
   const usual = isBadText ? `text (${issue.message})` : (known?.allowed ?? issue.message)

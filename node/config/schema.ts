@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { nameSchema } from '../../protocols/admission/index.ts'
-import { FEATURES } from '../features.ts'
+import { keysOf, type Keys } from './keys.ts'
 import { signal } from './section-signal.ts'
 import { api, content, mesh, network, node, phase, pins, storage } from './sections-node.ts'
 import { emissary, kairos, logging, master, memory, security, sync, witnessing } from './sections-source.ts'
@@ -26,20 +26,21 @@ const own = z.strictObject({
   logging,
 })
 
-const sections = await Promise.all(
-  FEATURES.flatMap(({ name, config }) =>
-    config === undefined ? [] : [config().then(({ section }) => [name, section] as const)],
-  ),
-)
+/** What a configuration may contain. `node/configuration.ts` makes the one that has the sections of all features. */
+export interface Schema {
+  /** Every object is strict: an unknown key is an error and is never ignored. */
+  type: typeof own
+  keys: Keys
+}
 
-/**
- * The whole configuration, with the sections of features. Every object is strict: an unknown key is an error, never
- * ignored.
- */
-export const configSchema = own.extend(Object.fromEntries(sections)) as typeof own
+/** @param sections - further sections by their names */
+export function createSchema(sections: Readonly<Record<string, z.ZodType>>): Schema {
+  const type = own.extend(sections) as unknown as typeof own
+  return { type, keys: keysOf(type) }
+}
 
 /** A checked configuration: every default filled in. */
-export type Config = z.output<typeof configSchema>
+export type Config = z.output<typeof own>
 
 /** The same, as people may write it. */
-export type ConfigInput = z.input<typeof configSchema>
+export type ConfigInput = z.input<typeof own>

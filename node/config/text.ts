@@ -1,5 +1,5 @@
 import { parse } from 'yaml'
-import { KEYS, unknownKey, type KeyInfo } from './keys.ts'
+import { unknownKey, type KeyInfo, type Keys } from './keys.ts'
 
 /** Variables that are not configuration keys: the command line reads them. */
 const PREFIX = 'KAIROS_'
@@ -35,31 +35,29 @@ export function variableOf(key: string): string {
   return PREFIX + key.replaceAll('.', '_').toUpperCase()
 }
 
-const VARIABLES: ReadonlyMap<string, KeyInfo> = new Map(
-  [...KEYS.values()].filter(({ key }) => !key.includes('[]')).map((info) => [variableOf(info.key), info]),
-)
-
-const SECTION_PREFIXES = [...VARIABLES].filter(([, { type }]) => type === 'section').map(([name]) => `${name}_`)
-
 /**
  * The keys that variables set. The names are looked up whole, since sections and keys have
  * underscores of their own (`KAIROS_SYNC_MESH_ENABLED` is sync.mesh_enabled).
  *
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY for a variable that begins like a section and is no key of it
  */
-export function fromVariables(env: NodeJS.ProcessEnv): Map<string, unknown> {
+export function fromVariables(keys: Keys, env: NodeJS.ProcessEnv): Map<string, unknown> {
+  const variables = new Map(
+    [...keys.values()].filter(({ key }) => !key.includes('[]')).map((info) => [variableOf(info.key), info]),
+  )
+  const sectionPrefixes = [...variables].filter(([, { type }]) => type === 'section').map(([name]) => `${name}_`)
   const found = new Map<string, unknown>()
   for (const [name, text] of Object.entries(env)) {
     if (text === undefined || !name.startsWith(PREFIX) || isOfKubernetes(name, text)) continue
-    const info = VARIABLES.get(name)
+    const info = variables.get(name)
     if (info !== undefined && info.type !== 'section') found.set(info.key, fromText(info, text))
-    else if (info === undefined && SECTION_PREFIXES.some((prefix) => name.startsWith(prefix)))
-      throw unknownVariable(name)
+    else if (info === undefined && sectionPrefixes.some((prefix) => name.startsWith(prefix)))
+      throw unknownVariable(keys, name)
   }
   return found
 }
 
-function unknownVariable(name: string) {
+function unknownVariable(keys: Keys, name: string) {
   const [section = '', ...rest] = name.slice(PREFIX.length).toLowerCase().split('_')
-  return unknownKey(`${section}.${rest.join('_')}`, `${name}: `)
+  return unknownKey(keys, `${section}.${rest.join('_')}`, `${name}: `)
 }

@@ -1,6 +1,16 @@
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import { ERRORS } from '../errors.ts'
-import type { ErrorKind, ExitCode } from './error-kinds.ts'
+import type { ErrorKind, ErrorTable, ExitCode } from './error-kinds.ts'
+import { CORE_ERRORS } from './error-table.ts'
+
+const known: Record<string, ErrorKind> = { ...CORE_ERRORS }
+
+/** The error codes that this process knows: those of the core, and those that `addErrors` was given. */
+export const ERRORS: ErrorTable = known
+
+/** `node/features.ts` calls this for every feature when it is loaded, so that no toolkit has to import a feature. */
+export function addErrors(table: ErrorTable): void {
+  Object.assign(known, table)
+}
 
 /** What the operating system reports when storage fails. */
 const IO_CODES = new Set(

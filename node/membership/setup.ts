@@ -3,8 +3,7 @@ import { access } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { ConfigDocument } from '../config/document.ts'
-import { loadConfig } from '../config/load.ts'
+import { loadConfig, parseConfigFile, readConfigFile } from '../configuration.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
 import { isMeshOfOne, readMembership, type MembershipFiles } from './files.ts'
@@ -73,8 +72,8 @@ export async function isConfigured({ paths, env }: Workplace, key: string): Prom
 /** Writes values into the configuration file, which is made when it is missing. */
 export async function writeConfig({ paths }: Workplace, changes: Changes): Promise<void> {
   const document = (await exists(paths.config))
-    ? await ConfigDocument.read(paths.config)
-    : ConfigDocument.parse(HEADER, paths.config)
+    ? await readConfigFile(paths.config)
+    : parseConfigFile(HEADER, paths.config)
   for (const [key, value] of Object.entries(changes)) if (value !== undefined) document.set(key, value)
   await document.write()
 }

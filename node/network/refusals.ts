@@ -1,5 +1,5 @@
 import type { EventLog } from '../host/events.ts'
-import { ERRORS } from '../errors.ts'
+import { ERRORS } from '../host/errors.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 

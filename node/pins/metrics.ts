@@ -1,7 +1,7 @@
 import { pinCount } from '../../consensus/cell-state/index.ts'
 import type { CellState } from '../cell/types.ts'
 import type { Content, Transfer } from '../content/index.ts'
-import { ERRORS } from '../errors.ts'
+import { ERRORS } from '../host/errors.ts'
 import type { PinService } from './open.ts'
 import type { PinEvent } from './service.ts'
 import type { Metrics } from '../telemetry/metrics.ts'

@@ -1,6 +1,6 @@
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { KernelFault } from '../../wasm/index.ts'
-import { ERRORS } from '../errors.ts'
+import { ERRORS } from '../host/errors.ts'
 import type { Operations } from '../operations.ts'
 import type { StatusDocument } from './schemas.ts'
 import type { Metrics } from '../telemetry/metrics.ts'

@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from 'node:stream'
 import { report } from '../../node/cli/failure.ts'
 import { createIo, type Streams } from '../../node/cli/io.ts'
-import { loadConfig } from '../../node/config/load.ts'
+import { loadConfig } from '../../node/configuration.ts'
 import { resolvePaths } from '../../node/config/paths.ts'
 import { freshBundle } from '../../node/fresh-bundle.js'
 import { startNode } from '../../node/node.ts'
@@ -12,10 +12,8 @@ const NEVER = new AbortController().signal
 
 /** From the bundle, as users get it. Like the program itself, this falls back to the sources when they are newer. */
 const { runCommand } = await import(
-  new URL(
-    freshBundle() === undefined ? '../../node/cli/run-command.ts' : 'commands.js',
-    freshBundle() ?? import.meta.url,
-  ).href
+  new URL(freshBundle() === undefined ? '../../node/run-command.ts' : 'commands.js', freshBundle() ?? import.meta.url)
+    .href
 )
 
 type Told = Pick<RunOptions, 'env' | 'input'>

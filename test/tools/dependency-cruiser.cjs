@@ -8,7 +8,9 @@ const never = (name, from, to, comment) => ({
 })
 
 /** Folders of node/ that serve every feature. */
-const TOOLKITS = 'config|storage|telemetry|http|cli'
+const TOOLKITS = 'config|storage|telemetry|http|cli|host'
+/** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
+const CONTRACT = '^node/host/(feature|node-context|start-features|rewind)\\.ts$'
 
 module.exports = {
   forbidden: [
@@ -20,12 +22,20 @@ module.exports = {
       from: {},
       to: { circular: true, viaOnly: { dependencyTypesNot: ['type-only', 'dynamic-import'] } },
     },
-    never(
-      'toolkits-know-no-feature',
-      `^node/(${TOOLKITS})/`,
-      `^node/(?!${TOOLKITS}|host)[^/]+/`,
-      'they serve all of them',
-    ),
+    {
+      name: 'toolkits-know-no-feature',
+      comment: 'a toolkit reaches neither a feature nor the table of features, not even through other files',
+      severity: 'error',
+      from: { path: `^node/(${TOOLKITS})/`, pathNot: CONTRACT },
+      to: { path: `^node/(?!(${TOOLKITS})/)`, reachable: true },
+    },
+    {
+      name: 'the-contract-names-only-types',
+      comment: 'the contract may name the type of a service, but it loads no feature',
+      severity: 'error',
+      from: { path: CONTRACT },
+      to: { path: `^node/(?!(${TOOLKITS})/)`, dependencyTypesNot: ['type-only'] },
+    },
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),
     never(
       'protocols-are-independent',

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { EXIT } from '../../node/host/error-kinds.ts'
-import { ERRORS } from '../../node/errors.ts'
+import { ERRORS } from '../../node/features.ts'
 
 /** The page of all error codes, from the table. `node test/tools/errors-page.ts` writes it. */
 export function errorsPage(): string {

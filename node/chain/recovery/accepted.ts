@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import type { Checkpoint } from '../../../consensus/light/text.ts'
 import type { Io } from '../../cli/io.ts'
-import { loadConfig } from '../../config/load.ts'
+import { loadConfig } from '../../configuration.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../config/paths.ts'
 import { readMemory } from './memory-file.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { createHistory, type HistoryInit } from '../../../node/coherence/history.ts'
-import { configSchema } from '../../../node/config/schema.ts'
+import { configSchema } from '../../../node/configuration.ts'
 import { EventLog } from '../../../node/host/events.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { checkConfig } from '../../../node/coherence/check-config.ts'
 import { createEngine } from '../../../node/coherence/engine.ts'
 import { engineInit } from '../../../node/coherence/settings.ts'
-import { ConfigDocument } from '../../../node/config/document.ts'
-import { configSchema, type ConfigInput } from '../../../node/config/schema.ts'
+import { configSchema, readConfigFile } from '../../../node/configuration.ts'
+import type { ConfigInput } from '../../../node/config/schema.ts'
 import { caught } from './caught.ts'
 
 const check = (input: ConfigInput) => checkConfig(configSchema.parse(input))
@@ -16,7 +16,7 @@ describe('checkConfig', () => {
   })
 
   it('refuses the source document’s Appendix D on raw samples, saying which values to change, and takes phases', async () => {
-    const document = await ConfigDocument.read(join(import.meta.dirname, '../../fixtures/config/becomingone.yaml'))
+    const document = await readConfigFile(join(import.meta.dirname, '../../fixtures/config/becomingone.yaml'))
     const config = document.validate()
     expect(() => checkConfig(config)).not.to.throw()
     const raw = configSchema.parse({ ...config, signal: { source: 'stdin', column: 'x', rate_hz: 100, block: 315 } })

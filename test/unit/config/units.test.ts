@@ -1,7 +1,6 @@
 import { expect } from 'chai'
-import { ConfigDocument } from '../../../node/config/document.ts'
 import { parseDuration, parseRate, parseSize } from '../../../node/config/units.ts'
-import { loadConfig } from '../../../node/config/load.ts'
+import { loadConfig, parseConfigFile } from '../../../node/configuration.ts'
 
 describe('units', () => {
   it('are times, in seconds, and a number alone is none', () => {
@@ -38,7 +37,7 @@ pins: { repair_grace_s: 1h, repair_moves_per_minute: 10/s, audit_period_s: 3600 
 kairos: { tau_scale: 60 }
 emissary: { tau_max: 2h }
 signal: { rate_hz: 1/3600 }`
-    const { content, pins, emissary, signal } = ConfigDocument.parse(text, 'c.yaml').validate()
+    const { content, pins, emissary, signal } = parseConfigFile(text, 'c.yaml').validate()
     expect(content.quota_bytes).to.equal(20 * 2 ** 30)
     expect(pins).to.include({ repair_grace_s: 3600, repair_moves_per_minute: 600, audit_period_s: 3600 })
     expect([emissary.tau_max, signal.rate_hz]).to.deep.equal([120, 1 / 3600])

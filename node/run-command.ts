@@ -1,11 +1,11 @@
 import { CommanderError, type Command } from 'commander'
-import { CodedError } from '../../protocols/shared/errors.ts'
-import { OTHER_NAMES, VERBS } from '../features.ts'
-import { EXIT } from '../host/error-kinds.ts'
-import { usageError, report } from './failure.ts'
-import { createIo, type Io, type Streams } from './io.ts'
-import { createProgram, globalFlags } from './program.ts'
-import { inTypedWords, verbIn } from './typed-words.ts'
+import { CodedError } from '../protocols/shared/errors.ts'
+import { OTHER_NAMES, VERBS } from './features.ts'
+import { EXIT } from './host/error-kinds.ts'
+import { usageError, report } from './cli/failure.ts'
+import { createIo, type Io, type Streams } from './cli/io.ts'
+import { createProgram, globalFlags } from './cli/program.ts'
+import { inTypedWords, verbIn } from './cli/typed-words.ts'
 
 /**
  * Runs one command line.
