@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { Listener, Transport } from '@libp2p/interface'
@@ -36,6 +37,7 @@ interface Inner {
   wsServer: {
     options: { maxPayload: number }
     on(event: 'headers', listener: (headers: string[], request: IncomingMessage) => void): void
+    on(event: 'connection', listener: (socket: EventEmitter) => void): void
   }
 }
 
@@ -61,5 +63,7 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
   })
   // Written when a request is taken for a WebSocket.
   wsServer.on('headers', (_, { socket }) => settle.get(socket)?.())
+  // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
+  wsServer.on('connection', (socket) => socket.on('error', () => undefined))
   return listener
 }

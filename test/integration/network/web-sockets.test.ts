@@ -27,6 +27,22 @@ describe('WebSockets', () => {
     }
   })
 
+  it('end a connection that announces a message of more than 1 MiB', async () => {
+    const mesh = await TestMesh.create(['full'])
+    try {
+      const port = await freePort()
+      await mesh.start(0, { config: { listen: [`/ip4/127.0.0.1/tcp/${port}/ws`] } })
+      const socket = new WebSocket(`ws://127.0.0.1:${port}`)
+      await once(socket, 'open')
+      socket.send(new Uint8Array(1_048_577))
+      const [{ code }] = await once(socket, 'close')
+      // 1009 is "message too big"; a message that reached libp2p would end with another code.
+      expect(code).to.equal(1009)
+    } finally {
+      await mesh.stopAll()
+    }
+  })
+
   it('stay open to members while others hold sockets and say nothing', async () => {
     const mesh = await TestMesh.create(['full', 'full'])
     const idle: Socket[] = []
