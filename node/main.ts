@@ -1,6 +1,9 @@
 import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './host/error-kinds.ts'
 import { runCommand } from './run-command.ts'
+import { ownProcess } from './host/own-process.ts'
+
+ownProcess()
 
 // `kairos ls … | head` ends here when head has seen enough.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.io))

@@ -36,9 +36,11 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
     import('../telemetry/log.ts'),
     import('../node.ts'),
   ])
+  const { cachePublicKeys } = await import('../network/key-cache.ts')
   const paths = resolvePaths({ path: flags.path, env })
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)
+  cachePublicKeys()
   return startNode({ paths, config, log: createLog(config.logging) })
 }
 

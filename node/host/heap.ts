@@ -1,5 +1,6 @@
 import v8 from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { isOwnProcess } from './own-process.ts'
 
 const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
 
@@ -27,6 +28,7 @@ export function collectGarbage(type: 'major' | 'minor'): void {
  * Buffers take almost no room in the young generation, so V8 would let them pile up until it collects the whole heap.
  */
 export function countBuffers(bytes: number): void {
+  if (!isOwnProcess()) return
   bufferBytes += bytes
   if (bufferBytes < SCAVENGE_AFTER_BYTES) return
   bufferBytes = 0

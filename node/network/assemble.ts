@@ -58,7 +58,6 @@ export async function assembleLibp2p(
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces }),
       ...(relays ? { relay: await relayServer(config.relay) } : {}),
     },
-    ...(init.metrics === undefined ? {} : { metrics: init.metrics }),
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
   parts.own.attach(libp2p)

@@ -17,8 +17,8 @@ export async function encrypterOf(
     const { tls } = await import('@libp2p/tls')
     return admissionEncrypter(tls(), host, { protocol: TLS_ADMISSION_PROTOCOL, timeoutMs: UPGRADE_TIMEOUT_MS })
   }
-  const { sparingNoise } = await import('./noise.ts')
-  return admissionEncrypter(sparingNoise({ prologueBytes: NOISE_ADMISSION_PROLOGUE }), host, {
+  const { meshNoise } = await import('./noise.ts')
+  return admissionEncrypter(meshNoise({ prologueBytes: NOISE_ADMISSION_PROLOGUE }), host, {
     protocol: NOISE_ADMISSION_PROTOCOL,
     timeoutMs: UPGRADE_TIMEOUT_MS,
   })

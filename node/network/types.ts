@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'node:events'
-import type { ComponentLogger, Ed25519PrivateKey, Libp2p, Metrics, PeerId } from '@libp2p/interface'
+import type { ComponentLogger, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
@@ -72,7 +72,6 @@ export interface NetworkInit {
   heads?: () => Record<string, string>
   /** Record kinds that the DHT takes; without one it takes none. */
   dhtNamespaces?: Record<string, DhtNamespace>
-  metrics?: (components: never) => Metrics
   /** Whether the block of a root is here; one that is not is told no more. */
   holds?: (root: CID) => Promise<boolean>
   /** Resolves when the node speaks all its protocols. Peers are told of them then, not of each as it comes. */

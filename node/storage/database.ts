@@ -117,11 +117,6 @@ interface Failures {
   onFatal: (error: CodedError) => void
 }
 
-/** What `batch` calls when it has copied and encoded each operation, which is most of its work. Ours are bytes already. */
-interface Unchecked {
-  _batch(operations: LevelOperation[], options: { sync: boolean }): Promise<void>
-}
-
 class LevelDatabase implements Database {
   readonly #level: Level
   readonly #mark: SyncMark
@@ -193,7 +188,7 @@ class LevelDatabase implements Database {
 
   async #write(operations: LevelOperation[], sync: boolean): Promise<void> {
     try {
-      await (this.#level as unknown as Unchecked)._batch(operations, { sync })
+      await this.#level.batch(operations, { sync })
       this.#mark.wrote(operations.length, sync)
     } catch (error) {
       throw this.#failures.explain(error)

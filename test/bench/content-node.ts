@@ -3,6 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openDatabase } from '../../node/storage/database.ts'
 import { startContentNode, type ContentNode } from '../helpers/content-node.ts'
+import { ownProcess } from '../../node/host/own-process.ts'
+
+// As in `kairos run`.
+ownProcess()
 
 /** A content service whose blocks and pins are on a disk, as those of a real node are. */
 export async function startDurableNode(): Promise<ContentNode> {

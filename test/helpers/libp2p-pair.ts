@@ -3,7 +3,7 @@ import { identify, type Identify } from '@libp2p/identify'
 import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
 import { coalescingTcp } from '../../node/network/tcp.ts'
-import { sparingNoise } from '../../node/network/noise.ts'
+import { meshNoise } from '../../node/network/noise.ts'
 import { sparingYamux } from '../../node/network/yamux.ts'
 
 export type TestLibp2p = Libp2p<{ identify: Identify }>
@@ -25,7 +25,7 @@ export async function startLibp2p({
     ...(privateKey === undefined ? {} : { privateKey }),
     addresses: { listen: listen ?? ['/ip4/127.0.0.1/tcp/0'] },
     transports: [coalescingTcp({}), circuitRelayTransport()],
-    connectionEncrypters: [sparingNoise()],
+    connectionEncrypters: [meshNoise()],
     streamMuxers: [
       sparingYamux({
         maxMessageSize: 65_536,

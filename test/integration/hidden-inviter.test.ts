@@ -3,7 +3,7 @@ import { tcp } from '@libp2p/tcp'
 import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { sparingNoise } from '../../node/network/noise.ts'
+import { meshNoise } from '../../node/network/noise.ts'
 import { loadNodeKey } from '../../node/storage/key-file.ts'
 import { messageCodec, ticketCodec } from '../../protocols/admission/codec.ts'
 import {
@@ -53,7 +53,7 @@ describe('joining through a relay', () => {
   async function asStranger<T>(talk: (line: MessageChannel, secure) => Promise<T>): Promise<T> {
     let result: Promise<T>
     const encrypter = (components) => {
-      const noise = sparingNoise({ prologueBytes: NOISE_ADMISSION_PROLOGUE })(components)
+      const noise = meshNoise({ prologueBytes: NOISE_ADMISSION_PROLOGUE })(components)
       const secure = async (stream) => {
         const { connection } = await noise.secureOutbound(stream, { skipStreamMuxerNegotiation: true })
         return new MessageChannel(connection, messageCodec, AbortSignal.timeout(60_000))

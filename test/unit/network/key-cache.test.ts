@@ -1,7 +1,7 @@
 import { generateKeyPair, publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { cacheKeys } from '../../../node/network/key-cache.ts'
+import { cacheKeys, cachePublicKeys } from '../../../node/network/key-cache.ts'
 
 describe('keys that are imported once', () => {
   it('sign as libp2p does, and verify that signature alone', async () => {
@@ -9,6 +9,7 @@ describe('keys that are imported once', () => {
     const data = new Uint8ArrayList(Uint8Array.of(1), Uint8Array.of(2))
     const signature = await own.sign(data)
     cacheKeys(own)
+    cachePublicKeys()
     expect(await own.sign(data)).to.deep.equal(signature)
     const key = publicKeyFromRaw(own.publicKey.raw)
     expect(key.verify(data, signature)).to.equal(true)
