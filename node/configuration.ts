@@ -1,8 +1,12 @@
+import { existsSync } from 'node:fs'
+import type { Workplace } from './cli/workplace.ts'
 import { ConfigDocument } from './config/document.ts'
 import { valueOfKey, type Keys } from './config/keys.ts'
 import { loadConfigWith, type LoadedConfig, type LoadOptions } from './config/load.ts'
 import { createSchema, type Config, type Schema } from './config/schema.ts'
 import { FEATURES } from './features.ts'
+
+const HEADER = '# Configuration of a kairos node; `kairos config show` prints every key with its value.\n'
 
 const sections = await Promise.all(
   FEATURES.flatMap(({ name, config }) =>
@@ -34,6 +38,17 @@ export function readConfigFile(file: string): Promise<ConfigDocument> {
 
 export function parseConfigFile(text: string, file: string): ConfigDocument {
   return ConfigDocument.parse(schema, text, file)
+}
+
+/**
+ * Writes values into the configuration file, and creates the file if it is missing.
+ *
+ * @param changes - text by dotted key; a key whose text is undefined stays as it is
+ */
+export async function writeConfig({ paths }: Workplace, changes: Record<string, string | undefined>): Promise<void> {
+  const document = existsSync(paths.config) ? await readConfigFile(paths.config) : parseConfigFile(HEADER, paths.config)
+  for (const [key, value] of Object.entries(changes)) if (value !== undefined) document.set(key, value)
+  await document.write()
 }
 
 /** @throws {CodedError} E_CONFIG_UNKNOWN_KEY */

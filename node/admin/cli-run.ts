@@ -29,14 +29,14 @@ export const register: Register = (program, io) => {
 }
 
 async function start({ flags, env }: Io, overrides: Record<string, unknown>): Promise<RunningNode> {
-  const [{ loadConfig }, { checkConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
+  const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../configuration.ts'),
-    import('../coherence/check-config.ts'),
     import('../config/paths.ts'),
     import('../telemetry/log.ts'),
     import('../node.ts'),
   ])
   const { cachePublicKeys } = await import('../network/key-cache.ts')
+  const { checkConfig } = await import('../coherence/check-config.ts')
   const paths = resolvePaths({ path: flags.path, env })
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)

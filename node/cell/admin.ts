@@ -10,7 +10,7 @@ import {
   requestOf,
 } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { clock } from './clock.ts'
+import { clock } from '../host/monotonic-clock.ts'
 import type { Commands } from './commands.ts'
 import { memberRows } from './documents.ts'
 import type { CellServiceInit } from './init.ts'

@@ -10,7 +10,7 @@ import {
 } from '../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { ERRORS } from '../host/errors.ts'
-import { clock } from './clock.ts'
+import { clock } from '../host/monotonic-clock.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never
 /** Bytes of whatever buffer. */

@@ -28,7 +28,7 @@ import type { MeshService, MeshServiceInit } from './types.ts'
 import type { Naming } from './documents.ts'
 import { countedReport } from './epoch-ports.ts'
 import type { EpochRecord } from './epoch-record.ts'
-import { peerOf } from './peer-names.ts'
+import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 
 /** States of the chain that are kept: an entry of the cell's log may name an epoch of a moment ago. */
 const KEPT_STATES = 16

@@ -16,7 +16,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../protocols/shared/signature.ts'
 import { epochDocument } from './documents.ts'
 import { createEpochPorts } from './epoch-ports.ts'
-import { peerIdOf } from './peer-names.ts'
+import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { EpochDocument } from './schemas.ts'
 
 /** What is known of an exported epoch after it was verified, in JSON. */

@@ -1,6 +1,6 @@
 import { strictKeyFrom } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { peerIdOf } from './peer-names.ts'
+import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../consensus/chain/types.ts'
 import type { Parts } from '../host/node-context.ts'

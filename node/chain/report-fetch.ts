@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { ReportPool } from '../../consensus/chain/report-pool.ts'
 import type { Named } from '../../consensus/chain/reports.ts'
-import { peerOf } from './peer-names.ts'
+import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 
 /** After this time without an answer the next peer is asked. */
 const PATIENCE_MS = 150

@@ -12,7 +12,7 @@ import type { MeshServiceInit } from './types.ts'
 import type { ReportFetch } from './report-fetch.ts'
 import type { ChainCounters } from './counters.ts'
 import { isBlock, type Validating } from './validating.ts'
-import { peerOf } from './peer-names.ts'
+import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 
 /** Codes that only a faulty or malicious peer can cause. */
 const FAULTS = /_(MALFORMED|MESH|SIGNATURE)$/

@@ -15,7 +15,7 @@ import {
 import { codeOf } from '../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import type { Config } from '../config/schema.ts'
-import { TokenBuckets } from '../network/token-bucket.ts'
+import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import type { GossipMessage, TopicSpec } from '../network/types.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'

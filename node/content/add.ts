@@ -7,7 +7,7 @@ import type { BlockStore } from './blocks/index.ts'
 import { checkEncoding } from './file-names.ts'
 import { InFlight } from './in-flight.ts'
 import { importLeaves } from './leaves.ts'
-import { checkName } from './path.ts'
+import { checkName } from '../../protocols/shared/content-path.ts'
 
 type Files = ReturnType<typeof import('@helia/unixfs').unixfs>
 type ImportOptions = NonNullable<Parameters<Files['addAll']>[1]>

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { addAbortSignal } from 'node:stream'
-import { addContent } from './routes.ts'
+import { addContent } from '../pins/add-route.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { writeTar } from './tar/write.ts'
 import type { AddPinRow, PinDocument, PinStatusDocument } from '../pins/schemas.ts'

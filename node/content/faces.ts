@@ -4,6 +4,7 @@ import { mediaTypeOf } from '../http/media-type.ts'
 import { CAR_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import type { PinOptions } from '../pins/schemas.ts'
+import { addContent } from '../pins/add-route.ts'
 import * as route from './routes.ts'
 import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
@@ -15,7 +16,7 @@ export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
   return {
     handlers: [
-      serve(route.addContent, (call) => content.add(entriesOf(call), addOptionsOf(call), call.signal)),
+      serve(addContent, (call) => content.add(entriesOf(call), addOptionsOf(call), call.signal)),
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
       serve(route.getContent, ({ params: { path, car }, signal }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
@@ -31,7 +32,7 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-type AddParams = ParamsOf<typeof route.addContent>
+type AddParams = ParamsOf<typeof addContent>
 
 function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
   return isOf(call, TAR_TYPE) ? readTar(call.upload()) : oneFile(call)

@@ -3,7 +3,7 @@ import type { LsRow } from './schemas.ts'
 import type { WalkEntry } from './types.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { traverse, type GetBlock, type Visit, type Visited, type Visitor } from './dag.ts'
-import { checkName, type ContentPath } from './path.ts'
+import { checkName, type ContentPath } from '../../protocols/shared/content-path.ts'
 import { readFile } from './read.ts'
 import { decodeNode, type UnixFsNode } from './unixfs-node.ts'
 

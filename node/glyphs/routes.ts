@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { stale } from '../http/shapes.ts'
+import { stale, cidPath as path } from '../http/shapes.ts'
 import { defineRoute } from '../http/route.ts'
-import { cidPath as path } from '../pins/schemas.ts'
 import { glyph, glyphDraft } from './schema.ts'
 
 const search = z.string().max(255).exactOptional()

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { parseCid } from '../content/path.ts'
+import { parseCid } from '../../protocols/shared/content-path.ts'
 import { lineOfText } from '../http/shapes.ts'
 
 /** Of what this release writes. A newer one may have more fields; these are kept. */

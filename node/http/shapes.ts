@@ -42,3 +42,5 @@ export const stale = z
   .describe('Read this node’s own copy, which works without a quorum but may be out of date')
 /** The field that `serve` adds to the document of such a read. */
 export const staleMark = z.literal(true).exactOptional().describe('Present if the answer was read without a quorum')
+
+export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')

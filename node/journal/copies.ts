@@ -12,7 +12,7 @@ import {
 import { askJournal, MAX_ENTRIES } from '../../protocols/journal/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { reject, type Verdict } from '../../protocols/shared/verdict.ts'
-import { TokenBuckets } from '../network/token-bucket.ts'
+import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import type { Database } from '../storage/database.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Said } from './entries.ts'

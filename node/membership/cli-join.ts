@@ -27,24 +27,27 @@ export const register: Register = (program, io) => {
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
   const [
     { meshIdOf, parseTicket },
-    { readPeerAddress },
     { isLoopbackOnly, redeemTicket },
     { ticketIn },
     { writeMembership },
     setup,
+    { atWorkplace },
+    { writeConfig },
   ] = await Promise.all([
     import('../../protocols/admission/index.ts'),
-    import('../network/read-address.ts'),
     import('./join.ts'),
     import('./invitation.ts'),
     import('./files.ts'),
     import('./setup.ts'),
+    import('../cli/workplace.ts'),
+    import('../configuration.ts'),
   ])
+  const { readPeerAddress } = await import('../network/read-address.ts')
   const ticket = ticketIn(pasted)
   const parsed = parseTicket(ticket)
   const { mesh, role, cell } = parsed
   const at = (flags.at ?? []).map(readPeerAddress)
-  await setup.atWorkplace(io, async (place) => {
+  await atWorkplace(io, async (place) => {
     await setup.requireFree(place, (files) => meshIdOf(files.genesis) === mesh)
     const isChosen =
       (flags.profile ?? flags.listen) !== undefined || (await setup.isConfigured(place, 'network.listen'))
@@ -64,7 +67,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     const { genesis, chain } = joined
     const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
     // The configuration first: membership is what says that the joining is done.
-    await setup.writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
+    await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
     await writeMembership(place.paths, { genesis, chain })
     const document = { peerId, name, role, cell, meshId: mesh, meshName: genesis.name }
     await io.document(document, () =>

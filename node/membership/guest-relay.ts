@@ -9,7 +9,7 @@ import {
   type Member,
   type Pass,
 } from '../../protocols/admission/index.ts'
-import { TokenBuckets } from '../network/token-bucket.ts'
+import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import type { Membership } from './membership.ts'
 
 /** Guests that are forwarded at the same time. The limit per cell holds however many passes its members sign. */

@@ -1,45 +1,17 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { access } from 'node:fs/promises'
 import { hostname } from 'node:os'
-import { dirname } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { loadConfig, parseConfigFile, readConfigFile } from '../configuration.ts'
-import { applyConfiguredPaths, resolvePaths, type Paths } from '../config/paths.ts'
+import { loadConfig } from '../configuration.ts'
+import { applyConfiguredPaths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
 import { isMeshOfOne, readMembership, type MembershipFiles } from './files.ts'
 import { hasRedemptions } from './ticket-ledger.ts'
-import { ensureDirectory } from '../storage/files.ts'
 import { createNodeKey, loadNodeKey } from '../storage/key-file.ts'
-import { acquireLock } from '../storage/lock.ts'
-import type { Io } from '../cli/io.ts'
-
-const HEADER = '# Configuration of a kairos node; `kairos config show` prints every key with its value.\n'
-
-/** The directory of a node that does not run, while its files are changed. */
-export interface Workplace {
-  paths: Paths
-  env: NodeJS.ProcessEnv
-}
+import type { Workplace } from '../cli/workplace.ts'
 
 /** Text by dotted key; undefined ones are left as they are. */
 type Changes = Record<string, string | undefined>
-
-/**
- * Holds the lock of the node's directory, made where it is missing, while `work` changes what is in it.
- *
- * @throws {CodedError} E_LOCKED when the node runs
- */
-export async function atWorkplace<T>({ flags, env }: Io, work: (place: Workplace) => Promise<T>): Promise<T> {
-  const paths = resolvePaths({ path: flags.path, env })
-  await ensureDirectory(paths.root)
-  await ensureDirectory(dirname(paths.config))
-  const lock = await acquireLock(paths.lock)
-  try {
-    return await work({ paths, env })
-  } finally {
-    await lock.release()
-  }
-}
 
 /** @returns the node's key, made where there is none; its peer id is the multihash of its public key */
 export async function ensureKey({ paths }: Workplace): Promise<{ key: Ed25519PrivateKey; peerId: string }> {
@@ -67,15 +39,6 @@ export async function planConfig(
 /** @returns whether the configuration file or the environment sets this key */
 export async function isConfigured({ paths, env }: Workplace, key: string): Promise<boolean> {
   return (await loadConfig({ path: paths.config, env })).sources[key] !== 'default'
-}
-
-/** Writes values into the configuration file, which is made when it is missing. */
-export async function writeConfig({ paths }: Workplace, changes: Changes): Promise<void> {
-  const document = (await exists(paths.config))
-    ? await readConfigFile(paths.config)
-    : parseConfigFile(HEADER, paths.config)
-  for (const [key, value] of Object.entries(changes)) if (value !== undefined) document.set(key, value)
-  await document.write()
 }
 
 /** @throws {CodedError} E_ALREADY_MEMBER when the node would leave a mesh with others in it for one that is not the same */

@@ -7,7 +7,7 @@ import { PeriodicTasks } from '../pins/periodic-tasks.ts'
 import type { PinStatusDocument } from '../pins/schemas.ts'
 import type { PinOperations } from '../pins/types.ts'
 import type { Log } from '../telemetry/log.ts'
-import { follows, type Follow } from './follow-commands.ts'
+import { follows, type Follow } from '../pins/follow-commands.ts'
 
 const EVERY_MS = 2_000
 /** Another cell is asked for one of its names so often; names of the own cell are at hand. */

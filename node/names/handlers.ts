@@ -1,4 +1,4 @@
-import { parsePath } from '../content/path.ts'
+import { parsePath } from '../../protocols/shared/content-path.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { namesOf, pinCidOf, timeOf } from '../pins/documents.ts'

@@ -2,7 +2,7 @@ import type { Client } from '../cli/client.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { utf8Of } from '../pins/import-lines.ts'
 import type { PinRefusedRow } from '../pins/schemas.ts'
-import { usualTime } from '../pins/usual-time.ts'
+import { usualTime } from '../../protocols/shared/usual-time.ts'
 import { exportNames, IMPORT_BATCH, importNames } from './routes.ts'
 import { nameExportRow, type NameExportRow, type NameImportDocument } from './schemas.ts'
 

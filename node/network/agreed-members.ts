@@ -1,5 +1,5 @@
 import { certifiedName, standing } from '../cell/membership-queries.ts'
-import { peerIdOf } from '../chain/peer-names.ts'
+import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { ListedMember } from './types.ts'
 

@@ -1,5 +1,5 @@
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
-import { TokenBuckets, type Allowance } from './token-bucket.ts'
+import { TokenBuckets, type Allowance } from '../../protocols/shared/token-bucket.ts'
 
 /** Authors are members; more than this many at once are not told apart for long. */
 const MAX_AUTHORS = 10_000

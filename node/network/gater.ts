@@ -4,7 +4,7 @@ import { hostOf, isDiallable, isRelayed, ownerOf, type AddressRanges } from './a
 import type { PeerScores } from './peer-score.ts'
 import * as limits from './limits.ts'
 import { PendingHandshakes } from './pending-handshakes.ts'
-import { TokenBuckets } from './token-bucket.ts'
+import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 
 export interface GaterInit {
   /** Addresses with the looser limits, and without bans by host. */

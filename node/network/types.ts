@@ -12,7 +12,7 @@ import type { Service } from '../host/service.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { DhtNamespace } from './dht-datastore.ts'
 import type { Membership } from '../membership/membership.ts'
-import type { Allowance } from './token-bucket.ts'
+import type { Allowance } from '../../protocols/shared/token-bucket.ts'
 import type { ValueRecords } from './value-records.ts'
 
 /** The `network` section of the configuration, as this module needs it. */

@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
-import { isoTime, nothing } from '../http/shapes.ts'
-import { cidPath } from '../pins/schemas.ts'
+import { isoTime, nothing, cidPath } from '../http/shapes.ts'
 
 const right = z.enum(['read', 'admin']).describe('To look, or also to change things')
 

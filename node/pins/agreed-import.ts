@@ -1,6 +1,6 @@
 import { MAX_PINS_AT_ONCE } from '../../consensus/cell-state/index.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
-import { followedSchema } from '../names/follow-commands.ts'
+import { followedSchema } from './follow-commands.ts'
 import type { ClaimEdit } from './claim-edit.ts'
 import { editClaims, type Proposer } from './claim-writer.ts'
 import { pinCidOfText } from './documents.ts'

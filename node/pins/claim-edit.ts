@@ -6,7 +6,7 @@ import {
   type Claim,
   type Tree,
 } from '../../consensus/cell-state/index.ts'
-import { follows, type Follow } from '../names/follow-commands.ts'
+import { follows, type Follow } from './follow-commands.ts'
 import {
   byName,
   claimantOf,

@@ -12,7 +12,7 @@ import {
   type Tree,
 } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
-import { nameFollow, nameUnfollow } from '../names/follow-commands.ts'
+import { nameFollow, nameUnfollow } from './follow-commands.ts'
 import { ClaimEdit, followersOf } from './claim-edit.ts'
 import { isImplied, type ClaimedPin } from './claims.ts'
 import { claimsSet } from './commands.ts'

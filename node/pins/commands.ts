@@ -6,7 +6,7 @@ import {
   preparePinChanges,
   type Result,
 } from '../../consensus/cell-state/index.ts'
-import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from '../names/follow-commands.ts'
+import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from './follow-commands.ts'
 
 /** `was` is what the proposer saw. Null means that the name is not followed. */
 const followChange = z.strictObject({ name: followedSchema, was: followSchema.nullable(), is: followSchema.nullable() })

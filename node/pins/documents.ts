@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import type { AgreedPin, Claim } from '../../consensus/cell-state/index.ts'
-import { parseCid } from '../content/path.ts'
+import { parseCid } from '../../protocols/shared/content-path.ts'
 import { claimantOf, isImplied, OWNER, type PinRequest } from './claims.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 

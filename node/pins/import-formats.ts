@@ -1,6 +1,6 @@
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
-import { isCid } from '../content/path.ts'
-import { usualTime } from './usual-time.ts'
+import { isCid } from '../../protocols/shared/content-path.ts'
+import { usualTime } from '../../protocols/shared/usual-time.ts'
 
 /** Go writes a time that is not set as this year. */
 const NO_TIME = '0001-'

@@ -1,6 +1,6 @@
 import type { Client } from '../cli/client.ts'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
-import { contentPath, isNamed } from '../content/path.ts'
+import { contentPath, isNamed } from '../../protocols/shared/content-path.ts'
 import type { GivenParams } from '../http/route.ts'
 import { listPins } from './routes.ts'
 import type { PinDocument } from './schemas.ts'

@@ -1,9 +1,8 @@
 import { z } from 'zod'
 import { defineRoute, NDJSON_TYPE } from '../http/route.ts'
-import { peer, stale } from '../http/shapes.ts'
+import { cidPath as path, peer, stale } from '../http/shapes.ts'
 import { verifyRow } from '../content/schemas.ts'
 import {
-  cidPath as path,
   metadata,
   mode,
   ownPinOptions,
@@ -21,6 +20,9 @@ import {
   repairPlanDocument,
   replicationOrder,
 } from './schemas.ts'
+
+// It has a file of its own so that `kairos add` does not build the other routes.
+export { addContent } from './add-route.ts'
 
 const local = z.boolean().default(false).describe('At this node alone')
 

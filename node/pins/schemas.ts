@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../http/shapes.ts'
 
 /** Bounds of what a caller may send; what the state takes of it is for the cell to say. */
-export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')
 export const pinName = lineOfText(255)
 const copies = z
   .number()

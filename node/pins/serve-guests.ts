@@ -2,7 +2,8 @@ import { z } from 'zod'
 import type { PinOp } from '../../protocols/pins/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { pinFilter, pinPage } from './routes.ts'
-import { cidPath, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
+import { cidPath } from '../http/shapes.ts'
+import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100

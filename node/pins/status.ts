@@ -17,7 +17,7 @@ import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
-import { parsePath } from '../content/path.ts'
+import { parsePath } from '../../protocols/shared/content-path.ts'
 import type { PinOperations } from './types.ts'
 
 /** Pins that one page may go through when it asks all holders, and when it looks at this node alone. */

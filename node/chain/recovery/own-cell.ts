@@ -3,7 +3,7 @@ import { isQuorum, totalPower, type CellEntry, type MeshState } from '../../../c
 import { includesKey, powerOf } from '../../../consensus/chain/validators.ts'
 import { certificateCodec } from '../../../protocols/admission/index.ts'
 import { factsOf, operatorOf } from '../attestation-proposer.ts'
-import { peerIdOf } from '../peer-names.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 
 /** Epochs are older than the cell's state by more than this only if they were lost or put back. */
 const OLD_EPOCHS_MS = 300_000

@@ -2,7 +2,7 @@ import type { MeshState, Obstacle, Told } from '../../../consensus/chain/index.t
 import { cidText } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
-import { peerIdOf } from '../peer-names.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 
 export function checkpointText({ height, value }: Pick<Told, 'height' | 'value'>): string {
   return `${height}:${cidText(value)}`

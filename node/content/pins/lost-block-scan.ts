@@ -5,7 +5,7 @@ import type { Ledger } from './ledger.ts'
 import { pagesOfKeys } from './pages.ts'
 import * as rows from './records.ts'
 import * as steps from './index-transactions.ts'
-import type { KeyedLock } from './keyed-lock.ts'
+import type { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { PinStore } from './types.ts'
 
 /** Blocks that are sought in one pass over all pins. */

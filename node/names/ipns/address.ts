@@ -2,7 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromCID, peerIdFromString } from '@libp2p/peer-id'
 import { base36 } from 'multiformats/bases/base36'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { parseCid } from '../../content/path.ts'
+import { parseCid } from '../../../protocols/shared/content-path.ts'
 
 /** An IPNS name is the hash of a key, or a short key itself: a peer id, spelled `k51…`. */
 export function addressOf(key: PeerId): string {

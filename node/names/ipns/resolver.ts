@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Content } from '../../content/index.ts'
-import { parsePath } from '../../content/path.ts'
+import { parsePath } from '../../../protocols/shared/content-path.ts'
 import type { Network } from '../../network/types.ts'
 import { pinCidOf } from '../../pins/documents.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'

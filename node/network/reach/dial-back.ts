@@ -11,7 +11,7 @@ import type { Service } from '../../host/service.ts'
 import { hostOf, ownerOf } from '../address-range.ts'
 import { scopeOfHost, tcpPortOf } from '../address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
-import { TokenBuckets } from '../token-bucket.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 
 const OF_PEER = { burst: 4, ratePerSecond: 1 / 15 }
 const OF_HOST = { burst: 16, ratePerSecond: 1 / 2 }

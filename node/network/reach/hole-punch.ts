@@ -6,7 +6,7 @@ import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
 import { hostOf } from '../address-range.ts'
 import { scopeOf, tcpAddress, tcpPortOf, withoutPeer } from '../address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
-import { TokenBuckets } from '../token-bucket.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { componentsOf, replacing } from './internals.ts'
 
 export const DCUTR_PROTOCOL = '/libp2p/dcutr'

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { MeshState, Motion } from '../../../consensus/chain/index.ts'
 import { changeText, motionRow, validatorsDocument, missingQuorum, type Naming } from '../../../node/chain/documents.ts'
-import { peerIdOf } from '../../../node/chain/peer-names.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { ChainCounters } from '../../../node/chain/counters.ts'
 import { valueOf } from './mesh-directory.ts'
 

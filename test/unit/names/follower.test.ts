@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { pins, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../../node/cell/types.ts'
-import { follows } from '../../../node/names/follow-commands.ts'
+import { follows } from '../../../node/pins/follow-commands.ts'
 import { Follower } from '../../../node/names/follower.ts'
 import type { PinStatusDocument } from '../../../node/pins/schemas.ts'
 import type { Log } from '../../../node/telemetry/log.ts'

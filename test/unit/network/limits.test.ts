@@ -10,7 +10,7 @@ import {
   ownerOf,
 } from '../../../node/network/address-range.ts'
 import { backoffMs } from '../../../node/network/backoff.ts'
-import { TokenBuckets } from '../../../node/network/token-bucket.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 
 describe('token buckets', () => {
   const allowance = { ratePerSecond: 5, burst: 5 }

@@ -1,5 +1,6 @@
-import type { addContent, readContent } from '../../../../content/routes.ts'
+import type { addContent } from '../../../../pins/add-route.ts'
 import type { addPin, listPins, removePin } from '../../../../pins/routes.ts'
+import type { readContent } from '../../../../content/routes.ts'
 import type { PinDocument } from '../../../../pins/schemas.ts'
 import type { showId } from '../../../../status/routes.ts'
 import { ApiError, bytes, get, post, queryOf, rowsIn, send } from '../../api.ts'

@@ -4,7 +4,7 @@ import { base36upper } from 'multiformats/bases/base36'
 import { base64, base64url } from 'multiformats/bases/base64'
 import type { MultibaseDecoder } from 'multiformats/bases/interface'
 import { CID } from 'multiformats/cid'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError } from './errors.ts'
 
 export interface ContentPath {
   root: CID

@@ -1,5 +1,5 @@
-import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
-import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
+import { LinkedAbort } from './linked-abort.ts'
+import { unlessAborted } from './unless-aborted.ts'
 
 interface Queue {
   last: Promise<unknown>

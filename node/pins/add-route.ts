@@ -1,0 +1,23 @@
+import { z } from 'zod'
+import { addRow } from '../content/schemas.ts'
+import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../http/route.ts'
+import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
+
+/** After the rows of what was added, where `pin` is set, what became of the pin of each root. */
+export const addContent = defineRoute({
+  method: 'POST',
+  path: '/api/v1/add',
+  policy: 'admin',
+  summary:
+    'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar), or the blocks of a CAR archive ' +
+    '(application/vnd.ipld.car), and pins it where `pin` is set.',
+  params: z
+    .strictObject({
+      name: z.string().min(1).max(255).default('file').describe('Name of the one file'),
+      wrap: z.boolean().default(false).describe('Wrap in a directory'),
+      ...addPinParams,
+    })
+    .refine(...replicationOrder),
+  accepts: [BYTES_TYPE, TAR_TYPE, CAR_TYPE],
+  answers: { rows: z.union([addRow, addPinRow]) },
+})
