@@ -1,3 +1,5 @@
+import { MAX_STREAM_WINDOW_BYTES } from './limits.ts'
+
 /** About what a new TCP connection sends in its first two round trips. */
 export const MIN_SEND_WINDOW_BYTES = 32_768
 const MAX_SEND_WINDOW_BYTES = 16_777_216
@@ -6,6 +8,11 @@ const PROBING_GAIN = 2
 const STEADY_GAIN = 1.3
 /** A round trip up to this multiple of the idle one shows no queue. */
 const NO_QUEUE_RATIO = 1.15
+/** A link with a round trip up to this is a LAN or loopback. Its window never falls below SHORT_LINK_WINDOW_BYTES. */
+const SHORT_LINK_MS = 5
+const SHORT_LINK_WINDOW_BYTES = 2 * MAX_STREAM_WINDOW_BYTES
+/** The further round trips that a marker may take on a link that stalls. TCP needs one for each retransmission. */
+const STALL_ROUND_TRIPS = 4
 
 /** What the answer to one marker tells. */
 export interface Delivery {
@@ -16,6 +23,8 @@ export interface Delivery {
   roundTripMs: number
   /** Whether another marker came back in time while this one was under way. */
   followsTimely: boolean
+  /** Whether the link has stalled lately, because it lost a packet or because the peer was busy. */
+  hasStalled: boolean
 }
 
 export interface Path {
@@ -30,11 +39,30 @@ export function allowedRoundTripMs({ idleRoundTripMs, slackMs }: Path): number {
   return STEADY_GAIN * idleRoundTripMs + slackMs
 }
 
+export function isShortLink(idleRoundTripMs: number): boolean {
+  return idleRoundTripMs <= SHORT_LINK_MS
+}
+
+/** A queue grows a little with each marker. After a lost packet or a pause of the peer, the round trip time jumps. */
+export function isStall(previousMs: number, roundTripMs: number, { idleRoundTripMs, slackMs }: Path): boolean {
+  return roundTripMs - previousMs > Math.max((idleRoundTripMs + slackMs) / 2, roundTripMs / 4)
+}
+
 /**
  * How many bytes of blocks may be in flight on a connection. The window follows the measured bandwidth-delay product. It
  * fills the link, and it keeps the queue in front of the link, in which every other message waits, to about half a round trip.
  */
 export function nextSendWindow(windowBytes: number, delivery: Delivery, path: Path): number {
+  const { idleRoundTripMs, slackMs } = path
+  const measured = measuredWindow(windowBytes, delivery, path)
+  if (isShortLink(idleRoundTripMs)) return Math.max(measured, SHORT_LINK_WINDOW_BYTES)
+  if (!delivery.hasStalled) return measured
+  // A smaller window does not cure stalls, so they must not push it below the window of an ordinary stream.
+  const stalling = { idleRoundTripMs, slackMs: slackMs + STALL_ROUND_TRIPS * (idleRoundTripMs + slackMs) }
+  return Math.max(measured, Math.min(measuredWindow(windowBytes, delivery, stalling), MAX_STREAM_WINDOW_BYTES))
+}
+
+function measuredWindow(windowBytes: number, delivery: Delivery, path: Path): number {
   const { bytes, inFlightBytes, roundTripMs, followsTimely } = delivery
   const { idleRoundTripMs, slackMs } = path
   const allowedMs = allowedRoundTripMs(path)

@@ -1,13 +1,15 @@
-import { allowedRoundTripMs, MIN_SEND_WINDOW_BYTES, nextSendWindow } from './send-window.ts'
+import { allowedRoundTripMs, isShortLink, isStall, MIN_SEND_WINDOW_BYTES, nextSendWindow } from './send-window.ts'
 
 /** The ids of markers begin here, far above those of the muxer's own pings. */
 const FIRST_MARKER_ID = 0x8000_0000
 const MARKERS_PER_WINDOW = 8
 const MIN_MARKER_BYTES = 8_192
-/** After this long without blocks, the link is measured from the start, as TCP does. */
+/** After this long without blocks, a long link is measured from the start, as TCP does. */
 const IDLE_MS = 5_000
 /** A transfer lets the link run empty this often, to measure its idle round trip again: routes and other traffic change. */
 const REMEASURE_MS = 10_000
+/** A stall is remembered for this many round trips. */
+const STALL_MEMORY_ROUND_TRIPS = 8
 
 export interface PacerInit {
   /** Sends a yamux ping. Every yamux peer answers it after it has read all that was sent before. */
@@ -43,6 +45,8 @@ export class Pacer {
   #measuredAt = -Infinity
   #sentAt = -Infinity
   #timelyAt = -Infinity
+  #lastRoundTripMs = Infinity
+  #stalledAt = -Infinity
 
   constructor(init: PacerInit) {
     this.#init = { now: () => performance.now(), ...init }
@@ -84,7 +88,10 @@ export class Pacer {
     const path = { idleRoundTripMs: this.#idleRoundTripMs, slackMs: this.#init.slackMs() }
     const followsTimely = this.#timelyAt > marker.sentAt
     if (roundTripMs <= allowedRoundTripMs(path)) this.#timelyAt = now
-    this.#windowBytes = nextSendWindow(this.#windowBytes, { ...marker, roundTripMs, followsTimely }, path)
+    if (isStall(this.#lastRoundTripMs, roundTripMs, path)) this.#stalledAt = now
+    this.#lastRoundTripMs = roundTripMs
+    const hasStalled = now - this.#stalledAt < STALL_MEMORY_ROUND_TRIPS * allowedRoundTripMs(path)
+    this.#windowBytes = nextSendWindow(this.#windowBytes, { ...marker, roundTripMs, followsTimely, hasStalled }, path)
     for (const wake of this.#waiting) wake()
     return true
   }
@@ -98,8 +105,8 @@ export class Pacer {
   /** No marker is under way, so the next one travels ahead of all blocks. */
   #remeasure(now: number): void {
     // A whole window at once would be a burst that other messages wait behind.
-    const keptBytes = now - this.#sentAt >= IDLE_MS ? 0 : Math.floor(this.#windowBytes / 2)
-    this.#windowBytes = Math.max(MIN_SEND_WINDOW_BYTES, keptBytes)
+    const startsAfresh = now - this.#sentAt >= IDLE_MS && !isShortLink(this.#idleRoundTripMs)
+    this.#windowBytes = Math.max(MIN_SEND_WINDOW_BYTES, startsAfresh ? 0 : Math.floor(this.#windowBytes / 2))
     this.#measuredAt = this.#sentAt = now
     this.#idleRoundTripMs = Infinity
     this.#inFlightBytes = this.#unmarkedBytes = 0

@@ -8,7 +8,7 @@ import { createLibp2p } from 'libp2p'
 import { CONNECTION_WINDOW_BUDGET_BYTES, MAX_STREAM_WINDOW_BYTES } from '../../../node/network/limits.ts'
 import { nodeMuxer } from '../../../node/network/muxer.ts'
 import { MIN_SEND_WINDOW_BYTES } from '../../../node/network/send-window.ts'
-import { Pacer } from '../../../node/network/yamux-pacer.ts'
+import { Pacer, type PacerInit } from '../../../node/network/yamux-pacer.ts'
 import { wantedWindow, WindowBudget } from '../../../node/network/yamux-window.ts'
 import { BLOCKS_PROTOCOL } from '../../../protocols/blocks/index.ts'
 import { readFrames, writeFrame } from '../../../protocols/shared/frames.ts'
@@ -43,7 +43,76 @@ function simulate(linkAt: (ms: number) => Link, fromMs: number, untilMs: number)
   return { use: bytes / (linkAt(now).bytesPerMs * (untilMs - fromMs)), longestWaitMs }
 }
 
+/**
+ * Sends `totalBytes` over TCP on a link of 100 Mbit/s and 200 ms that loses 2 % of its packets. A lost packet is sent again
+ * one round trip later, and holds up all that follows it. @returns the virtual milliseconds
+ */
+function sendWithLoss(pacerOf: (init: PacerInit) => Pick<Pacer, 'room' | 'sent' | 'answered'>, totalBytes: number) {
+  let [now, busyUntil, arrivedAt, bytes, seed] = [0, 0, 0, 0, 35]
+  const isLost = () => (seed = (seed * 48_271) % 2_147_483_647) % 100 < 2
+  const answers: { id: number; at: number }[] = []
+  const ping = (id: number) => answers.push({ id, at: Math.max(now + 100, arrivedAt) + 100 })
+  const pacer = pacerOf({ ping, slackMs: () => 20, now: () => now })
+  while (bytes < totalBytes) {
+    for (let room; bytes < totalBytes && (room = pacer.room(Boolean)) > 0; bytes += room) {
+      for (let left = room; left > 0; left -= 1_448) {
+        busyUntil = Math.max(now, busyUntil) + Math.min(left, 1_448) / 12_500
+        let at = busyUntil + 100
+        while (isLost()) at += 200
+        arrivedAt = Math.max(arrivedAt, at)
+      }
+      pacer.sent(room, Boolean)
+    }
+    const { id, at } = answers.shift()!
+    now = Math.max(now, at)
+    pacer.answered(id)
+  }
+  return arrivedAt
+}
+
+/** An unpaced stream. Its window doubles from 256 KiB to 1 MiB, and is given back whenever half of it has arrived. */
+function unpaced({ ping }: PacerInit) {
+  let [windowBytes, freeBytes] = [MIB / 4, MIB / 4]
+  return {
+    room: () => (freeBytes >= windowBytes / 2 ? windowBytes / 2 : 0),
+    sent(bytes: number) {
+      freeBytes -= bytes
+      ping(bytes)
+    },
+    answered(bytes: number) {
+      const growth = Math.min(windowBytes, MIB - windowBytes)
+      windowBytes += growth
+      freeBytes += bytes + growth
+      return true
+    },
+  }
+}
+
 describe('the pacing of blocks', () => {
+  for (const mebibytes of [8, 64]) {
+    it(`sends ${mebibytes} MiB over a lossy link about as fast as an unpaced stream`, () => {
+      const pacedMs = sendWithLoss((init) => new Pacer(init), mebibytes * MIB)
+      expect(pacedMs).to.be.below(1.15 * sendWithLoss(unpaced, mebibytes * MIB))
+    })
+  }
+
+  it('allows a short link more than an ordinary window, even when the peer is slow or after a pause', () => {
+    let now = 0
+    const ids: number[] = []
+    const pacer = new Pacer({ ping: (id) => ids.push(id), slackMs: () => 20, now: () => now })
+    function sendFor(roundTripMs: number): number {
+      let bytes = 0
+      for (let room; (room = pacer.room(Boolean)) > 0; bytes += room) pacer.sent(room, Boolean)
+      now += roundTripMs
+      for (const id of ids.splice(0)) pacer.answered(id)
+      return bytes
+    }
+    sendFor(1)
+    for (let round = 0; round < 10; round++) expect(sendFor(300)).to.be.above(MAX_STREAM_WINDOW_BYTES)
+    now += 60_000
+    expect(sendFor(1)).to.be.at.least(MAX_STREAM_WINDOW_BYTES)
+  })
+
   for (const [megabits, roundTripMs] of [
     [10, 20],
     [10, 200],
