@@ -3,7 +3,7 @@ import { found, hasQuorum, linkOf, untilVoters, withInternet, type Host } from '
 import type { Figure, Report } from './figure.ts'
 
 /** What has not happened by then is reported with this time. */
-const GIVE_UP_SECONDS = 30
+const GIVE_UP_SECONDS = 20
 
 /** One public voter and two hidden ones: how soon they connect, and how soon they recover. */
 export function homes(): Promise<Report> {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { found, join, withInternet, type Host } from '../internet/harness/index.ts'
+import { found, withInternet, type Host } from '../internet/harness/index.ts'
 import { throttle } from '../internet/harness/paths.ts'
 import type { Report } from './figure.ts'
 
@@ -9,7 +9,9 @@ const PEERS = 16
 /** As much as a fetching node asks for at once. */
 const FILE_BYTES = 16 * 1_048_576
 const MEGABITS_PER_PEER = 4
-const WATCH_MS = 15_000
+const WATCH_MS = 10_000
+/** Nodes that start at the same time. More would only wait for the CPU, and might miss their timeouts. */
+const LANES = 3
 
 /** Light nodes fetch a file each through the holder's narrow uplink. */
 export function slowPeers(): Promise<Report> {
@@ -23,13 +25,17 @@ export function slowPeers(): Promise<Report> {
     // Memory that the import has left behind would hide what serving needs.
     await holder.stop()
     await holder.start()
+    const ticket = await holder.did(['invite', '-q', '--role', 'light', '--uses', String(PEERS)])
     const peers: Host[] = []
     for (let at = 0; at < PEERS; at++) peers.push(await internet.publicHost(`peer${at}`))
-    const joinAll = async (half: number) => {
-      for (const peer of peers.filter((_, at) => at % 2 === half))
-        await join(peer, holder, { invite: ['--role', 'light'] })
+    const waiting = [...peers]
+    const joinInTurn = async () => {
+      for (let peer; (peer = waiting.shift());) {
+        await peer.did(['join', ticket, '--name', peer.name])
+        await peer.start()
+      }
     }
-    await Promise.all([joinAll(0), joinAll(1)])
+    await Promise.all(Array.from({ length: LANES }, joinInTurn))
     await throttle(holder, PEERS * MEGABITS_PER_PEER)
     const idle = await residentMegabytes(holder)
     const limit = ['-o', '/dev/null', '-w', '%{size_download}', '--max-time', String(WATCH_MS / 1000)]
