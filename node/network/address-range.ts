@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net'
-import type { Multiaddr } from '@multiformats/multiaddr'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 
 /** The process's own machine: always inside the operator's ranges. */
 export const LOOPBACK_RANGES = ['127.0.0.0/8', '::1/128']
@@ -85,7 +85,24 @@ const DIALLABLE = new Set([
   'p2p-circuit',
 ])
 
-/** Whether a transport of ours can dial it: nothing else is worth keeping. */
+/** Whether one of our transports can dial the address. Every address that comes from a peer must pass this check first. */
 export function isDiallable(address: Multiaddr): boolean {
-  return address.getComponents().every(({ name }) => DIALLABLE.has(name))
+  const isPlain = address
+    .getComponents()
+    .every(({ name, value }) => DIALLABLE.has(name) && !/[\s/\p{C}]/u.test(value ?? ''))
+  return isPlain && parsedAddress(address.toString()) !== undefined
+}
+
+/**
+ * The binary form of a multiaddr can hold values that its text cannot, such as a name with a slash or a broken peer id.
+ * Code that takes such an address apart, or that reads its text back, would throw.
+ *
+ * @returns undefined if the text is not a multiaddr
+ */
+export function parsedAddress(text: string): Multiaddr | undefined {
+  try {
+    return multiaddr(multiaddr(text).bytes)
+  } catch {
+    return undefined
+  }
 }

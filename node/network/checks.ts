@@ -15,7 +15,7 @@ export async function checkNetwork({ network, config }: Pick<Parts, 'network' | 
   return [reach(summary, wantsRelay), links(summary, relayed), ...(mapping === undefined ? [] : [upnp(mapping)])]
 }
 
-/** These are warnings: a hidden node works through the connections that it opens, and the cell checks its own links. */
+/** A missing relay is only a warning: a hidden node still works through the connections that it opens itself. */
 function reach(summary: ReachSummary, wantsRelay: boolean): Finding {
   const message = reachText(summary)
   if (summary.reachability !== 'hidden' || summary.relays.length > 0 || !wantsRelay)

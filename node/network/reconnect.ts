@@ -3,6 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
+import { parsedAddress } from './address-range.ts'
 import { backoffMs } from './backoff.ts'
 import { DIAL_TIMEOUT_MS } from './limits.ts'
 import type { GoodPeer } from './peer-memory.ts'
@@ -62,11 +63,9 @@ export class Reconnect implements Service {
 
   async start(): Promise<void> {
     for (const { peerId, addresses } of this.#init.remembered) {
-      this.#add(
-        'remembered',
-        peerIdFromString(peerId),
-        addresses.map((address) => multiaddr(address)),
-      )
+      // Earlier releases stored whatever a peer announced.
+      const readable = addresses.flatMap((address) => parsedAddress(address) ?? [])
+      this.#add('remembered', peerIdFromString(peerId), readable)
     }
     for (const address of this.#init.bootstrap) this.#add('bootstrap', peerIdOf(address), [multiaddr(address)])
     this.#init.libp2p.addEventListener('peer:discovery', this.#onDiscovery)

@@ -12,7 +12,7 @@ import type { RelayConfig } from './types.ts'
 
 type RelayComponents = CircuitRelayTransportComponents & { upgrader: Upgrader }
 
-/** The library takes every relay for one that it has seen, and so chooses none itself (reach/reservations.ts does). */
+/** This filter reports every relay as already seen, so the library never chooses one. reach/reservations.ts chooses. */
 const SEEN_ALL = { has: () => true, add: () => undefined, remove: () => undefined }
 
 /**

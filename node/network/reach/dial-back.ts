@@ -25,7 +25,7 @@ export function dialBackHostOf({ remoteAddr }: Pick<Connection, 'remoteAddr'>): 
   return host === undefined || scopeOfHost(host) === 'machine' ? undefined : host
 }
 
-/** The well-known ports belong to other services, except the one that firewalls let through. */
+/** Ports below 1024 belong to other services. 443 is allowed because nodes behind strict firewalls listen on it. */
 export function isDialBackPort(port: number): boolean {
   return port >= 1024 || port === 443
 }

@@ -3,7 +3,7 @@ import type { Connection, IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
-import { hostOf } from '../address-range.ts'
+import { hostOf, isDiallable } from '../address-range.ts'
 import { scopeOf, tcpAddress, tcpPortOf, withoutPeer } from '../address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
@@ -76,7 +76,7 @@ export class HolePunch {
     }
   }
 
-  /** What members have seen, newest first, and then what a router that keeps port numbers would make of our port. */
+  /** Lists the addresses that members have observed, newest first, and then the same hosts with this node's punch port. */
   #addresses(): Multiaddr[] {
     const { libp2p, port, listening } = this.#init
     const newestFirst = libp2p.getConnections().sort((a, b) => b.timeline.open - a.timeline.open)
@@ -102,10 +102,10 @@ export class HolePunch {
 
   /** Dials past libp2p's queue, which would drop `initiator` and might make the dial wait. */
   #dial(peer: PeerId, addresses: Multiaddr[], options: DialOptions): Promise<Connection> {
-    const targets = addresses.filter(isPunchable).map((address) => withoutPeer(address).encapsulate(`/p2p/${peer}`))
+    const targets = punchTargets(addresses, this.#init.listening()).map((one) => one.encapsulate(`/p2p/${peer}`))
     const signal = AbortSignal.any([options.signal, this.#init.signal])
     return Promise.any(
-      targets.slice(0, MAX_PUNCH_ADDRESSES).map(async (target) => {
+      targets.map(async (target) => {
         const key = target.toString()
         if (this.#dialling.has(key)) throw new CodedError('E_PUNCH_REFUSED', 'this address is being dialled already')
         // The socket would be destroyed when its signal aborts, even long after the dial.
@@ -130,8 +130,21 @@ interface DialOptions {
   initiator?: boolean
 }
 
-/** A peer cannot point a punch at this machine, at its LAN or at a DNS name. */
+/**
+ * Chooses which of a peer's offered addresses are dialled. This node's own public addresses are left out: a dial from the
+ * machine itself would pass the firewall that protects its other services.
+ */
+export function punchTargets(offered: Multiaddr[], own: Multiaddr[]): Multiaddr[] {
+  const ownHosts = new Set(own.map(hostOf))
+  return offered
+    .filter((address) => isPunchable(address) && !ownHosts.has(hostOf(address)))
+    .slice(0, MAX_PUNCH_ADDRESSES)
+    .map((address) => tcpAddress(hostOf(address)!, tcpPortOf(address)!))
+}
+
+/** A peer cannot point a punch at loopback, at a private network, at a well-known port or at a DNS name. */
 function isPunchable(address: Multiaddr): boolean {
+  if (!isDiallable(address)) return false
   const host = hostOf(address) ?? ''
   const isSpecial = /^(0\.|::|2(2[4-9]|[3-5]\d)\.|ff)/i.test(host)
   return isIP(host) !== 0 && !isSpecial && (tcpPortOf(address) ?? 0) >= 1024 && scopeOf(address) === 'internet'

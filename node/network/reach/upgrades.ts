@@ -4,13 +4,17 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { isRelayed } from '../address-range.ts'
 import { scopeOf, withoutPeer } from '../address-scope.ts'
+import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
 import { isAnswering } from '../liveness.ts'
+import { TokenBuckets, type Allowance } from '../../../protocols/shared/token-bucket.ts'
 import { DCUTR_PROTOCOL, type HolePunch } from './hole-punch.ts'
 
 /** The pauses between attempts; the last one repeats. Some routers can never be punched. */
 const RETRY_MS = [1_000, 5_000, 15_000, 60_000, 300_000]
 const SHORTEST_PAUSE_MS = 5_000
-/** A peer on the same LAN has answered by then. */
+/** Each new relayed connection starts the pauses afresh, so this bounds how often one peer can have its addresses dialled. */
+const ATTEMPTS_FOR_PEER = { burst: 12, ratePerSecond: 1 / 15 }
+/** A direct dial gets this long before a punch begins. A peer on the same LAN answers within that time. */
 const HEAD_START_MS = 500
 const DIRECT_DIAL_TIMEOUT_MS = 5_000
 /** Requests that are under way on the relayed connection get this long to finish. */
@@ -26,8 +30,11 @@ export class Upgrades {
   readonly #signal: AbortSignal
   /** The peers that are being worked on, each with a way to cut its pause short. */
   readonly #working = new Map<string, AbortController>()
+  readonly #attempts = new TokenBuckets(MAX_TRACKED_ADDRESSES)
+  readonly #allowance: Allowance
 
-  constructor(libp2p: Libp2p, punch: HolePunch, signal: AbortSignal) {
+  constructor(libp2p: Libp2p, punch: HolePunch, signal: AbortSignal, allowance = ATTEMPTS_FOR_PEER) {
+    this.#allowance = allowance
     this.#libp2p = libp2p
     this.#punch = punch
     this.#signal = signal
@@ -69,7 +76,7 @@ export class Upgrades {
     this.#working.delete(peer.toString())
   }
 
-  /** News of the peer cuts a long pause short, but never to nothing: a peer must not keep this node dialling. */
+  /** News from the peer shortens a long pause. The pause keeps a minimum, so that a peer cannot keep this node dialling. */
   async #pause(attempt: number, news: AbortSignal): Promise<void> {
     const wholeMs = RETRY_MS[Math.min(attempt, RETRY_MS.length - 1)]!
     const leastMs = Math.min(wholeMs, SHORTEST_PAUSE_MS)
@@ -80,6 +87,7 @@ export class Upgrades {
   /** Both ends dial the other's own addresses, since either may be the reachable one. The lower peer id leads the punch. */
   async #connect(relayed: Connection): Promise<void> {
     const peer = relayed.remotePeer
+    if (!this.#attempts.take(peer.toString(), this.#allowance, performance.now())) return
     const { addresses, protocols } = await this.#libp2p.peerStore.get(peer)
     const isOnThisMachine = scopeOf(relayed.remoteAddr) === 'machine'
     const direct = addresses
