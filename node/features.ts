@@ -58,3 +58,9 @@ export const OTHER_NAMES: NonNullable<Feature['otherNames']> = Object.assign(
   {},
   ...FEATURES.map(({ otherNames }) => otherNames),
 )
+
+/** The types of events that a node publishes. */
+export const EVENT_TYPES: readonly string[] = FEATURES.flatMap(({ events = [] }) => events)
+
+/** The topics of `kairos query`. */
+export const QUERIES: NonNullable<Feature['queries']> = Object.assign({}, ...FEATURES.map(({ queries }) => queries))

@@ -4,6 +4,7 @@ import { createMeshOperations } from './chain/operations.ts'
 import { requireTrustedTime } from './clock/verdicts.ts'
 import type { RunningFeature } from './host/feature.ts'
 import type { Parts } from './host/node-context.ts'
+import type { Asker, QueryAnswer } from './host/query-topic.ts'
 import { version } from './host/version.ts'
 import { peerIdNamed } from './membership/named-peer.ts'
 import { invite } from './membership/invite.ts'
@@ -107,8 +108,8 @@ export interface Operations {
   ping(peer: string, count: number, signal: AbortSignal): AsyncIterable<PingRow>
   connect(address: string, signal: AbortSignal): Promise<PeerRow>
   query(what: QueryTopic, target: QueryTarget, signal: AbortSignal, params?: QueryParams): AsyncIterable<QueryRow>
-  /** What a feature tells members of the mesh; nothing where none here knows the topic. */
-  answersOf(topic: string, params?: Readonly<Record<string, unknown>>): AsyncIterable<unknown>
+  /** This node's answer to a query. It is empty if this node's role does not run the topic's feature. */
+  answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: Asker): AsyncIterable<unknown>
   coherence(): CoherenceDocument
   /** The past of this node's own coherence and of T_global, oldest first. */
   coherenceHistory(options: { since?: number; limit: number }): CoherencePoint[]
@@ -137,7 +138,7 @@ export interface LogOperations {
  *
  * @param features - those that run, also later: `doctor` asks each of them
  */
-export function createOperations(parts: Parts, features: readonly RunningFeature[]): Operations {
+export function createOperations(parts: Parts, features: readonly RunningFeature<unknown>[]): Operations {
   const { membership, network, coherence, pool, history, content, pins, events, log } = parts
   const started = performance.now()
   /** A name becomes its peer id; what is none stays, such as an address. */
@@ -145,8 +146,8 @@ export function createOperations(parts: Parts, features: readonly RunningFeature
   const operations: Operations = {
     id: () => identityOf(parts),
     version,
-    status: () => statusOf(parts, (performance.now() - started) / 1000),
-    readiness: () => readinessOf(parts),
+    status: () => statusOf(parts, features, (performance.now() - started) / 1000),
+    readiness: () => readinessOf(parts, features),
     doctor: async () => (await Promise.all(features.map(({ checks }) => checks?.() ?? []))).flat(),
     peers: () => peersOf(parts),
     ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
@@ -156,11 +157,11 @@ export function createOperations(parts: Parts, features: readonly RunningFeature
       const target = peer === undefined ? given : peer === membership.self.peerId ? { local: true as const } : { peer }
       return askMesh(operations, parts, { what, target, signal, params })
     },
-    async *answersOf(topic, params = {}) {
-      for (const { answers } of features) yield* answers?.[topic]?.(params) ?? []
+    async *answersOf(topic, params = {}, asker = { signal: new AbortController().signal }) {
+      for (const { answers } of features) yield* answers?.[topic]?.(params, asker) ?? []
     },
     coherence: () => ({
-      time: Date.now(),
+      time: parts.clock.now(),
       signal: coherence.signal,
       ...coherence.document(),
       global: pool.global(),

@@ -3,7 +3,7 @@ import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
 import type { Draft } from './draft.ts'
 import { whole } from './fields.ts'
 import { MAX_COMMAND_BYTES, MAX_GROWTH } from './limits.ts'
-import type { Result } from './records.ts'
+import type { Refusal, Result } from './records.ts'
 
 /**
  * One command that a cell can agree on.
@@ -11,7 +11,7 @@ import type { Result } from './records.ts'
  * Every member must do the same with every entry of the log, whatever its release. A definition that a release has
  * shipped is therefore never changed: another schema or another effect is another command, under a type of its own.
  */
-export interface CommandDefinition<Type extends string, Schema extends z.ZodRawShape> {
+export interface CommandDefinition<Type extends string, Schema extends z.ZodRawShape, Value = never> {
   /** its name in the log */
   readonly type: Type
   /**
@@ -29,22 +29,30 @@ export interface CommandDefinition<Type extends string, Schema extends z.ZodRawS
    * full state, so it is 0 for what must go on then: what removes or revokes, and what is bounded by the members.
    */
   readonly grows: number | ((fields: FieldsOf<Schema>) => number)
+  /**
+   * The schema of the value that `apply` returns when it succeeds. The state keeps the value for retries, so it may
+   * take at most 1 KiB when encoded. A larger or invalid value undoes the command.
+   */
+  readonly returns?: z.ZodType<Value>
   /** Changes the state. Only the draft and the fields may decide: no clock, no chance, nothing outside. */
-  readonly apply: (draft: Draft, fields: FieldsOf<Schema>) => Result
+  readonly apply: (draft: Draft, fields: FieldsOf<Schema>) => ResultOf<NoInfer<Value>>
 }
+
+type ResultOf<Value> = [Value] extends [never] ? Result : Refusal | { readonly ok: true; readonly value: Value }
 
 type FieldsOf<Schema extends z.ZodRawShape> = z.infer<z.ZodObject<Schema, z.core.$strict>>
 
 /** A definition of any command: `any`, since its functions take the fields of that command alone. */
 export interface AnyDefinition extends Pick<CommandDefinition<string, z.ZodRawShape>, 'type' | 'since' | 'schema'> {
   readonly grows: number | ((fields: any) => number)
+  readonly returns?: z.ZodType
   readonly apply: (draft: Draft, fields: any) => Result
 }
 
 /** @returns the same definition, with the types of its fields inferred */
-export function defineCommand<const Type extends string, Schema extends z.ZodRawShape>(
-  definition: CommandDefinition<Type, Schema>,
-): CommandDefinition<Type, Schema> {
+export function defineCommand<const Type extends string, Schema extends z.ZodRawShape, Value = never>(
+  definition: CommandDefinition<Type, Schema, Value>,
+): CommandDefinition<Type, Schema, Value> {
   return definition
 }
 
@@ -56,10 +64,25 @@ export interface FeatureRequest {
 
 /** @returns what to propose, with the types of the definition's fields checked */
 export function requestOf<Type extends string, Schema extends z.ZodRawShape>(
-  { type }: CommandDefinition<Type, Schema>,
+  { type }: Pick<CommandDefinition<Type, Schema>, 'type' | 'schema'>,
   fields: FieldsOf<Schema>,
 ): FeatureRequest {
   return { ...fields, type: type as string as FeatureRequest['type'] }
+}
+
+/**
+ * Proposes a command that has `returns`, and waits until this node has applied it.
+ *
+ * @returns the value that `apply` returned
+ * @throws {CodedError} the same errors as `submit`
+ */
+export async function execute<Type extends string, Schema extends z.ZodRawShape, Value>(
+  cell: { submit(request: FeatureRequest): Promise<unknown> },
+  definition: CommandDefinition<Type, Schema, Value>,
+  fields: FieldsOf<Schema>,
+): Promise<Value> {
+  const result = (await cell.submit(requestOf(definition, fields))) as { value: Value }
+  return result.value
 }
 
 /**

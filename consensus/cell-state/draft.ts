@@ -1,6 +1,7 @@
 import type { Codec } from '../../protocols/shared/codec.ts'
+import { MAX_FEATURE_NODE_BYTES } from './limits.ts'
 import { readRecord } from './records.ts'
-import { del, entries, get, set, size, type Tree, type TreeEntry } from './tree.ts'
+import { del, entries, get, largestNodeOnPath, set, size, type Tree, type TreeEntry } from './tree.ts'
 
 /** One write; `null` deletes. */
 export interface StateChange {
@@ -17,10 +18,16 @@ export class Draft {
   time: number
   /** how many entries the command may still add to the maps of features */
   room = 0
+  /** The size to which a feature map may grow a node of the tree. */
+  maxNodeBytes = MAX_FEATURE_NODE_BYTES
+  /** A feature map has refused a change because of `maxNodeBytes`, so the whole command must be undone. */
+  hasOverflowed = false
+  readonly #start: Tree
   readonly #written = new Map<string, Uint8Array | null>()
 
   constructor(tree: Tree, index: number, time: number) {
     this.tree = tree
+    this.#start = tree
     this.index = index
     this.time = time
   }
@@ -49,6 +56,25 @@ export class Draft {
     const bytes = codec.encode(value)
     this.tree = set(this.tree, key, bytes)
     this.#written.set(key, bytes)
+  }
+
+  /** Writes a value, or deletes the key for `null`, unless that grows a node beyond `maxNodeBytes`. */
+  tryWrite(key: string, value: Uint8Array | null): boolean {
+    const tree = value === null ? del(this.tree, key) : set(this.tree, key, value)
+    const bytes = largestNodeOnPath(tree, key)
+    if (bytes > this.maxNodeBytes && bytes > largestNodeOnPath(this.tree, key)) {
+      this.hasOverflowed = true
+      return false
+    }
+    this.tree = tree
+    this.#written.set(key, value)
+    return true
+  }
+
+  /** Undoes all writes. */
+  discard(): void {
+    this.tree = this.#start
+    this.#written.clear()
   }
 
   delete(key: string): void {

@@ -6,6 +6,7 @@ import { featureUseRecord, KEY, readRecord, type Result } from './records.ts'
 import { entries, get, type Tree } from './tree.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
+const FULL: Result = { ok: false, code: 'E_FEATURE_FULL' }
 const FEATURE_KEY = /^[\x21-\x7e]{1,256}$/
 
 /**
@@ -32,11 +33,17 @@ export interface FeatureMap<Value> {
    *
    * @param key - 1–256 printable ASCII characters without space
    * @returns E_COMMAND_MALFORMED for a key or value that the map does not take; E_FEATURE_FULL when it would hold too
-   *   much, or gets more new keys than the command's `grows` says. Then nothing was changed.
+   *   much, or gets more new keys than the command's `grows` says, or if a node of the tree would become too large.
+   *   Then nothing was changed.
    */
   set(draft: Draft, key: string, value: Value): Result
-  /** Only within `apply` of a command. */
-  delete(draft: Draft, key: string): void
+  /**
+   * Only within `apply` of a command.
+   *
+   * @returns E_FEATURE_FULL if the key separates two nodes of the tree that are too large to merge. The keys next to it
+   *   must be deleted first.
+   */
+  delete(draft: Draft, key: string): Result
 }
 
 export interface FeatureMapLimits {
@@ -96,20 +103,20 @@ export function defineFeatureMap<Value>(
       const isNew = before === 0
       const [keys, bytes] = useIn(draft.tree)
       const use: [number, number] = [keys + Number(isNew), bytes - before + key.length + codec.encode(value).byteLength]
-      if (use[0] > maxKeys || use[1] > maxBytes || (isNew && draft.room === 0))
-        return { ok: false, code: 'E_FEATURE_FULL' }
+      if (use[0] > maxKeys || use[1] > maxBytes || (isNew && draft.room === 0)) return FULL
+      if (!draft.tryWrite(prefix + key, codec.encode(value))) return FULL
       if (isNew) draft.room -= 1
-      draft.set(prefix + key, codec, value)
       draft.set(KEY.featureUse(name), featureUseRecord, use)
       return { ok: true }
     },
     delete(draft, key) {
       const before = sizeOf(draft, key)
-      if (before === 0) return
+      if (before === 0) return { ok: true }
       const [keys, bytes] = useIn(draft.tree)
-      draft.delete(prefix + key)
+      if (!draft.tryWrite(prefix + key, null)) return FULL
       if (keys === 1) draft.delete(KEY.featureUse(name))
       else draft.set(KEY.featureUse(name), featureUseRecord, [keys - 1, bytes - before])
+      return { ok: true }
     },
   }
 }

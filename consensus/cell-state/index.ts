@@ -2,6 +2,7 @@ export { allocate, defaultReplication, replicationOf } from './allocation.ts'
 export {
   createCommandTable,
   defineCommand,
+  execute,
   requestOf,
   timeOfCommand,
   type AnyDefinition,

@@ -4,12 +4,19 @@ export const MAX_VALUE_BYTES = 4096
 /** A node's run of keys is geometric with p = 1/16: over 400 keys of the greatest size are as good as impossible. */
 export const MAX_BLOCK_BYTES = 2_097_152
 /**
+ * Whoever chooses keys can put them all into one node, so feature maps stop at this size. The rest of a block is left
+ * for the core's records in the same node.
+ */
+export const MAX_FEATURE_NODE_BYTES = 1_572_864
+/**
  * All entries of one state; commands that would add beyond it are refused. In memory an entry takes its bytes and some
  * 50 more, so a full state of 260 B each takes 410 MB; only that commands write small records keeps it from 5 GB.
  */
 export const MAX_ENTRIES = 1_310_720
 
 export const MAX_COMMAND_BYTES = 65_536
+/** The encoded value that a command returns. */
+export const MAX_RETURNED_BYTES = 1024
 /** Entries that one command may add to the state. */
 export const MAX_GROWTH = 128
 /** Of one feature's map: its keys, and the bytes of keys and values together. */

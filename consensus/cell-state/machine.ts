@@ -1,16 +1,19 @@
+import { defineCodec } from '../../protocols/shared/codec.ts'
 import type { Configuration, Entry } from '../../wasm/raft/types.ts'
 import type { Applied } from '../raft/ports.ts'
 import { growthOf, isCommand, type AnyCommand, type AnyDefinition, type CommandTable } from './command-table.ts'
 import { checkpoint, CORE_TABLE } from './commands.ts'
 import { Draft, type StateChange } from './draft.ts'
 import { epochAttest } from './epochs.ts'
-import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_ENTRIES } from './limits.ts'
-import { appliedRecord, configurationRecord, KEY, type AppliedMark, type Result } from './records.ts'
+import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_ENTRIES, MAX_BLOCK_BYTES, MAX_RETURNED_BYTES } from './limits.ts'
+import { appliedRecord, configurationRecord, KEY, resultRecord, type AppliedMark, type Result } from './records.ts'
 import { knownResult, rememberResult } from './sessions.ts'
 import { root, type Tree } from './tree.ts'
 
 /** Room is left for the sessions, and for what removes or revokes a member. */
 const FULL = MAX_ENTRIES - 131_072
+/** Releases up to this version of the commands did not limit the size of a node of the tree. */
+const LAST_UNGUARDED_VERSION = 4
 
 /** A state to compare with. Not part of the state: a node that has just started has none. */
 export interface Mark {
@@ -133,7 +136,28 @@ function withAttested({ state, ...rest }: Outcome): Outcome {
 function perform(draft: Draft, definition: AnyDefinition, command: AnyCommand): Result {
   draft.room = growthOf(definition, command)
   if (draft.room > 0 && draft.size >= FULL) return { ok: false, code: 'E_STATE_FULL' }
-  return definition.apply(draft, command)
+  // Released commands must give the results that released members give, up to the size at which those members stop.
+  if (definition.since <= LAST_UNGUARDED_VERSION) draft.maxNodeBytes = MAX_BLOCK_BYTES
+  const result = definition.apply(draft, command)
+  if (draft.hasOverflowed) return undo(draft, 'E_FEATURE_FULL')
+  if (!result.ok || definition.returns === undefined) return result
+  return withStoredValue(definition.returns, result.value) ?? undo(draft, 'E_COMMAND_MALFORMED')
+}
+
+function undo(draft: Draft, code: string): Result {
+  draft.discard()
+  return { ok: false, code }
+}
+
+/** Returns the value as a retry would read it from the state, or undefined if it is invalid or too large to keep. */
+function withStoredValue(schema: NonNullable<AnyDefinition['returns']>, value: unknown): Result | undefined {
+  try {
+    const codec = defineCodec('value of a command', MAX_RETURNED_BYTES, schema)
+    const result = { ok: true, value: codec.decode(codec.encode(value)) } as const
+    return resultRecord.decode(resultRecord.encode([0, 0, '', result]))[3]
+  } catch {
+    return undefined
+  }
 }
 
 function differs({ marks }: State, command: { index: number; root: Uint8Array }): boolean {

@@ -154,14 +154,23 @@ export const ticketRecord = record(
  * E_PIN_SHORT, `wants`: the copies that it must have at least, `has`: the failure domains that there are for them.
  */
 export type Result =
-  | { readonly ok: true; readonly raftId?: number; readonly certificate?: Uint8Array }
-  | { readonly ok: false; readonly code: string; readonly at?: number; readonly wants?: number; readonly has?: number }
+  | { readonly ok: true; readonly raftId?: number; readonly certificate?: Uint8Array; readonly value?: unknown }
+  | Refusal
+export type Refusal = {
+  readonly ok: false
+  readonly code: string
+  readonly at?: number
+  readonly wants?: number
+  readonly has?: number
+}
 
 const resultSchema: z.ZodType<Result> = z.discriminatedUnion('ok', [
   z.strictObject({
     ok: z.literal(true),
     raftId: z.int().exactOptional(),
     certificate: certificateSchema.exactOptional(),
+    // Only commands with `returns` write this field, and released nodes never apply those.
+    value: z.unknown().exactOptional(),
   }),
   z.strictObject({
     ok: z.literal(false),

@@ -42,7 +42,12 @@ export function encodeNode({ layer, keys, values, links }: NodeBlock): Uint8Arra
   return new Uint8Array(block.buffer)
 }
 
-function lengthOf({ layer, keys, values, links }: NodeBlock): number {
+export function lengthOf({
+  layer,
+  keys,
+  values,
+  links,
+}: Omit<NodeBlock, 'links'> & { links: readonly unknown[] }): number {
   let length = 1 + headBytes(layer) + headBytes(keys.length) + headBytes(values.length) + headBytes(links.length)
   for (const key of keys) length += headBytes(key.length) + key.length
   for (const { byteLength } of values) length += headBytes(byteLength) + byteLength
@@ -73,10 +78,12 @@ function writeLink(block: Buffer, at: number, link: Uint8Array | null): number {
 /**
  * Takes what `encodeNode` writes, and nothing else: no other bytes give the same node.
  *
+ * @param maxBytes - bounds blocks from elsewhere. A member must always be able to read the blocks that it made itself.
  * @returns values and links as views of `block`
  * @throws {RangeError} it is none
  */
-export function decodeNode(block: Uint8Array): NodeBlock {
+export function decodeNode(block: Uint8Array, maxBytes = MAX_BLOCK_BYTES): NodeBlock {
+  if (block.byteLength > maxBytes) throw new RangeError(`over ${maxBytes} bytes`)
   return new Reader(block).node()
 }
 
@@ -85,7 +92,6 @@ class Reader {
   #at = 0
 
   constructor(block: Uint8Array) {
-    if (block.byteLength > MAX_BLOCK_BYTES) throw new RangeError(`over ${MAX_BLOCK_BYTES} bytes`)
     this.#block = Buffer.from(block.buffer, block.byteOffset, block.byteLength)
   }
 

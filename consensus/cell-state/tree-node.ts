@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
-import { decodeNode, encodeNode, type NodeBlock } from './tree-block.ts'
+import { decodeNode, encodeNode, lengthOf, type NodeBlock } from './tree-block.ts'
 
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
@@ -71,6 +71,12 @@ export class TreeNode {
     return Buffer.from(this.#hash!, 'binary')
   }
 
+  /** The size of the block, without hashing anything. */
+  get byteLength(): number {
+    if (this.#block !== undefined) return this.#block.byteLength
+    return lengthOf({ layer: this.layer, ...this.content, links: this.children.map((child) => child ?? null) })
+  }
+
   get block(): Uint8Array {
     return this.#block ?? this.settle()
   }
@@ -87,11 +93,11 @@ export class TreeNode {
   #settle(block: Uint8Array): void {
     this.#block = block
     this.#hash = hash('sha256', block, 'binary')
-    this.#content = this.layer === 0 ? undefined : decodeNode(block)
+    this.#content = this.layer === 0 ? undefined : decodeNode(block, Infinity)
   }
 
   #decode(): Content {
-    const content = decodeNode(this.#block!)
+    const content = decodeNode(this.#block!, Infinity)
     const oldest = decoded[turn]
     if (oldest !== undefined) oldest.#content = undefined
     decoded[turn] = this

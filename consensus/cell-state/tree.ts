@@ -50,6 +50,20 @@ export function pathTo({ top }: Tree, key: string): Uint8Array[] {
 }
 
 /**
+ * The size in bytes of the largest block on the way to a key, or to where it would be. Writing or deleting a key
+ * enlarges no node but these.
+ */
+export function largestNodeOnPath({ top }: Tree, key: string): number {
+  let largest = 0
+  for (let node = top; node !== undefined;) {
+    largest = Math.max(largest, node.byteLength)
+    const at = lowerBound(node.keys, key)
+    node = node.keys[at] === key ? undefined : node.children[at]
+  }
+  return largest
+}
+
+/**
  * @param key - 1–640 printable ASCII characters without space
  * @param value - ≤ 4096 bytes; never to be changed afterwards
  * @throws {CodedError} E_TREE_ENTRY for a key or value out of these bounds

@@ -24,5 +24,6 @@ export const cell = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./agreed.ts'),
+  events: ['cell'],
   service: () => import('./faces.ts'),
 })

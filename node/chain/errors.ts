@@ -44,7 +44,7 @@ export const ERRORS: ErrorTable = {
   E_STATE_ORDER: failed('An entry does not follow the last applied one: a defect; the node stops.'),
   E_STATE_DIVERGED: failed("This node's state differs from the cell's; the node stops."),
   E_STATE_FULL: refused('The state holds as many entries as it may.', 507),
-  E_FEATURE_FULL: refused('The feature has agreed on as much as it may in this cell.', 507),
+  E_FEATURE_FULL: refused('The feature has no room for this change in the agreed state of the cell.', 507),
   E_LABELS_FULL: refused('The member has as many labels as it may; drop one first.'),
   E_COMMAND_MALFORMED: invalid('An entry is no command of a version that is known.'),
   E_COMMAND_VERSION: failed('A command of a later release: this node stops until it is updated.'),

@@ -1,6 +1,7 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
+import { answerEpochs } from './answers.ts'
 import { checkMesh } from './checks.ts'
 import { publishMeshEvents } from './events.ts'
 import { observeMesh } from './metrics.ts'
@@ -15,6 +16,7 @@ export function create(node: NodeContext): RunningFeature {
   observeMesh(node.metrics, node.mesh)
   publishMeshEvents(node.mesh, node.events)
   return {
+    answers: { epochs: answerEpochs(mesh) },
     handlers: [
       serve(route.listEpochs, ({ params }) => mesh.epochs(params)),
       serve(route.showEpoch, ({ params }) => mesh.epoch(params.height)),

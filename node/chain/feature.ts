@@ -1,5 +1,6 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** The epochs that validators of all operators agree on. */
 export const chain = defineFeature({
@@ -11,5 +12,7 @@ export const chain = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  events: ['epoch', 'equivocation', 'motion'],
+  queries: QUERIES,
   service: () => import('./faces.ts'),
 })

@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
 import type { Change, FinalEpoch, MeshState } from '../../consensus/chain/types.ts'
+import type { PhaseReport } from '../../protocols/phase/index.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { Service } from '../host/service.ts'
 import type { RecoveryOperations } from './recovery/operations.ts'
@@ -21,6 +22,10 @@ import type { NodeLog } from '../telemetry/log.ts'
 
 /** The chain on this node, as the rest of the node sees it. */
 export interface MeshService extends Service, MeshOperations {
+  /** Whether this node has every final epoch that it has heard of. */
+  readonly isCurrent: boolean
+  /** Offers a valid signed phase report for the coming epochs. */
+  onReport(envelope: Uint8Array, report: PhaseReport): void
   /** after the last final epoch here; of the genesis before the first */
   readonly state: MeshState
   /** CID of the head, for status heads */

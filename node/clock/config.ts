@@ -10,3 +10,8 @@ export const section = z
   })
   .prefault({})
   .describe('How far the node trusts the clock of its machine.')
+
+/** The core opens the clock before features start, so it reads this section itself. */
+export function clockConfigOf(config: object): z.output<typeof section> {
+  return z.object({ clock: section }).parse(config).clock
+}

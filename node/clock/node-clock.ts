@@ -1,3 +1,4 @@
+import { machineTime } from '../host/wall-clock.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import { GuardedClock } from './guarded-clock.ts'
 import { TOLERATED_AHEAD_MS } from './verdicts.ts'
@@ -15,16 +16,16 @@ export class NodeClock extends GuardedClock {
   readonly #resetSteps: ResetStep[] = []
   readonly #timer: NodeJS.Timeout
 
-  private constructor(store: Sublevel, trustedMs: number | undefined, maxJumpMs: number) {
-    super({ system: () => Date.now(), monotonic: () => performance.now(), trustedMs, maxJumpMs })
+  private constructor(store: Sublevel, trustedMs: number | undefined, maxJumpMs: number, system: () => number) {
+    super({ system, monotonic: () => performance.now(), trustedMs, maxJumpMs })
     this.#store = store
     // A database that cannot be written stops the node by itself.
     this.#timer = setInterval(() => void this.save().catch(() => undefined), SAVE_EVERY_MS).unref()
   }
 
-  static async open(store: Sublevel, maxJumpMs: number): Promise<NodeClock> {
+  static async open(store: Sublevel, maxJumpMs: number, system = machineTime): Promise<NodeClock> {
     const stored = Number(Buffer.from((await store.get(KEY)) ?? []).toString())
-    const clock = new NodeClock(store, stored > 0 ? stored : undefined, maxJumpMs)
+    const clock = new NodeClock(store, stored > 0 ? stored : undefined, maxJumpMs, system)
     await clock.save({ sync: stored === 0 })
     return clock
   }

@@ -1,5 +1,7 @@
+import { phaseTopic } from '../../protocols/phase/constants.ts'
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** The phase-locking value of this node's signal, and of the mesh. */
 export const coherence = defineFeature({
@@ -7,5 +9,9 @@ export const coherence = defineFeature({
   verbs: { coherence: () => import('./cli.ts') },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  events: ['coherence', 'collapse', 'signal'],
+  queries: QUERIES,
+  gossip: (meshId) => [phaseTopic(meshId)],
+  early: () => import('./reporting.ts'),
   service: () => import('./faces.ts'),
 })

@@ -1,14 +1,16 @@
 import type { Config } from '../config/schema.ts'
 import type { EventLog } from '../host/events.ts'
 import type { CoherencePoint } from './schemas.ts'
-import type { Service } from '../host/service.ts'
+import type { PeriodicTask } from '../host/scheduler.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
 
 /** Points kept: an hour at one report a second. */
 export const MAX_POINTS = 3600
 
-export interface History extends Service {
+export interface History {
+  /** Records one point per report period. */
+  readonly task: PeriodicTask
   /** Oldest first, later than `since` (ms), the last `limit` of them. */
   points(options: { since?: number; limit: number }): CoherencePoint[]
 }
@@ -18,19 +20,20 @@ export interface HistoryInit {
   coherence: CoherenceService
   pool: ReportPool
   events: EventLog
+  now: () => number
 }
 
 /** Looks at this node's and the mesh's coherence once per report period, keeps it, and tells what changed. */
-export function createHistory({ config, coherence, pool, events }: HistoryInit): History {
+export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
-  let timer: NodeJS.Timeout | undefined
+  const everyMs = config.phase.rate_s * 1000
 
   function look(): void {
     const { t, collapsed } = coherence.engine.own
     const heard = coherence.isLive
     const global = pool.global()
     const point: CoherencePoint = {
-      time: Date.now(),
+      time: now(),
       t: heard ? [t.re, t.im] : null,
       magnitudeSquared: heard ? t.re ** 2 + t.im ** 2 : null,
       collapsed: heard ? collapsed : null,
@@ -54,13 +57,7 @@ export function createHistory({ config, coherence, pool, events }: HistoryInit):
   }
 
   return {
-    name: 'history',
+    task: { name: 'coherence history', everyMs, delayMs: everyMs, run: look },
     points: ({ since = 0, limit }) => kept.filter(({ time }) => time > since).slice(-limit),
-    async start() {
-      timer = setInterval(look, config.phase.rate_s * 1000)
-    },
-    async stop() {
-      clearInterval(timer)
-    },
   }
 }

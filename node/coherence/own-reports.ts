@@ -13,6 +13,7 @@ export interface OwnReportsInit {
   }
   /** Whether reports count in the record: then there is one for each epoch, and never two that differ. */
   byEpoch: boolean
+  now: () => number
   make: (stamp: Pick<PhaseReport, 'epoch' | 'seq'>) => PhaseReport
   sign: (report: PhaseReport) => Promise<Uint8Array>
   /** @returns undefined for bytes that are no report of this node in this mesh */
@@ -44,7 +45,7 @@ export class OwnReports {
     const report = bytes && open(bytes)
     if (bytes !== undefined && report !== undefined) this.#spoken = { bytes, report, isNew: false }
     // The clock too, in milliseconds: a store that was lost must not silence this key for others.
-    this.#sequence = Math.max(Date.now(), Number(Buffer.from(stored ?? [48]).toString()), report?.seq ?? 0)
+    this.#sequence = Math.max(this.#init.now(), Number(Buffer.from(stored ?? [48]).toString()), report?.seq ?? 0)
     this.#reserved = this.#sequence
   }
 

@@ -16,6 +16,7 @@ import { codeOf } from '../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import type { Config } from '../config/schema.ts'
 import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { GossipMessage, TopicSpec } from '../network/types.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
@@ -44,6 +45,8 @@ export interface ReportPublisherInit {
     put: (key: string, value: Uint8Array) => Promise<void>
   }
   publish: (topic: string, bytes: Uint8Array) => Promise<void>
+  /** The machine's time: peers compare the time of a report with their own clocks. */
+  now?: () => number
   /** Of the last epoch that is final, as far as this node knows. */
   height: () => number
   /** Least time between two epochs, ms. */
@@ -68,6 +71,7 @@ export class ReportPublisher implements Service {
   /** For the network: what may be said on the topic, and what becomes of it. */
   readonly topic: TopicSpec
   readonly #init: ReportPublisherInit
+  readonly #now: () => number
   readonly #self: string
   readonly #mesh: Uint8Array
   readonly #rateMs: number
@@ -86,13 +90,15 @@ export class ReportPublisher implements Service {
   constructor(init: ReportPublisherInit) {
     const { privateKey, config, store, byEpoch, paceMs } = init
     this.#init = init
+    this.#now = init.now ?? machineTime
     this.#self = peerIdFromPrivateKey(privateKey).toString()
     this.#mesh = CID.parse(init.meshId).bytes
     this.#rateMs = Math.round(config.phase.rate_s * 1000)
     this.#own = new OwnReports({
       store,
       byEpoch,
-      make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs }),
+      now: this.#now,
+      make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
       open: (bytes) => ownReport(bytes, this.#mesh, privateKey.publicKey.raw),
     })
@@ -138,7 +144,7 @@ export class ReportPublisher implements Service {
       return ignore('E_REPORT_STRANGER')
     }
     const isOpen = (epoch: number): boolean => this.#isOpen(epoch)
-    const report = openReport(data, { mesh: this.#mesh, from: key.raw, nowMs: Date.now(), isOpen })
+    const report = openReport(data, { mesh: this.#mesh, from: key.raw, nowMs: this.#now(), isOpen })
     if (!isReport(report)) return report
     this.#opened = { data, report }
     return ACCEPT
@@ -202,14 +208,13 @@ function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): Pha
 
 function reportOf(
   { coherence, privateKey, heads }: ReportPublisherInit,
-  stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch'>,
+  stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch' | 'time'>,
 ): PhaseReport {
   const { own } = coherence.engine
   const { emissary, master, sync } = coherence.engine.document()
   return {
     ...stamp,
     author: privateKey.publicKey.raw,
-    time: Date.now(),
     emissary: q30(emissary?.t ?? [0, 0]),
     master: master === null ? null : q30(master.t),
     sync: q30([own.t.re, own.t.im]),

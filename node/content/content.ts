@@ -13,7 +13,6 @@ import type {
   Content,
   ContentInit,
   ContentOperations,
-  NameResolver,
   OriginOptions,
   RepoOperations,
   WalkEntry,
@@ -55,7 +54,6 @@ class ContentService implements Content {
   #exchange: BlockExchange | undefined
   #fetcher: Fetcher | undefined
   #yielding: YieldingContent | undefined
-  #names: NameResolver | undefined
 
   constructor(init: ContentInit) {
     this.#init = init
@@ -217,10 +215,6 @@ class ContentService implements Content {
     }
   }
 
-  useNames(resolve: NameResolver): void {
-    this.#names = resolve
-  }
-
   fetch(origins: readonly string[], { members = [], ...options }: OriginOptions = {}): GetBlock {
     const { libp2p } = this.#init
     const isConnected = (peer: PeerId): boolean => libp2p.getConnections(peer).length > 0
@@ -287,7 +281,8 @@ class ContentService implements Content {
   }
 
   async #resolve(path: string, signal: AbortSignal): Promise<{ cid: CID; tree: TreeOptions }> {
-    const parsed = parsePath(isNamed(path) && this.#names !== undefined ? await this.#names(path, signal) : path)
+    const { resolveName } = this.#init
+    const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
     const tree = { get: this.#running().operation(), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }

@@ -23,7 +23,6 @@ export const NO_CONTENT: Content = {
   put: refuse,
   resolve: refuse,
   yieldRoom: () => undefined,
-  useNames: () => undefined,
   fetch: refuse,
   stored: refuse,
   fetching: refuse,

@@ -27,6 +27,8 @@ export interface ContentInit {
   members?: Omit<MemberPorts, 'lease'>
   /** Tells the DHT that this node holds a root. */
   provide?: (root: CID) => void
+  /** Turns `@NAME[/path]` into `CID[/path]`. */
+  resolveName?: NameResolver
   /** Peers that the DHT names as holders; libp2p's content routing when absent. */
   findProviders?: (cid: CID, signal: AbortSignal | undefined) => AsyncIterable<PeerId>
 }
@@ -79,8 +81,6 @@ export interface Content extends Service, ContentOperations {
   yieldRoom(content: YieldingContent): void
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
-  /** Whoever knows names of content says here how `@NAME[/path]` becomes `CID[/path]`. */
-  useNames(resolve: NameResolver): void
   /** As `fetching`, from peers whose multiaddresses are given before all others; they are dialled. */
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   /** Whether the block is in the store. */

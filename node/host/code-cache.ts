@@ -2,12 +2,12 @@ import { flushCompileCache } from 'node:module'
 
 let saveScript: (() => void) | undefined
 
-/** @param save - of `node/run-script.js`; undefined where the script's code came from the cache */
+/** @param save - comes from `node/run-script.js`; it is undefined if the script's code was loaded from the cache */
 export function onSaveCode(save: (() => void) | undefined): void {
   saveScript = save
 }
 
-/** Keeps what was compiled so far for the next start. */
+/** Saves the code that was compiled so far, to speed up the next start. */
 export function saveCode(): void {
   flushCompileCache()
   saveScript?.()

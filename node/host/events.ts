@@ -1,84 +1,75 @@
+import { machineTime } from './wall-clock.ts'
+
 export interface NodeEvent {
   cursor: number
   time: number
-  type:
-    | 'peer.connected'
-    | 'peer.disconnected'
-    | 'peer.refused'
-    | 'peer.banned'
-    /** its cell took its membership back, by the record of the mesh */
-    | 'peer.revoked'
-    | 'coherence'
-    | 'collapse'
-    | 'signal'
-    | 'cell'
-    /** final, here */
-    | 'epoch'
-    /** that a validator contradicted itself, in an epoch */
-    | 'equivocation'
-    | 'motion'
-    /** of somebody else, which this node signs: how far it had grown, or that it was rewritten */
-    | 'log'
-    | 'pin'
-    /** set or removed by this node */
-    | 'name'
-    | 'node'
-    /** Events before this one are no longer kept: `reason` is `restart` or `dropped`; look at the state itself. */
-    | 'gap'
+  /**
+   * A type that a feature declares in its `events`, or `gap`. A gap means that earlier events are lost, so the watcher
+   * must read the state again; its `reason` is `restart` or `dropped`.
+   */
+  type: string
   data: Record<string, unknown>
 }
 
-/** Events of each type kept for a watcher that comes back with its cursor. */
+interface EventLogOptions {
+  now?: () => number
+  /** The types that may be published. Without this list any type is accepted. */
+  types?: readonly string[]
+}
+
+/** How many events of each type are kept for a watcher that resumes from its cursor. */
 const MAX_KEPT = 1000
 
 /**
- * What happened on this node, for watchers. Every watcher reads at its own pace from bounded rings, one for each type:
- * an import of a hundred thousand pins pushes out pins, and not who leads the cell.
+ * Records what happens on this node. Each watcher reads at its own pace. Each type has its own bounded buffer, so that
+ * a flood of pin events cannot push out a change of the cell's leader.
  */
 export class EventLog {
-  readonly #kept = new Map<NodeEvent['type'], NodeEvent[]>()
+  readonly #kept = new Map<string, NodeEvent[]>()
   readonly #waiting = new Set<() => void>()
   readonly #first: number
+  readonly #now: () => number
+  readonly #types: readonly string[] | undefined
   #cursor: number
-  /** Of the newest event that is no longer kept. */
+  /** The cursor of the newest event that was dropped. */
   #dropped = 0
 
-  /**
-   * @param first - cursors of this life of the node are larger; and those of all earlier lives are not, where it grows with
-   *   time (`firstCursor`)
-   */
-  constructor(first = 0) {
+  /** @param first - cursors of this run of the node are greater, and those of earlier runs are not (`firstCursor`) */
+  constructor(first = 0, { now = machineTime, types }: EventLogOptions = {}) {
     this.#first = first
     this.#cursor = first
+    this.#now = now
+    this.#types = types
   }
 
-  publish(type: NodeEvent['type'], data: Record<string, unknown>): void {
+  /** @throws {RangeError} if no feature declares the type */
+  publish(type: string, data: Record<string, unknown>): void {
+    if (this.#types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)
     const kept = this.#kept.get(type) ?? []
     this.#kept.set(type, kept)
-    kept.push({ cursor: ++this.#cursor, time: Date.now(), type, data })
+    kept.push({ cursor: ++this.#cursor, time: this.#now(), type, data })
     if (kept.length > MAX_KEPT) this.#dropped = Math.max(this.#dropped, kept.shift()!.cursor)
     for (const wake of this.#waiting) wake()
     this.#waiting.clear()
   }
 
   /**
-   * From after `cursor`, or from now on. Ends with the signal. Where something is no longer kept, an event `gap` says so
-   * before all that is.
+   * Yields the events after `cursor`, or future events if there is no cursor, until the signal aborts. If events were
+   * lost, a `gap` event comes first.
    *
-   * @param cursor - one that is not of this life of the node: all that is kept follows; 0: the same, and no gap is told
+   * @param cursor - one from another run of the node yields a gap and all kept events; 0 yields them without the gap
    */
   async *watch(cursor: number | undefined, signal: AbortSignal): AsyncGenerator<NodeEvent> {
     let last = cursor ?? this.#cursor
-    // Who asks for all that there is misses nothing that it knew of.
-    let isTold = cursor !== 0
-    const isOfOtherLife = last > this.#cursor || last < this.#first
-    if (isOfOtherLife) last = this.#first
-    if (isOfOtherLife && isTold) yield gap(last, 'restart')
+    let reportsGaps = cursor !== 0
+    const isFromOtherRun = last > this.#cursor || last < this.#first
+    if (isFromOtherRun) last = this.#first
+    if (isFromOtherRun && reportsGaps) yield this.#gap(last, 'restart')
     while (!signal.aborted) {
       const next = this.#after(last)
-      if (last < this.#dropped && isTold) yield gap(last, 'dropped')
-      isTold = true
-      if (next.length === 0) await this.#more(signal)
+      if (last < this.#dropped && reportsGaps) yield this.#gap(last, 'dropped')
+      reportsGaps = true
+      if (next.length === 0) await this.#nextEvent(signal)
       for (const event of next) {
         yield event
         last = event.cursor
@@ -86,12 +77,17 @@ export class EventLog {
     }
   }
 
+  /** A gap carries the watcher's own cursor, so a watcher that resumes from it is told about the gap again. */
+  #gap(cursor: number, reason: 'restart' | 'dropped'): NodeEvent {
+    return { cursor, time: this.#now(), type: 'gap', data: { reason } }
+  }
+
   #after(cursor: number): NodeEvent[] {
-    const next = [...this.#kept.values()].flatMap((kept) => newest(kept, cursor))
+    const next = [...this.#kept.values()].flatMap((kept) => newerThan(kept, cursor))
     return next.sort((a, b) => a.cursor - b.cursor)
   }
 
-  #more(signal: AbortSignal): Promise<void> {
+  #nextEvent(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         signal.removeEventListener('abort', wake)
@@ -105,18 +101,13 @@ export class EventLog {
   }
 }
 
-/** Of the life of a node that begins now, Unix milliseconds: more than 100 events in each of its milliseconds do not happen. */
+/** The first cursor of a run that starts at `now` (Unix ms). It assumes at most 100 events per millisecond on average. */
 export function firstCursor(now: number): number {
   return now * 100
 }
 
-/** With the cursor that was given: who comes back with it is told again, and misses nothing. */
-function gap(cursor: number, reason: 'restart' | 'dropped'): NodeEvent {
-  return { cursor, time: Date.now(), type: 'gap', data: { reason } }
-}
-
-/** @param kept - oldest first; a watcher that keeps up looks at its news alone */
-function newest(kept: readonly NodeEvent[], cursor: number): NodeEvent[] {
+/** Searches from the end, so that a watcher that keeps up reads only the new events. */
+function newerThan(kept: readonly NodeEvent[], cursor: number): NodeEvent[] {
   const last = kept.findLastIndex((event) => event.cursor <= cursor)
   return kept.slice(last + 1)
 }

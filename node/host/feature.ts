@@ -3,60 +3,94 @@ import type { AnyDefinition, Generation } from '../../consensus/cell-state/index
 import type { Role } from '../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { Handler } from '../http/serve.ts'
+import type { DhtNamespace } from '../network/dht-datastore.ts'
+import type { TopicSpec } from '../network/types.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { Finding } from './findings.ts'
-import type { NodeContext } from './node-context.ts'
+import type { EarlyContext, NodeContext } from './node-context.ts'
+import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
+import type { PeriodicTask } from './scheduler.ts'
 
 type Load<T> = () => Promise<T>
 
 /**
- * What a feature brings, told without loading it: the command line loads the one verb that is called, and a node only
- * what its role runs.
+ * Declares what a feature offers without loading it. The command line loads only the verb that is called, and a node
+ * loads only the features of its role. `Provided` is the service that other features get from `node.use`.
  */
-export interface Feature {
-  /** Also the name of its section of the configuration. */
+export interface Feature<Provided = unknown> {
+  /** This is also the name of the feature's section in the configuration. */
   name: string
-  /** Who runs it; every role unless told. Its routes are there on others too, and say that they are not for them. */
+  /** The roles that run the feature; the default is all. In other roles its routes answer `E_NOT_IN_ROLE`. */
   roles?: readonly Role[]
   /** In the order of `help`. */
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>
-  /** What Kubo, IPFS Cluster and etcdctl call a verb, with what to run here. */
+  /** Maps verbs of Kubo, IPFS Cluster and etcdctl to ours. */
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
   routes?: Load<Readonly<Record<string, unknown>>>
-  /** What its cell can agree on for it (docs/agreed-commands.md). */
+  /** The commands that a cell can agree on (docs/agreed-commands.md). */
   commands?: Load<{ COMMANDS: readonly AnyDefinition[] }>
-  /** The section of the configuration that `create` gets. */
+  /** The schema of the feature's section in the configuration. */
   config?: Load<{ section: z.ZodType }>
-  /** Codes of its errors, with what a program makes of them. */
+  /** The feature's error codes. */
   errors?: ErrorTable
-  /** Its part of a running node. */
-  service?: Load<{ create: CreateFeature }>
+  /** The types of events that the feature publishes. */
+  events?: readonly string[]
+  /** The topics of `kairos query` that the running feature `answers`. */
+  queries?: Readonly<Record<string, QueryDeclaration>>
+  /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */
+  gossip?: (meshId: string) => readonly string[]
+  /** The kinds of DHT records, by the first segment of their keys. Every role loads them when it starts. */
+  dht?: Readonly<Record<string, Load<DhtNamespace>>>
+  /** The feature's part of a running node. */
+  service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
+  /** A part that must not wait for content and pins to open, such as one that feeds the chain. */
+  early?: Load<{ create: CreateFeature<EarlyContext, Provided> }>
 }
 
-/** @param config - the feature's own section, checked; undefined where it has none */
-// oxlint-disable-next-line no-explicit-any -- each feature names the type of its own section
-export type CreateFeature = (node: NodeContext, config: any) => RunningFeature
+/** @param config - the feature's validated section of the configuration, or undefined if it declares none */
+export type CreateFeature<Context, Provided = unknown> = (
+  node: Context,
+  // oxlint-disable-next-line no-explicit-any -- each feature names the type of its own section
+  config: any,
+) => RunningFeature<Provided> | Promise<RunningFeature<Provided>>
 
-/** Metrics and events need no place here: `create` makes them with `node.metrics` and `node.events`. */
-export interface RunningFeature {
+export interface StatusLine {
+  label: string
+  text: string
+}
+
+/** What `create` returns. A feature registers its metrics with `node.metrics`. */
+export interface RunningFeature<Provided = never> {
   start?(): Promise<void>
-  /** Owns every timer and stream that `start` began; idempotent. */
+  /** Releases everything that `start` acquired. It must be safe to call twice, and after a failed `start`. */
   stop?(): Promise<void>
+  /** The service that other features get from `node.use`. */
+  provides?: Provided
+  /** They are scheduled after `start` and stopped before `stop`. */
+  tasks?: readonly PeriodicTask[]
   /**
    * The cell was recovered or restored, so its agreed state may have gone back: a counter may be lower than one that
    * was already handed out. Each full node calls this once for each generation, before `start` if it knows the
    * generation by then, and again later if the call throws. `generation.by` is the node that started the generation.
    */
   onRewind?(generation: Generation): Promise<void>
-  /** What answers its routes. */
+  /** The handlers of the feature's routes. */
   handlers?: readonly Handler[]
-  /** Documents that members of the mesh may ask for, by the topic of `kairos query`. */
-  answers?: Readonly<Record<string, (params: Readonly<Record<string, unknown>>) => AsyncIterable<unknown>>>
-  /** For `kairos doctor`: known bad states, each with its remedy. */
+  /** The handlers of the feature's query topics. */
+  answers?: Readonly<Record<string, QueryAnswer>>
+  /** The handlers of the feature's gossip topics. They receive messages between `start` and `stop`. */
+  gossip?: readonly TopicSpec[]
+  /** Lines for `kairos status`. Every member of the mesh can read them. */
+  status?(): StatusLine[]
+  /** Warnings for `kairos status`. */
+  warnings?(): string[]
+  /** The reasons why the node is not ready. While there is one, `/readyz` answers 503. */
+  notReady?(): string[]
+  /** Findings for `kairos doctor`, each with its remedy. */
   checks?(): Promise<Finding[]> | Finding[]
 }
 
-export function defineFeature(feature: Feature): Feature {
+export function defineFeature<Provided = never>(feature: Feature<Provided>): Feature<Provided> {
   return feature
 }

@@ -12,7 +12,7 @@ export const finding = z
     isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
   })
   .meta({ id: 'Finding' })
-/** What `kairos doctor` says of one thing that it looked at. */
+/** The result of one check of `kairos doctor`. */
 export type Finding = z.output<typeof finding>
 
 export const good = (check: string, message: string): Finding => ({ check, ok: true, message })

@@ -7,16 +7,16 @@ const SCAVENGE_AFTER_BYTES = 4 * 1_048_576
 let gc: NodeJS.GCFunction | undefined
 let bufferBytes = 0
 
-/** Sets V8's collector for a running node, unless Node was told otherwise (docs/dependencies.md, "Node"). */
+/** Tunes V8's garbage collector, unless Node was started with these flags (docs/dependencies.md, "Node"). */
 export function tuneHeap(): void {
   const isGiven = (name: string): boolean => process.execArgv.some((flag) => flag.includes(name))
-  // V8's own choice is between 1.1 and 4 times: the first while blocks are moved, the second while a large state is loaded.
+  // V8 would let the heap grow by a factor of 1.1 (too little to move blocks) to 4 (too much to load a large state).
   if (!isGiven('heap-growing-percent')) v8.setFlagsFromString('--heap-growing-percent=100')
-  // After one burst of requests V8 would take all later ones for long-lived.
+  // After one burst of requests V8 would treat the objects of all later requests as long-lived.
   if (!isGiven('allocation-site-pretenuring')) v8.setFlagsFromString('--no-allocation-site-pretenuring')
 }
 
-/** @param type - `minor` for young objects alone */
+/** @param type - `minor` collects only the young generation */
 export function collectGarbage(type: 'major' | 'minor'): void {
   gc ??= globalThis.gc ?? exposeGc()
   gc({ type })

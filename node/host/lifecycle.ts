@@ -7,9 +7,9 @@ interface Started {
 }
 
 /**
- * What has been started, in order. A step that fails stops those before it and says which one it was;
- * stopping is the reverse of starting and goes on past a service that cannot stop. A stop in the middle
- * of a start, by a failed store say, leaves nothing running and is what the start fails with.
+ * Starts services in order and stops them in reverse order. If a step fails, the earlier services are stopped and the
+ * error names the step. A service that fails to stop does not keep the others from stopping. If a stop begins during
+ * the start, for example because storage failed, nothing is left running and the start fails with that cause.
  */
 export class Lifecycle {
   readonly #started: Started[] = []
@@ -21,23 +21,28 @@ export class Lifecycle {
     this.#onStopError = onStopError
   }
 
-  /** Why everything was stopped, when something failed: the first failure of all. */
+  /** The first failure, if a failure caused the stop. */
   get failure(): unknown {
     return this.#failure
   }
 
-  /** A write that comes after an orderly stop has closed its store was never acknowledged, and the disk has not failed. */
+  /** A write that arrives after a stop has closed its store is no disk failure. It was never acknowledged. */
   isLateWrite(error: unknown): boolean {
     return this.#stopping !== undefined && codeOf(error) === 'E_STORAGE_CLOSED'
   }
 
-  /** Takes something that must be given back, such as a lock or an open database. */
-  async hold<T>(name: string, take: () => Promise<T>, giveBack: (taken: T) => Promise<void>): Promise<T> {
+  /** Acquires a resource that must be released, such as a lock or an open database. */
+  async hold<T>(name: string, acquire: () => Promise<T>, release: (resource: T) => Promise<void>): Promise<T> {
     return this.#step('the node', async () => {
-      const taken = await take()
-      this.#started.push({ name, stop: () => giveBack(taken) })
-      return taken
+      const resource = await acquire()
+      this.#started.push({ name, stop: () => release(resource) })
+      return resource
     })
+  }
+
+  /** Builds a part that holds nothing yet. If that fails, the start fails under the part's name. */
+  async create<T>(name: string, create: () => Promise<T>): Promise<T> {
+    return this.#step(name, create)
   }
 
   async start<S extends Service>(name: string, create: () => S | Promise<S>): Promise<S> {
@@ -49,7 +54,7 @@ export class Lifecycle {
     })
   }
 
-  /** Idempotent: a later call waits for the first. @param failure - why, when it is not just wanted */
+  /** A second call waits for the first. @param failure - the cause, unless the stop was requested */
   async stop(failure?: unknown): Promise<void> {
     this.#failure ??= failure
     this.#stopping ??= this.#stopAll()
@@ -70,7 +75,7 @@ export class Lifecycle {
     this.#refuseWhenStopping()
     try {
       const result = await run()
-      // What this step started after the stop had begun.
+      // A stop that began during this step has missed what the step started.
       if (this.#stopping !== undefined) await this.#stopAll()
       this.#refuseWhenStopping()
       return result

@@ -1,67 +1,77 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { AttestingState, CellService } from '../cell/types.ts'
+import type { MeshService } from '../chain/types.ts'
 import type { NodeClock } from '../clock/node-clock.ts'
-import type { History } from '../coherence/history.ts'
-import type { ReportPool } from '../coherence/reports.ts'
-import type { CoherenceService } from '../coherence/service.ts'
+import type { Reporting } from '../coherence/reporting.ts'
 import type { Paths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
 import type { Content } from '../content/index.ts'
-import type { EventLog } from './events.ts'
-import type { MeshService } from '../chain/types.ts'
 import type { ApiCall } from '../http/app.ts'
 import type { Admit } from '../http/guard.ts'
 import type { Membership } from '../membership/membership.ts'
-import type { Network } from '../network/types.ts'
-import type { PinService } from '../pins/open.ts'
 import type { Refusals } from '../network/refusals.ts'
+import type { Network } from '../network/types.ts'
 import type { Operations } from '../operations.ts'
+import type { PinService } from '../pins/open.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
+import type { EventLog } from './events.ts'
+import type { Feature } from './feature.ts'
+import type { Scheduler } from './scheduler.ts'
 
-/** The services of a running node. */
-export interface Parts {
+/** What the `early` part of a feature gets: the node before content, pins and the API have started. */
+export interface EarlyContext {
   config: Config
   paths: Paths
+  /** The only source of the time of day. */
   clock: NodeClock
+  /** For periodic work that begins and ends while the node runs. Other periodic work belongs in `tasks`. */
+  scheduler: Scheduler
   membership: Membership
+  /** The key of this node's identity. */
+  privateKey: Ed25519PrivateKey
   network: Network
-  coherence: CoherenceService
-  pool: ReportPool
-  history: History
   refusals: Refusals
   /** Undefined in roles that take no part in a cell. */
   cell: CellService | undefined
-  /** The agreed state of that cell: to read, to change by commands, and to follow. */
+  /** Reads the cell's agreed state, changes it by commands, and reports its changes. */
   cellState: AttestingState | undefined
   mesh: MeshService
-  content: Content
-  /** Undefined in roles that keep none. */
-  pins: PinService | undefined
   events: EventLog
   log: NodeLog
+  metrics: Metrics
+  /**
+   * Returns the service that another feature provides. In `create` and `start`, only the features that come earlier in
+   * `node/features.ts` are available. In a route's handler, all are.
+   *
+   * @throws {CodedError} E_NOT_IN_ROLE if this node's role does not run the feature
+   */
+  use<Provided>(feature: Feature<Provided>): Provided
+  /** Returns a separate part of the node's database. */
+  store(name: string): Sublevel
+  /** Records a peer's violation of a protocol. Repeated violations lead to a ban. */
+  judge(peer: PeerId, verdict: Verdict): void
+  /** Stops the node because its disk can no longer be trusted, so that no further write is acknowledged. */
+  fatal(error: unknown): void
+  /** Begins an orderly stop of the node. */
   stop: () => void
 }
 
-/** What a feature gets of the node that it runs in. */
+/** The services of a running node. */
+export interface Parts extends EarlyContext, Reporting {
+  content: Content
+  /** Undefined in roles that keep no content. */
+  pins: PinService | undefined
+}
+
+/** What a feature's `service` gets. */
 export interface NodeContext extends Parts {
-  /** What the node can be asked, by whoever embeds it; the documents are those of the API. */
+  /** The interface for programs that embed a node. It returns the same documents as the API. */
   operations: Operations
-  metrics: Metrics
-  /** The key that this node is. */
-  privateKey: Ed25519PrivateKey
-  /** Told of each call of the API that was to change something. */
+  /** Registers a listener for every API call that may change something. */
   onCall(listener: (call: ApiCall) => void): void
-  /** Lets those call the API whom `knows` knows, and who do not give the token of the node. */
-  admit(knows: Admit): void
-  /** Puts the CID of a head into this node's phase reports, asked for each time. */
-  announceHead(head: () => Uint8Array | undefined): void
-  /** A part of the node's database of its own; written with `sync`, it is on the disk. */
-  store(name: string): Sublevel
-  /** Counts what a peer did against the rules of a protocol; enough of it is a ban. */
-  judge(peer: PeerId, verdict: Verdict): void
-  /** The disk can no longer be trusted: stops the node, so that nothing more is acknowledged. */
-  fatal(error: unknown): void
+  /** Registers another authenticator, for callers that do not present the node's token. */
+  admit(authenticator: Admit): void
 }

@@ -1,7 +1,6 @@
 /**
- * Anything with a life inside the node. `start` resolves when the service is usable; `stop` is
- * idempotent, may be called after a failed or missing start, and owns every timer and stream
- * (one AbortController) of the service.
+ * A part of the node that is started and stopped. `start` resolves when the service is usable. `stop` ends all of its
+ * timers and streams; it must be safe to call twice, and after a failed or missing start.
  */
 export interface Service {
   readonly name: string

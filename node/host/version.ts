@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 
-/** Raised with every change that a node of the release before cannot live with. */
+/** Raise this with every change that is incompatible with the previous release. */
 export const PROTOCOL_VERSION = 1
 
-/** What runs here. The package file lies two folders up in a checkout, three in a build (`dist/node/host`). */
+/** The running version. The package file is two folders up in a checkout, three in a build (`dist/node/host`). */
 export function version(): { version: string; protocolVersion: number; node: string; system: string } {
   const { version } = JSON.parse(readFileSync(packageFile(), 'utf8')) as { version: string }
   return {

@@ -7,3 +7,6 @@ export interface WallClock {
   /** How far the machine's clock has jumped ahead of the trusted time, or 0 while it is trusted. */
   readonly jumpMs: number
 }
+
+/** The machine's clock. It is the default of `startNode`, and of parts that tests and the browser build without a node. */
+export const machineTime = (): number => Date.now()

@@ -1,5 +1,6 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** What a node says happened, in order, so that it cannot be changed afterwards. */
 export const journal = defineFeature({
@@ -11,5 +12,6 @@ export const journal = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
+  queries: QUERIES,
   service: () => import('./service.ts'),
 })

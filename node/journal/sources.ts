@@ -9,7 +9,7 @@ const SILENT_MS = 60_000
 /** What comes every second, or is only said to those who watch. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
 
-type Sources = Pick<NodeContext, 'config' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
+type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
 
 /**
  * Has everything noted that the configuration wants to be remembered.
@@ -42,9 +42,9 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
   })
   node.onCall(({ path, subject, outcome }) => note({ kind: 'call', path, subject, outcome }))
   notePhase()
-  const timer = setInterval(onTimer, PHASE_MS)
+  const task = node.scheduler.schedule([{ name: 'journal phase', everyMs: PHASE_MS, delayMs: PHASE_MS, run: onTimer }])
   const stop = (): void => {
-    clearInterval(timer)
+    void task.stop()
     stopped.abort()
   }
   return { stop, notePhase }

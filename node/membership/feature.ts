@@ -1,5 +1,6 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** Who belongs to the mesh: certificates, and the tickets by which others come in. */
 export const membership = defineFeature({
@@ -16,5 +17,7 @@ export const membership = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  events: ['peer.revoked'],
+  queries: QUERIES,
   service: () => import('./faces.ts'),
 })

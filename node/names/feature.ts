@@ -1,5 +1,6 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** What content is called in a cell, and which version of it is the newest. */
 export const names = defineFeature({
@@ -14,5 +15,8 @@ export const names = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./all-commands.ts'),
+  events: ['name'],
+  queries: QUERIES,
+  dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
   service: () => import('./service.ts'),
 })

@@ -17,7 +17,7 @@ import * as route from './routes.ts'
 export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
-): Required<Pick<RunningFeature, 'start' | 'stop' | 'handlers'>> {
+): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> {
   const { cellState, membership, operations } = node
   const { pins } = operations
   const cell = () => {
@@ -34,8 +34,7 @@ export function createFollowing(
       log: node.log.forComponent('kairos:names'),
     })
   return {
-    start: async () => follower?.start(),
-    stop: async () => follower?.stop(),
+    tasks: follower === undefined ? [] : [follower.task],
     handlers: [
       serve(route.listFollowed, async function* ({ params }) {
         if (params.stale !== true) await cell().read()

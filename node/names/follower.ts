@@ -1,9 +1,9 @@
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { CellState } from '../cell/types.ts'
+import type { PeriodicTask } from '../host/scheduler.ts'
 import type { ClaimEdit } from '../pins/claim-edit.ts'
 import { editClaims } from '../pins/claim-writer.ts'
-import { PeriodicTasks } from '../pins/periodic-tasks.ts'
 import type { PinStatusDocument } from '../pins/schemas.ts'
 import type { PinOperations } from '../pins/types.ts'
 import type { Log } from '../telemetry/log.ts'
@@ -27,22 +27,12 @@ interface FollowerInit {
 /** Has pins follow their names, on the leader of the cell: the version before is kept until the newest is held. */
 export class Follower {
   readonly #init: FollowerInit
-  readonly #tasks: PeriodicTasks
+  readonly task: PeriodicTask = { name: 'followed names', everyMs: EVERY_MS, run: (signal) => this.run(signal) }
   /** What names of other cells stood for, and when that is to be asked again. */
   readonly #foreign = new Map<string, { cid: string | undefined; until: number }>()
 
   constructor(init: FollowerInit) {
     this.#init = init
-    const run = (signal: AbortSignal): Promise<void> => this.run(signal)
-    this.#tasks = new PeriodicTasks([{ name: 'names', everyMs: EVERY_MS, run }], init.log)
-  }
-
-  start(): void {
-    this.#tasks.start()
-  }
-
-  stop(): Promise<void> {
-    return this.#tasks.stop()
   }
 
   /** One step for each name that is followed. */

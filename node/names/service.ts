@@ -1,4 +1,5 @@
 import { notInCell } from '../cell/operations.ts'
+import type { NameResolver } from '../content/types.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { AttestedStates } from './attested-states.ts'
@@ -10,9 +11,15 @@ import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn } from './proofs.ts'
 import { Resolver } from './resolver.ts'
 
+/** What names provides to other features. */
+export interface Names {
+  /** Turns `@NAME[/path]` into `CID[/path]`. */
+  resolvePath: NameResolver
+}
+
 /** The names of this node's cell, and `@NAME` wherever a CID may stand. */
-export function create(node: NodeContext): RunningFeature {
-  const { content, membership, cellState } = node
+export function create(node: NodeContext): RunningFeature<Names> {
+  const { membership, cellState } = node
   const { peerId: self, cell } = membership.self
   const nameOf = (peerId: string): string => membership.member(peerId)?.name ?? peerId
   const states = cellState && new AttestedStates(cellState)
@@ -24,24 +31,22 @@ export function create(node: NodeContext): RunningFeature {
   }
   const ipns = createIpns(node, known)
   const resolver = new Resolver(cell, known, proofs, ipns.resolver)
-  content.useNames(async (path, signal) => {
+  const resolvePath: NameResolver = async (path, signal) => {
     try {
       return await resolver.path(path, signal)
     } catch (error) {
       return (await pinCalled(node.operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
     }
-  })
+  }
   const following = createFollowing(node, resolver)
   let end = (): void => undefined
   return {
+    provides: { resolvePath },
+    tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
-      await following.start()
-      await ipns.start?.()
     },
     async stop() {
-      await ipns.stop?.()
-      await following.stop()
       end()
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),

@@ -12,6 +12,11 @@ export function create(node: NodeContext): RunningFeature {
   observeReach(metrics, network)
   return {
     checks: () => checkNetwork(node),
+    answers: {
+      async *peers() {
+        yield* await operations.peers()
+      },
+    },
     handlers: [
       serve(route.listPeers, async () => ({ peers: await operations.peers() })),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),

@@ -1,5 +1,6 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
 
 /** The peers that a node is connected to. */
 export const network = defineFeature({
@@ -17,5 +18,7 @@ export const network = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  events: ['peer.connected', 'peer.disconnected', 'peer.refused', 'peer.banned'],
+  queries: QUERIES,
   service: () => import('./faces.ts'),
 })

@@ -2,6 +2,7 @@ import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
+import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
 import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
@@ -16,6 +17,7 @@ export function create(node: NodeContext): RunningFeature {
     observePins(node.metrics, { pins: node.pins, content: node.content, cell: node.cellState })
   const reads = (stale: boolean | undefined): PinReads => readsOf(pins, stale)
   return {
+    answers: { pins: answerPins(node) },
     handlers: [
       serve(route.listPins, ({ params: { limit, after, order, local, stale, ...filter }, signal }) =>
         reads(stale).list(local ? { ...filter, local } : filter, pageOf({ limit, after, order }), signal),

@@ -1,4 +1,5 @@
 import { defineFeature } from '../host/feature.ts'
+import { QUERIES } from './queries.ts'
 
 /** What a cell keeps: the agreed pinset, and the copies that are observed. */
 export const pins = defineFeature({
@@ -14,5 +15,7 @@ export const pins = defineFeature({
   },
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
+  events: ['pin'],
+  queries: QUERIES,
   service: () => import('./faces.ts'),
 })

@@ -8,6 +8,7 @@ import type { Verdict } from '../../protocols/shared/verdict.ts'
 import type { CellState } from '../cell/types.ts'
 import type { Config } from '../config/schema.ts'
 import type { Content } from '../content/index.ts'
+import type { Scheduler } from '../host/scheduler.ts'
 import type { Membership } from '../membership/membership.ts'
 import { peerIdNamed } from '../membership/named-peer.ts'
 import { isOfCell } from '../membership/of-cell.ts'
@@ -43,6 +44,7 @@ export interface PinsInit {
   config: Pick<Config, 'pins'>
   /** The time by which pins expire, Unix milliseconds. */
   now: () => number
+  scheduler: Scheduler
   log: NodeLog
   onEvent: (event: PinEvent) => void
   onAudit: (result: AuditResult) => void
@@ -97,6 +99,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
   })
   const pins = new NodePins({
     now: init.now,
+    scheduler: init.scheduler,
     cell,
     mesh,
     content,
@@ -191,6 +194,7 @@ function ownOf(init: PinsInit): OwnPins {
   const log = init.log.forComponent('kairos:pins')
   return new OwnPins({
     now: init.now,
+    scheduler: init.scheduler,
     mesh: meshOf(init),
     content,
     local: content.local,

@@ -11,6 +11,7 @@ import {
 } from '../../consensus/cell-state/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
+import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type {
@@ -29,7 +30,7 @@ import { AgreedPins } from './pinset.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import { namesOf } from './documents.ts'
 import { drainAndLeave, type Drain } from './drain.ts'
-import { PeriodicTasks, expirePins, reportSpace } from './periodic-tasks.ts'
+import { expirePins, reportSpace } from './periodic-tasks.ts'
 import { cellHealth, summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import { Reconciler, Recovery, type Recovering } from './reconciler.ts'
 import { StatusPages, Observer, type StatusFilter } from './status.ts'
@@ -63,6 +64,7 @@ export interface NodePinsInit {
   /** The time by which pins expire; the machine's clock unless told. */
   now?: () => number
   log: Log
+  scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
 }
 
@@ -86,7 +88,8 @@ export class NodePins implements PinOperations, Service {
   readonly #recovery: Recovery
   readonly #repairer: Repairer
   readonly #reconciler: Reconciler
-  readonly #tasks: PeriodicTasks
+  readonly #tasks: readonly PeriodicTask[]
+  #scheduled: ScheduledTasks | undefined
   readonly #stopped = new AbortController()
   #unsubscribe = (): void => {}
   #comparing: Promise<void> = Promise.resolve()
@@ -123,15 +126,12 @@ export class NodePins implements PinOperations, Service {
     this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
     this.#repairer = new Repairer({ cell, mesh, observer: this.#observer, proofs, policy, log, onMoved })
-    this.#tasks = new PeriodicTasks(
-      [
-        { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
-        { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
-        { name: 'repair', everyMs: REPAIR_MS, run: (signal) => this.#repair(signal) },
-        { name: 'release', everyMs: RELEASE_MS, run: (signal) => this.#reconciler.release(signal) },
-      ],
-      log,
-    )
+    this.#tasks = [
+      { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
+      { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
+      { name: 'repair', everyMs: REPAIR_MS, run: (signal) => this.#repair(signal) },
+      { name: 'release', everyMs: RELEASE_MS, run: (signal) => this.#reconciler.release(signal) },
+    ]
   }
 
   async start(): Promise<void> {
@@ -145,7 +145,7 @@ export class NodePins implements PinOperations, Service {
     )
     this.#init.local.onLost((root) => this.#reconciler.changed(root.toString()))
     this.#look(this.#init.pinsetIndex.watch())
-    this.#tasks.start()
+    this.#scheduled = (this.#init.scheduler ?? new Scheduler(this.#init.log)).schedule(this.#tasks)
   }
 
   async stop(): Promise<void> {
@@ -153,7 +153,7 @@ export class NodePins implements PinOperations, Service {
     this.#stopped.abort()
     this.#unsubscribe()
     pinsetIndex.unwatch()
-    await this.#tasks.stop()
+    await this.#scheduled?.stop()
     await this.#reconciler.settled()
     await this.#tracker.stop()
     await this.#comparing

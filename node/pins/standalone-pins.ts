@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
+import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
 import type {
   PinCopy,
   PinDocument,
@@ -25,7 +26,6 @@ import { KeyedLock } from '../../protocols/shared/keyed-lock.ts'
 import { claimantFor, withClaim, withMovedClaim, withoutClaims, withoutExpired, type ClaimedPin } from './claims.ts'
 import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
 import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './imported-pin.ts'
-import { PeriodicTasks } from './periodic-tasks.ts'
 import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
 import {
   claimedOf,
@@ -55,6 +55,7 @@ export interface OwnPinsInit {
   /** The time by which pins expire; the machine's clock unless told. */
   now?: () => number
   log: Log
+  scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
 }
 
@@ -63,7 +64,8 @@ export class OwnPins implements PinOperations, Service {
   readonly name = 'pins'
   readonly #init: OwnPinsInit
   readonly #tracker: Tracker
-  readonly #tasks: PeriodicTasks
+  readonly #tasks: readonly PeriodicTask[]
+  #scheduled: ScheduledTasks | undefined
   readonly #changing = new KeyedLock()
 
   constructor(init: OwnPinsInit) {
@@ -73,7 +75,7 @@ export class OwnPins implements PinOperations, Service {
       fetch: ({ origins }, onProblem) => init.content.fetch(origins, { onProblem }),
       onChange: (cid) => this.#tell(cid),
     })
-    this.#tasks = new PeriodicTasks([{ name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() }], init.log)
+    this.#tasks = [{ name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() }]
   }
 
   async start(): Promise<void> {
@@ -83,7 +85,7 @@ export class OwnPins implements PinOperations, Service {
       if (held?.state !== 'pinned' || held.mode !== pin.mode) this.#want(cid, pin)
     }
     await this.#dropOthers()
-    this.#tasks.start()
+    this.#scheduled = (this.#init.scheduler ?? new Scheduler(this.#init.log)).schedule(this.#tasks)
   }
 
   /** Unpins content whose pin was removed just before the process ended. */
@@ -98,7 +100,7 @@ export class OwnPins implements PinOperations, Service {
   }
 
   async stop(): Promise<void> {
-    await this.#tasks.stop()
+    await this.#scheduled?.stop()
     await this.#tracker.stop()
   }
 

@@ -3,7 +3,6 @@ import { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import { seats, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import type { QueryParams } from '../../protocols/query/index.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import {
   pinStatus,
@@ -245,7 +244,7 @@ export interface MoreRow {
  */
 export async function* localStatuses(
   pins: PinOperations,
-  { cid, after, limit = DEFAULT_ROWS }: QueryParams,
+  { cid, after, limit = DEFAULT_ROWS }: Readonly<Record<string, unknown>>,
   signal: AbortSignal,
 ): AsyncGenerator<PinStatusDocument | MoreRow> {
   if (cid !== undefined) {

@@ -3,7 +3,6 @@ import { errorDocument } from '../host/errors.ts'
 import type { Parts } from '../host/node-context.ts'
 import { peerIdOf } from '../network/operations.ts'
 import type { Operations } from '../operations.ts'
-import { answer } from './answer.ts'
 import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './routes.ts'
 
 interface Question {
@@ -22,7 +21,7 @@ export async function* askMesh(
   const self = { peerId: membership.self.peerId, name: membership.self.name }
   if (!('peer' in target)) {
     try {
-      for await (const data of answer(operations, { what, params, signal })) yield { ...self, data }
+      for await (const data of operations.answersOf(what, params, { signal })) yield { ...self, data }
     } catch (error) {
       // That this node cannot answer keeps nobody from hearing the others.
       if ('local' in target || signal.aborted) throw error

@@ -1,4 +1,5 @@
-import { queryMesh, type QueryTopic } from './routes.ts'
+import { QUERIES } from '../features.ts'
+import { queryMesh } from './routes.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { widthOf } from '../cli/io.ts'
@@ -9,20 +10,6 @@ import { isNamed } from '../../protocols/shared/content-path.ts'
 import { getName } from '../names/routes.ts'
 import { contentMeant } from '../pins/meant.ts'
 import { queryHeader, queryLine } from './rows.ts'
-
-/** What goes with a topic, beside `--peer` and `--all`. */
-const OWN: Record<QueryTopic, readonly string[]> = {
-  status: [],
-  peers: [],
-  coherence: ['--history'],
-  pins: ['a CID', '--limit', '--after'],
-  epochs: ['--limit', '--from'],
-  names: ['--limit', '--after'],
-  journal: [],
-  witness: [],
-  practice: [],
-  issuers: [],
-}
 
 type Params = GivenParams<typeof queryMesh>
 
@@ -73,7 +60,7 @@ function refuseForeign({ what, peer, all, cid, history, limit, after, from }: Pa
       hint: 'ask one member, or the whole mesh',
     })
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }
-  const own = OWN[what]
+  const own = (QUERIES[what]?.params ?? []).map((name) => (name === 'cid' ? 'a CID' : `--${name}`))
   const foreign = Object.entries(given).find(([name, value]) => value !== undefined && !own.includes(name))
   if (foreign === undefined) return
   const hint = own.length === 0 ? `${what} takes --peer and --all only` : `with ${what} go ${own.join(', ')}`

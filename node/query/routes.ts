@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { QUERY_TOPICS } from '../../protocols/query/constants.ts'
+import { QUERIES } from '../features.ts'
 import { defineRoute } from '../http/route.ts'
 import { errorDocument } from '../http/shapes.ts'
 
@@ -41,7 +41,8 @@ const topicParams = {
 const topicSchema = z.strictObject(topicParams)
 export type QueryParams = z.output<typeof topicSchema>
 export type QueryTarget = { peer: string } | { all: true } | { local: true }
-export type QueryTopic = (typeof QUERY_TOPICS)[number]
+/** A topic that a feature declares in its `queries`. */
+export type QueryTopic = string
 
 export const queryMesh = defineRoute({
   method: 'GET',
@@ -49,7 +50,7 @@ export const queryMesh = defineRoute({
   policy: 'read',
   summary: 'Asks this node, one peer, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({
-    what: z.enum(QUERY_TOPICS),
+    what: z.enum(Object.keys(QUERIES)),
     peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node unless told'),
     all: z.boolean().default(false).describe('The whole mesh'),
     ...topicParams,

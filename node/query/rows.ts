@@ -1,9 +1,8 @@
+import { QUERIES } from '../features.ts'
+import type { PeerValue, QueryColumn } from '../host/query-topic.ts'
 import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../cli/narrow.ts'
 import { printable } from '../cli/text.ts'
-
-/** A column of a streamed table: what to show of a peer's document, which may hold anything. */
-type Column = [title: string, width: number, show: (document: Loose) => string]
 
 /** On a terminal these are cut to how they begin, and those left out, in this order, as far as needed. */
 const IDS = ['CID', 'PEER']
@@ -11,7 +10,7 @@ const DROP = ['SINCE', 'PROVEN', 'CELL', 'ROUND']
 const ID_WIDTH = LEAST_OF_ID + 2
 
 /** A document of a peer: every step of the way may be missing or of another type. */
-class Loose {
+class Loose implements PeerValue {
   readonly #value: unknown
 
   constructor(value: unknown) {
@@ -35,6 +34,10 @@ class Loose {
     return typeof this.#value === 'number' ? this.#value.toFixed(digits) : '-'
   }
 
+  exponential(digits: number): string {
+    return typeof this.#value === 'number' ? this.#value.toExponential(digits) : '-'
+  }
+
   flag(yes: string, no: string): string {
     return typeof this.#value === 'boolean' ? (this.#value ? yes : no) : '-'
   }
@@ -42,95 +45,6 @@ class Loose {
   list(): Loose[] {
     return Array.isArray(this.#value) ? this.#value.map((item) => new Loose(item)) : []
   }
-}
-
-const power = (document: Loose, ...path: string[]): string => document.at(...path, 'magnitudeSquared').number(3)
-const state = (document: Loose, ...path: string[]): string =>
-  document.at(...path, 'collapsed').flag('collapsed', 'open')
-const alarm = (document: Loose, ...path: string[]): string => {
-  const rate = Number(document.at(...path, 'falseAlarm').text())
-  return Number.isNaN(rate) ? '-' : rate.toExponential(1)
-}
-/** T_sync where there is a master, else the emissary's. */
-const own = (document: Loose): string => (power(document, 'sync') === '-' ? 'emissary' : 'sync')
-
-/** A node tells of its own copy alone. */
-const copy = (pin: Loose): Loose => pin.at('copies').list()[0] ?? new Loose(undefined)
-
-const COLUMNS: Readonly<Record<QueryTopic, readonly Column[]>> = {
-  status: [
-    ['ROLE', 8, (status) => status.at('role').text()],
-    ['CELL', 10, (status) => status.at('cell').text()],
-    ['VERSION', 9, (status) => status.at('version').text()],
-    ['READY', 6, (status) => status.at('ready').flag('yes', 'no')],
-    ['PEERS', 6, (status) => status.at('peers', 'connected').text()],
-    ['|T|²', 6, (status) => power(status, 'coherence')],
-    ['STATE', 10, (status) => state(status, 'coherence')],
-    ['FALSE ALARM', 12, (status) => alarm(status, 'coherence')],
-  ],
-  coherence: [
-    ['|T|²', 6, (document) => power(document, own(document))],
-    ['STATE', 10, (document) => state(document, own(document))],
-    ['FALSE ALARM', 12, (document) => alarm(document, own(document))],
-    ['MESH |T|²', 10, (document) => power(document, 'global')],
-    ['MESH STATE', 11, (document) => state(document, 'global')],
-    ['MESH FALSE ALARM', 17, (document) => alarm(document, 'global')],
-  ],
-  peers: [
-    ['PEER', 53, (peer) => peer.at('peerId').text()],
-    ['ITS NAME', 12, (peer) => peer.at('name').text()],
-    ['ROLE', 8, (peer) => peer.at('role').text()],
-    ['CELL', 10, (peer) => peer.at('cell').text()],
-    ['CONNECTED', 10, (peer) => peer.at('connected').flag('yes', 'no')],
-  ],
-  pins: [
-    ['CID', 60, (pin) => pin.at('cid').text()],
-    ['NAME', 20, (pin) => pin.at('name').text()],
-    ['STATUS', 22, (pin) => copy(pin).at('status').text()],
-    ['SINCE', 25, (pin) => copy(pin).at('since').text()],
-    ['PROVEN', 25, (pin) => copy(pin).at('proven').text()],
-    ['WHY', 0, (pin) => copy(pin).at('reason', 'message').text()],
-  ],
-  epochs: [
-    ['HEIGHT', 10, (epoch) => epoch.at('height').text()],
-    ['TIME', 25, (epoch) => epoch.at('time').text()],
-    ['ROUND', 6, (epoch) => epoch.at('round').text()],
-    ['|T|²', 6, (epoch) => power(epoch)],
-    ['STATE', 10, (epoch) => state(epoch)],
-    ['CID', 0, (epoch) => epoch.at('cid').text()],
-  ],
-  names: [
-    ['NAME', 24, (name) => name.at('name').text()],
-    ['CID', 60, (name) => name.at('cid').text()],
-    ['SINCE', 0, (name) => name.at('time').text()],
-  ],
-  issuers: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
-  journal: [
-    ['ENTRIES', 10, (journal) => journal.at('size').text()],
-    ['FROM', 25, (journal) => journal.at('from').text()],
-    [
-      'CHECKED BY',
-      0,
-      (journal) =>
-        journal
-          .at('witnesses')
-          .list()
-          .map((witness) => witness.at('name').text())
-          .join(', ') || '-',
-    ],
-  ],
-  practice: [
-    ['PERSON', 20, (person) => person.at('name').text()],
-    ['GLYPH', 20, (person) => person.at('glyph').text()],
-    ['BREATHS', 8, (person) => person.at('breaths').text()],
-    ['|T|²', 0, (person) => person.at('coherence').number(2)],
-  ],
-  witness: [
-    ['JOURNAL OF', 12, (journal) => journal.at('name').text()],
-    ['ENTRIES', 10, (journal) => journal.at('size').text()],
-    ['CHECKED', 25, (journal) => journal.at('checked').text()],
-    ['IS', 0, (journal) => journal.at('state').text()],
-  ],
 }
 
 const NAME_WIDTH = 12
@@ -141,9 +55,10 @@ export function queryHeader(what: QueryTopic, terminal?: number): string {
   return `${'NODE'.padEnd(NAME_WIDTH)}${titles.join('')}`.trimEnd()
 }
 
-function columnsOf(what: QueryTopic, terminal: number | undefined): readonly Column[] {
-  if (terminal === undefined) return COLUMNS[what]
-  let columns = COLUMNS[what].map((column): Column => {
+function columnsOf(what: QueryTopic, terminal: number | undefined): readonly QueryColumn[] {
+  const all = QUERIES[what]?.columns ?? []
+  if (terminal === undefined) return all
+  let columns = all.map((column): QueryColumn => {
     const [title, , show] = column
     return IDS.includes(title) ? [title, ID_WIDTH, (document) => show(document).slice(0, LEAST_OF_ID)] : column
   })
@@ -169,6 +84,7 @@ export function queryLine(what: QueryTopic, { peerId, name, data, error }: Query
 
 function pointLine(point: Loose): string {
   const time = new Date(Number(point.at('time').text()))
+  const mesh = point.at('global')
   const at = Number.isNaN(time.getTime()) ? '-' : time.toISOString()
-  return `  ${at}  |T|² ${point.at('magnitudeSquared').number(3)}  mesh ${power(point, 'global')} ${state(point, 'global')}`
+  return `  ${at}  |T|² ${point.at('magnitudeSquared').number(3)}  mesh ${mesh.at('magnitudeSquared').number(3)} ${mesh.at('collapsed').flag('collapsed', 'open')}`
 }

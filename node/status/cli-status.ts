@@ -9,7 +9,7 @@ import { coherenceText, globalText } from '../coherence/text.ts'
 import { linksText, reachText } from '../network/text.ts'
 import { pinSummaryText } from '../pins/text.ts'
 import { examples, limitArgument, type Register } from '../cli/program.ts'
-import { humanDuration, humanSize, list } from '../cli/text.ts'
+import { humanDuration, humanSize, list, printable } from '../cli/text.ts'
 import { watch } from '../cli/watch.ts'
 
 export const register: Register = (program, io) => {
@@ -44,6 +44,7 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ['operators', `${operators.total}, of which ${operators.toleratedFaults} may lie`],
       ['coherence', coherence === null ? 'none: no signal, or not in this role' : coherenceText(coherence)],
       ['mesh coherence', globalText(status.global)],
+      ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
       ['memory', humanSize(status.memory.rssBytes)],
       ...status.warnings.map((warning): [string, string] => ['warning', warning]),
     ],

@@ -12,6 +12,11 @@ export function create(node: NodeContext): RunningFeature {
   const { operations, metrics } = node
   observeNode(metrics, operations)
   return {
+    answers: {
+      async *status() {
+        yield await operations.status()
+      },
+    },
     handlers: [
       serve(route.showAlive, () => ({ alive: true })),
       serve(route.showReady, () => {

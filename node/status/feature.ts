@@ -1,4 +1,5 @@
 import { defineFeature } from '../host/feature.ts'
+import { QUERIES } from './queries.ts'
 
 /** How a node is: health, metrics, events, and what `doctor` finds. */
 export const status = defineFeature({
@@ -20,5 +21,7 @@ export const status = defineFeature({
     'endpoint status': 'status',
   },
   routes: () => import('./routes.ts'),
+  events: ['node'],
+  queries: QUERIES,
   service: () => import('./faces.ts'),
 })

@@ -1,5 +1,4 @@
 import type { Verdict } from '../../protocols/shared/verdict.ts'
-import type { KernelFault } from '../../wasm/index.ts'
 import { ERRORS } from '../host/errors.ts'
 import type { Operations } from '../operations.ts'
 import type { StatusDocument } from './schemas.ts'
@@ -37,14 +36,6 @@ export function gossipCounter(metrics: Metrics): (topic: string, verdict: Verdic
     const code = verdict.kind === 'accept' ? '' : verdict.code in ERRORS ? verdict.code : 'other'
     total.inc({ verdict: verdict.kind, code })
   }
-}
-
-/** Counts modules of wasm that did not load or trapped, after which TypeScript does their work. */
-export function kernelFaultCounter(metrics: Metrics): (fault: KernelFault) => void {
-  const total = metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
-    'kind',
-  ])
-  return ({ kind }) => total.inc({ kind })
 }
 
 type MetricGauge = ReturnType<Metrics['gauge']>

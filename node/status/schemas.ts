@@ -49,6 +49,10 @@ export const statusDocument = nodeDocument
     chain: chainSummary,
     memory: z.object({ rssBytes: count }),
     warnings: z.array(z.string()),
+    lines: z
+      .array(z.object({ label: z.string(), text: z.string() }))
+      .exactOptional()
+      .describe('Lines that features add; absent if there are none'),
   })
   .meta({ id: 'StatusDocument' })
 export type StatusDocument = z.output<typeof statusDocument>

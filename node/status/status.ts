@@ -1,18 +1,17 @@
+import type { RunningFeature } from '../host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../host/version.ts'
 import { cellReasons, cellSummaries } from '../cell/operations.ts'
 import { recordReasons } from '../chain/operations.ts'
-import { signalOmega } from '../coherence/ingest/index.ts'
 import type { CoherenceValue } from '../coherence/schemas.ts'
-import { signalConfig } from '../coherence/settings.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { Refusal } from '../network/refusals.ts'
 import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.ts'
 import { twinTexts } from './twin-text.ts'
 
-/** Fewer operators than this, and one that lies decides. */
+/** A mesh needs this many operators to tolerate a Byzantine one. */
 const OPERATORS_FOR_ONE_FAULT = 4
-/** Relative; a period in seconds does not give the last bits of ω. */
-const OMEGA_TOLERANCE = 1e-9
+
+type Features = readonly RunningFeature<unknown>[]
 
 export function identityOf({ membership, network }: Parts): NodeDocument {
   const { peerId, name, role, cell } = membership.self
@@ -29,9 +28,10 @@ export function identityOf({ membership, network }: Parts): NodeDocument {
   }
 }
 
-export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<StatusDocument> {
+export async function statusOf(parts: Parts, features: Features, uptimeSeconds: number): Promise<StatusDocument> {
   const { network, pool } = parts
-  const { ready, reasons } = readinessOf(parts)
+  const { ready, reasons } = readinessOf(parts, features)
+  const lines = features.flatMap((feature) => feature.status?.() ?? [])
   const chain = parts.mesh.summary()
   const { sync, emissary, master } = parts.coherence.document()
   return {
@@ -49,7 +49,12 @@ export async function statusOf(parts: Parts, uptimeSeconds: number): Promise<Sta
     pins: (await parts.pins?.summary()) ?? null,
     chain,
     memory: { rssBytes: process.memoryUsage.rss() },
-    warnings: [...twinTexts(parts), ...warningsOf(parts, chain.operators)],
+    warnings: [
+      ...twinTexts(parts),
+      ...warningsOf(parts, chain.operators),
+      ...features.flatMap((feature) => feature.warnings?.() ?? []),
+    ],
+    ...(lines.length > 0 && { lines }),
   }
 }
 
@@ -58,21 +63,11 @@ function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: Coherence
   return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
 }
 
-function warningsOf({ coherence, refusals, membership, config }: Parts, operators: number): string[] {
+function warningsOf({ refusals }: Parts, operators: number): string[] {
   const warnings = refusals.ofThisNode().map(refused)
   if (operators < OPERATORS_FOR_ONE_FAULT) {
     warnings.push(`a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no liar; four tolerate one`)
   }
-  const own = signalOmega(signalConfig(config))
-  const shared = membership.genesis.omega
-  if (operators > 1 && coherence.signal.state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared) {
-    warnings.push(`this node listens at ω = ${own} rad/s and the mesh at ${shared}: their directions do not compare`)
-  }
-  const { state, error, badSamples } = coherence.signal
-  if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')
-  if (state === 'running' && !coherence.isLive) warnings.push('the signal is silent: this node reports no coherence')
-  if (error !== undefined) warnings.push(`the signal failed: ${error.message} (${error.hint ?? error.code})`)
-  if (badSamples > 0) warnings.push(`${badSamples} samples could not be read and count as lost`)
   return warnings
 }
 
@@ -80,8 +75,8 @@ function refused({ peerId, code, message }: Refusal): string {
   return `${peerId ?? 'a peer'} refused this node: ${message} (${code})`
 }
 
-/** Ready for what others want of it: on the network, and heard where it has something to say. */
-export function readinessOf(parts: Parts): ReadinessDocument {
+/** A node is ready when it is connected, its cell and chain are current, and no feature objects. */
+export function readinessOf(parts: Parts, features: Features): ReadinessDocument {
   const { network, membership, config, refusals } = parts
   const reasons = [...cellReasons(parts), ...recordReasons(parts)]
   if (network.libp2p.status !== 'started') reasons.push('the network is not up')
@@ -89,5 +84,6 @@ export function readinessOf(parts: Parts): ReadinessDocument {
   const refusal = refusals.ofThisNode().at(-1)
   const others = membership.genesis.operators.length > 1 || config.network.bootstrap.length > 0
   if (alone && others) reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(refusal)}`}`)
+  reasons.push(...features.flatMap((feature) => feature.notReady?.() ?? []))
   return { ready: reasons.length === 0, reasons }
 }

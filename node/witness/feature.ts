@@ -9,5 +9,6 @@ export const witness = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
+  events: ['log'],
   service: () => import('./service.ts'),
 })

@@ -1,19 +1,5 @@
 export const QUERY_PROTOCOL = '/kairos/query/1.0.0'
 
-/** What a node answers to; a topic it does not know is refused by name, so that older nodes can say so. */
-export const QUERY_TOPICS = [
-  'status',
-  'peers',
-  'coherence',
-  'pins',
-  'epochs',
-  'names',
-  'journal',
-  'witness',
-  'practice',
-  'issuers',
-] as const
-
 export const MAX_REQUEST_BYTES = 4_096
 /** A row with its envelope. */
 export const MAX_ROW_BYTES = 65_536

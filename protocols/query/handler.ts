@@ -13,17 +13,16 @@ import {
   MAX_ROWS,
   QUERY_PROTOCOL,
   QUERY_TIMEOUT_MS,
-  QUERY_TOPICS,
   REQUEST_TIMEOUT_MS,
 } from './constants.ts'
 import { untilAborted } from '../shared/until-aborted.ts'
 
-export type QueryTopic = (typeof QUERY_TOPICS)[number]
-
 export interface QueryHandlerInit {
   libp2p: Libp2p
+  /** The topics that `serve` answers. Any other topic is refused with this list. */
+  topics: readonly string[]
   /** The rows of an answer to `peer`: JSON documents. `signal` aborts when nobody reads them any more. */
-  serve: (what: QueryTopic, params: QueryParams, signal: AbortSignal, peer: PeerId) => AsyncIterable<unknown>
+  serve: (what: string, params: QueryParams, signal: AbortSignal, peer: PeerId) => AsyncIterable<unknown>
   log: Logger
   limits?: { perPeer?: number; total?: number; rows?: number; timeoutMs?: number }
 }
@@ -86,8 +85,8 @@ class Handler implements QueryHandler {
 
   async *#answer(request: QueryRequest, peer: PeerId, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const { what, params } = request
-    if (!isTopic(what)) {
-      const hint = `it answers ${QUERY_TOPICS.join(', ')}`
+    if (!this.#init.topics.includes(what)) {
+      const hint = `it answers ${this.#init.topics.join(', ')}`
       yield* refusal(new CodedError('E_QUERY_UNKNOWN', `this node answers no "${what}"`, { hint }))
       return
     }
@@ -113,8 +112,4 @@ async function send(stream: Stream, frames: AsyncIterable<Uint8Array>, signal: A
 
 async function* refusal(error: unknown): AsyncGenerator<Uint8Array> {
   yield frameCodec.encode(failureOf(error))
-}
-
-function isTopic(what: string): what is QueryTopic {
-  return (QUERY_TOPICS as readonly string[]).includes(what)
 }

@@ -62,7 +62,7 @@ async function cellElsewhere(tree: Tree) {
   const serve = async function* (_what: string, { name, root }: Record<string, unknown>) {
     yield* partsOf(states.prove(String(name), rootIn(root)))
   }
-  await createQueryHandler({ libp2p: asked, serve, log }).start()
+  await createQueryHandler({ libp2p: asked, topics: ['names'], serve, log }).start()
   await connect(asking, asked)
   const member = asked.peerId.publicKey as Ed25519PublicKey
   const operator = { cell: 'there', members: [member.raw], attested: { root: root(tree).bytes } }

@@ -4,7 +4,7 @@ import { createIo, type Streams } from '../../node/cli/io.ts'
 import { loadConfig } from '../../node/configuration.ts'
 import { resolvePaths } from '../../node/config/paths.ts'
 import { freshBundle } from '../../node/fresh-bundle.js'
-import { startNode } from '../../node/node.ts'
+import { startNode, type RunningNode } from '../../node/node.ts'
 import { createLog } from '../../node/telemetry/log.ts'
 import type { Ended, RunOptions } from './kairos.ts'
 
@@ -27,6 +27,7 @@ export async function kairosHere(args: string[], options: Told = {}, interrupt =
 
 /** A node that runs in the test's own process. */
 export interface NodeHere {
+  node: RunningNode
   /** Settles when the node has stopped, with its exit code and its log. */
   end: Promise<Ended>
   stop(): Promise<Ended>
@@ -46,7 +47,7 @@ export async function runHere(path: string, env: NodeJS.ProcessEnv = {}): Promis
       return { ...ended, stderr: log + stderr }
     },
   )
-  return { end, stop: () => node.stop().then(() => end) }
+  return { node, end, stop: () => node.stop().then(() => end) }
 }
 
 /** How the command line ends with this error, and what it says of it. */

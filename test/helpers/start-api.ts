@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { formatVerifierKey } from '../../consensus/tlog/index.ts'
+import { Scheduler } from '../../node/host/scheduler.ts'
 import { createApi, type Api } from '../../node/http/server.ts'
 import { SILENT } from '../../node/coherence/engine.ts'
 import { FEATURES } from '../../node/features.ts'
@@ -52,10 +53,12 @@ export async function startApi(
   const admit = (knows: Admit) => void admitted.push(knows)
   const features = await featuresOf({ operations, config, metrics, log, admit }, directory)
   for (const feature of features) await feature.start?.()
+  const tasks = new Scheduler(log.forComponent('test')).schedule(features.flatMap((feature) => feature.tasks ?? []))
   const handlers = [...features.flatMap((feature) => feature.handlers ?? []), describeOwnApi]
   const service = createApi({ routes: ROUTES, handlers, config, token: TOKEN, admit: admitted, metrics, log })
   const stop = async (): Promise<void> => {
     await service.stop()
+    await tasks.stop()
     for (const feature of features) await feature.stop?.()
     await rm(directory, { recursive: true, force: true })
   }
@@ -91,7 +94,7 @@ async function featuresOf(
       peers: async () => [],
       records: NAMED.records,
     },
-    content: { ...GLYPH_CONTENT, useNames: () => undefined },
+    content: GLYPH_CONTENT,
     cellState: NAMED.cell,
     membership: {
       meshId: 'm'.repeat(59),
@@ -106,6 +109,7 @@ async function featuresOf(
     paths: { data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,
     clock: await NodeClock.open(new MemorySublevel(), Infinity),
+    scheduler: new Scheduler(node.log.forComponent('test')),
     onCall: () => undefined,
     announceHead: () => undefined,
     events: new EventLog(),

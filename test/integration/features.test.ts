@@ -1,10 +1,11 @@
 import { expect } from 'chai'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Checkout } from '../helpers/checkout.ts'
 import type { NodeHere } from '../helpers/here.ts'
 import { ROOT } from '../helpers/kairos.ts'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'
+import { until } from '../helpers/libp2p-pair.ts'
 
 /** The files of the example: each block of code begins with its path. */
 async function exampleFiles(): Promise<[path: string, text: string][]> {
@@ -18,6 +19,7 @@ describe('the feature that docs/features.md adds', () => {
   /** The command line and nodes of that checkout, in this process. */
   let here: typeof import('../helpers/here.ts')
   let running: NodeHere | undefined
+  let other: NodeHere | undefined
   const run = (...args: string[]) => here.kairosHere(['--path', stage.path('node'), ...args])
   const kairos = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(...args)
@@ -40,6 +42,7 @@ describe('the feature that docs/features.md adds', () => {
     running = await here.runHere(stage.path('node'))
   })
   after(async () => {
+    await other?.stop()
     await running?.stop()
     await stage.close()
     await checkout.remove()
@@ -48,6 +51,18 @@ describe('the feature that docs/features.md adds', () => {
   it('has verbs, which change what the cell agrees on', async () => {
     expect(await kairos('note', 'set', 'door', 'is painted')).to.equal('door is agreed\n')
     expect(await kairos('note', 'ls')).to.equal('door: is painted\n')
+  })
+
+  it('returns the value of an agreed command', async () => {
+    expect(await kairos('note', 'set', 'door', 'is dry')).to.equal('door was: is painted\n')
+  })
+
+  it('answers its query topic', async () => {
+    expect(await kairos('query', 'notes')).to.match(/^NODE +KEY +TEXT\n\S+ +door +is dry\n$/)
+  })
+
+  it('shows a line in the status, which its periodic task has written', async () => {
+    expect(await kairos('status')).to.match(/^notes: +1 kept, checked 20\d\d-/m)
   })
 
   it('obeys its key in the configuration', async () => {
@@ -64,5 +79,57 @@ describe('the feature that docs/features.md adds', () => {
     expect(await get('/api/v1/openapi.json')).to.include('"/api/v1/notes/set"')
     expect(await get('/metrics')).to.match(/^kairos_notes_kept_count 1$/m)
     expect(await get('/api/v1/doctor')).to.include('"check":"notes","ok":true')
+  })
+
+  it('uses the service of another feature', async () => {
+    await writeFile(stage.path('plan.txt'), 'a plan')
+    const cid = (await kairos('add', '-q', stage.path('plan.txt'))).trim()
+    await kairos('name', 'set', 'plan', cid)
+    await kairos('note', 'set', 'plan', '@plan')
+    expect(await kairos('note', 'ls')).to.include(`plan: ${cid}`)
+  })
+
+  it('can make the node not ready', async () => {
+    await kairos('note', 'set', 'maintenance', 'on')
+    const { code, stdout } = await run('status')
+    expect(code).to.equal(5)
+    expect(stdout).to.include('the cell is under maintenance')
+    await kairos('note', 'set', 'maintenance', 'off')
+    await kairos('status')
+  })
+
+  it('publishes its events, and reaches another node by gossip and by query', async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    const ticket = JSON.parse(await kairos('invite', '--role', 'full', '--json')).ticket
+    const joined = await here.kairosHere([
+      '--path',
+      stage.path('other'),
+      'join',
+      ticket,
+      '--name',
+      'other',
+      '--profile',
+      'test',
+    ])
+    expect(joined.code, joined.stderr).to.equal(0)
+    other = await here.runHere(stage.path('other'))
+    const seen: string[] = []
+    const watching = new AbortController()
+    const watch = async ({ node }: NodeHere) => {
+      for await (const { type, data } of node.operations.events(undefined, watching.signal))
+        seen.push(`${type} ${data['key']}`)
+    }
+    const watchers = [watch(running!), watch(other)]
+    try {
+      // Gossip is lost until the two nodes have exchanged their subscriptions.
+      await until(async () => {
+        await run('note', 'set', 'gate', 'is open')
+        return seen.includes('note gate') && seen.includes('note.heard gate')
+      })
+      await until(async () => (await kairos('query', 'notes', '--all')).match(/gate +is open/g)?.length === 2)
+    } finally {
+      watching.abort()
+      await Promise.all(watchers)
+    }
   })
 })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import type { NodeContext } from '../../node/host/node-context.ts'
+import { answerPins } from '../../node/pins/answers.ts'
 import { create } from '../../node/query/service.ts'
 import { writeFrame } from '../../protocols/shared/frames.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
@@ -26,7 +27,13 @@ describe('/kairos/query/1.0.0', () => {
   const { signal } = new AbortController()
 
   const answerWith = async (serve: Serve, limits: QueryHandlerInit['limits'] = {}): Promise<void> => {
-    handler = createQueryHandler({ libp2p: answerer, serve, limits, log: answerer.logger.forComponent('query') })
+    handler = createQueryHandler({
+      libp2p: answerer,
+      topics: ['status', 'peers', 'coherence', 'pins', 'epochs'],
+      serve,
+      limits,
+      log: answerer.logger.forComponent('query'),
+    })
     await handler.start()
   }
   const ask = (request = STATUS, timeoutMs = 5000): AsyncGenerator<unknown> =>
@@ -55,10 +62,12 @@ describe('/kairos/query/1.0.0', () => {
   it('shows pins to whom the node lets see them, and all else to everybody', async () => {
     const cells = new Map<string, string>()
     const member = (peerId: string) => ({ peerId, role: 'light', cell: cells.get(peerId) ?? 'other' })
+    const answer = answerPins({ operations: fakeOperations(), membership: { self: { cell: 'home' }, member } })
+    const answersOf = (what: string, params: never, asker: never) =>
+      what === 'pins' ? answer(params, asker) : fakeOperations().answersOf(what)
     const service = create({
       network: { libp2p: answerer },
-      membership: { self: { cell: 'home' }, member },
-      operations: fakeOperations(),
+      operations: { answersOf },
       log: answerer.logger,
     } as unknown as NodeContext)
     await service.start?.()

@@ -10,7 +10,7 @@ const never = (name, from, to, comment) => ({
 /** Folders of node/ that serve every feature. */
 const TOOLKITS = 'config|storage|telemetry|http|cli|host'
 /** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
-const CONTRACT = '^node/host/(feature|node-context|start-features|rewind)\\.ts$'
+const CONTRACT = '^node/host/(feature|node-context|feature-host|rewind)\\.ts$'
 
 module.exports = {
   forbidden: [

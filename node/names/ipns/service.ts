@@ -7,7 +7,6 @@ import type { RunningFeature } from '../../host/feature.ts'
 import type { NodeContext } from '../../host/node-context.ts'
 import { serve, type Handler } from '../../http/serve.ts'
 import { timeOf } from '../../pins/documents.ts'
-import { PeriodicTasks } from '../../pins/periodic-tasks.ts'
 import { names } from '../commands.ts'
 import type { OwnNames } from '../own-names.ts'
 import * as route from '../routes.ts'
@@ -22,7 +21,7 @@ import { readRecord, refuseOlder } from './record.ts'
 
 const EVERY_MS = 2_000
 
-export interface Ipns extends Pick<RunningFeature, 'start' | 'stop' | 'checks' | 'onRewind'> {
+export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewind'> {
   readonly resolver: IpnsResolver
   readonly handlers: Handler[]
   /** Of a name of the cell: under which IPNS name it is published, and which it follows. */
@@ -50,19 +49,14 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const keys = new NameKeys(cell, self, node.privateKey)
   const publisher = new IpnsPublisher(cell, keys, resolver, log)
   const importer = new IpnsImporter(cell, self, resolver, node.events, log)
-  const tasks = new PeriodicTasks(
-    [
+  return {
+    resolver,
+    tasks: [
       { name: 'published names', everyMs: EVERY_MS, run: (signal) => publisher.run(signal) },
       { name: 'imported names', everyMs: EVERY_MS, run: (signal) => importer.run(signal) },
     ],
-    log,
-  )
-  return {
-    resolver,
-    start: async () => tasks.start(),
-    stop: () => tasks.stop(),
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
-    checks: () => checkIpns(cell.tree, publisher.untaken, Date.now()),
+    checks: () => checkIpns(cell.tree, publisher.untaken, node.clock.now()),
     handlers: [...publishing(node, own, cell, keys, publisher), ...importing(own, cell, resolver, importer)],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {

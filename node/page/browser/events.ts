@@ -1,7 +1,7 @@
 import { addressOf } from './address.ts'
 import type { NodeEvent } from '../../host/events.ts'
 
-export type EventType = NodeEvent['type']
+export type EventType = (typeof TYPES)[number]
 type Listener = (event: NodeEvent) => void
 
 const AGAIN_MS = 2000
@@ -9,7 +9,7 @@ const AGAIN_MS = 2000
 const PATIENCE_MS = 6000
 /** A page that nobody looks at gives its connection back: a browser has only six to a node. */
 const UNSEEN_MS = 20_000
-const TYPES: readonly EventType[] = [
+const TYPES = [
   'peer.connected',
   'peer.disconnected',
   'peer.refused',
@@ -27,7 +27,7 @@ const TYPES: readonly EventType[] = [
   'name',
   'node',
   'gap',
-]
+] as const
 
 /**
  * What happens on the node, as it happens, over one connection for the whole page. After a break it goes on behind the
@@ -102,7 +102,7 @@ class Events extends EventTarget {
     this.#cursor = event.cursor
     // After a gap anything may have changed.
     for (const { types, listener } of this.#listeners)
-      if (event.type === 'gap' || types.includes(event.type)) listener(event)
+      if (event.type === 'gap' || types.includes(event.type as EventType)) listener(event)
   }
 
   #setLost(since: number | undefined): void {

@@ -142,7 +142,12 @@ describe('the survey of links', () => {
     async function* serve(what: string) {
       if (what === 'peers') yield* rows
     }
-    await createQueryHandler({ libp2p: released, serve, log: released.logger.forComponent('test') }).start()
+    await createQueryHandler({
+      libp2p: released,
+      topics: ['status', 'peers'],
+      serve,
+      log: released.logger.forComponent('test'),
+    }).start()
     await Promise.all([connect(asker, current), connect(asker, released)])
     const map = await new LinkSurvey(asker, () => true).take([a, c, r], signal)
     expect(map.get(a)!.links).to.have.deep.members([{ peerId: c }, { peerId: r }])

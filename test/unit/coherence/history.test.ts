@@ -2,11 +2,13 @@ import { expect } from 'chai'
 import { createHistory, type HistoryInit } from '../../../node/coherence/history.ts'
 import { configSchema } from '../../../node/configuration.ts'
 import { EventLog } from '../../../node/host/events.ts'
+import { Scheduler, type ScheduledTasks } from '../../../node/host/scheduler.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 
 describe('coherence history', () => {
   const global = { t: [0, 0], magnitudeSquared: 0, collapsed: false }
   let own: { t: { re: number; im: number }; collapsed: boolean }
+  let scheduled: ScheduledTasks
   let isLive: boolean
   let events: { type: string; data: Record<string, unknown> }[]
   let history: ReturnType<typeof createHistory>
@@ -35,10 +37,11 @@ describe('coherence history', () => {
       } as unknown as HistoryInit['coherence'],
       pool: { global: () => global } as unknown as HistoryInit['pool'],
       events: log,
+      now: Date.now,
     })
-    await history.start()
+    scheduled = new Scheduler({ debug: () => undefined }).schedule([history.task])
   })
-  afterEach(() => history.stop())
+  afterEach(() => scheduled.stop())
   const points = (limit = 10, since?: number) => history.points({ limit, ...(since === undefined ? {} : { since }) })
   const flips = () => events.filter(({ type }) => type === 'collapse').map(({ data }) => data)
 

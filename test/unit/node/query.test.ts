@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { createOperations, type QueryTarget } from '../../../node/operations.ts'
-import { answer } from '../../../node/query/answer.ts'
+import { answerEpochs } from '../../../node/chain/answers.ts'
+import { create } from '../../../node/coherence/faces.ts'
 import type { Parts } from '../../../node/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { collect } from '../../helpers/collect.ts'
@@ -14,11 +15,14 @@ describe('a query that this node cannot answer itself', () => {
     membership: { self: { peerId: FAKE_PEER, name: 'relay-1' } },
     network: { peers: async () => [] },
     content: {},
+    clock: { now: Date.now },
     pool: { global: fail },
     coherence: { document: () => ({}) },
   } as unknown as Parts
-  const ask = (target: QueryTarget) =>
-    collect(createOperations(parts, []).query('coherence', target, new AbortController().signal))
+  const features: ReturnType<typeof create>[] = []
+  const operations = createOperations(parts, features)
+  features.push(create({ operations }))
+  const ask = (target: QueryTarget) => collect(operations.query('coherence', target, new AbortController().signal))
 
   it('is a row with its error among those of the others', async () => {
     expect(await ask({ all: true })).to.deep.equal([
@@ -35,7 +39,7 @@ describe('a query for epochs', () => {
   const asked = async (params: Record<string, string | number | boolean | null>) => {
     const operations = fakeOperations()
     const { signal } = new AbortController()
-    await collect(answer(operations, { what: 'epochs', params, signal }))
+    await collect(answerEpochs(operations.mesh)(params, { signal }))
     return operations.calls
   }
 

@@ -3,7 +3,7 @@ import { MAX_REQUEST_BYTES } from '../../../protocols/query/constants.ts'
 import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
 import type { PinningAddOptions } from '../../../node/operations.ts'
 import { pinningContent } from '../../../node/pins/add-pinned.ts'
-import { answer } from '../../../node/query/answer.ts'
+import { answerPins } from '../../../node/pins/answers.ts'
 import { collect } from '../../helpers/collect.ts'
 import { FAKE_CID, fakeOperations } from '../../helpers/fake-operations.ts'
 import { fakePins, statusDocument } from '../../helpers/fake-pins.ts'
@@ -18,7 +18,7 @@ const codeOf = (work: Promise<unknown>) =>
 describe('the query for pins', () => {
   const operations = fakeOperations()
   const ask = (params: Record<string, string | number | boolean | null>) =>
-    collect(answer(operations, { what: 'pins', params, signal }))
+    collect(answerPins({ operations })(params, { signal }))
   beforeEach(() => operations.calls.splice(0))
 
   it('answers with what this node alone observes, a pin per row, and says where more are', async () => {

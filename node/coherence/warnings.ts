@@ -1,0 +1,23 @@
+import type { EarlyContext } from '../host/node-context.ts'
+import { signalOmega } from './ingest/index.ts'
+import type { CoherenceService } from './service.ts'
+import { signalConfig } from './settings.ts'
+
+/** A relative tolerance, because a period in seconds does not determine the last bits of ω. */
+const OMEGA_TOLERANCE = 1e-9
+
+/** What `kairos status` says about a signal that is missing, damaged or not comparable. */
+export function warningsOf({ config, membership, mesh }: EarlyContext, coherence: CoherenceService): string[] {
+  const warnings: string[] = []
+  const own = signalOmega(signalConfig(config))
+  const shared = membership.genesis.omega
+  const { state, error, badSamples } = coherence.signal
+  if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && mesh.summary().operators > 1) {
+    warnings.push(`this node listens at ω = ${own} rad/s and the mesh at ${shared}: their directions do not compare`)
+  }
+  if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')
+  if (state === 'running' && !coherence.isLive) warnings.push('the signal is silent: this node reports no coherence')
+  if (error !== undefined) warnings.push(`the signal failed: ${error.message} (${error.hint ?? error.code})`)
+  if (badSamples > 0) warnings.push(`${badSamples} samples could not be read and count as lost`)
+  return warnings
+}

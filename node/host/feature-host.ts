@@ -1,0 +1,120 @@
+import type { Role } from '../../protocols/admission/types.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
+import { ignore } from '../../protocols/shared/verdict.ts'
+import type { DhtNamespace } from '../network/dht-datastore.ts'
+import type { TopicSpec } from '../network/types.ts'
+import type { CreateFeature, Feature, RunningFeature } from './feature.ts'
+import type { Lifecycle } from './lifecycle.ts'
+import type { EarlyContext, NodeContext } from './node-context.ts'
+import { createRewindNotice } from './rewind.ts'
+import type { ScheduledTasks } from './scheduler.ts'
+
+/** Applies until a topic's feature has started. It is generous, so that no honest author is penalised meanwhile. */
+const BUDGET_BEFORE_START = { ratePerSecond: 1000, burst: 1000 }
+
+/** Loads and starts the features of one node, and connects them to the network and to each other. */
+export class FeatureHost {
+  /** The features that have started, in their start order. */
+  readonly running: RunningFeature<unknown>[] = []
+  readonly #features: readonly Feature[]
+  readonly #life: Lifecycle
+  readonly #services = new Map<string, unknown>()
+  readonly #topics = new Map<string, TopicSpec>()
+  #role: Role | undefined
+
+  constructor(features: readonly Feature[], life: Lifecycle) {
+    this.#features = features
+    this.#life = life
+  }
+
+  /** The namespaces of all features, whatever the role: a DHT server stores records that it does not use itself. */
+  async dhtNamespaces(): Promise<Record<string, DhtNamespace>> {
+    const declared = this.#features.flatMap(({ dht = {} }) => Object.entries(dht))
+    return Object.fromEntries(await Promise.all(declared.map(async ([name, load]) => [name, await load()] as const)))
+  }
+
+  /** The network needs its topics before features start. A topic ignores messages until its feature has started. */
+  gossipTopics(role: Role, meshId: string): TopicSpec[] {
+    const topics = this.#features.flatMap((feature) => (runsIn(feature, role) ? (feature.gossip?.(meshId) ?? []) : []))
+    return topics.map((topic) => {
+      const budget = (): TopicSpec['budget'] => this.#topics.get(topic)?.budget ?? BUDGET_BEFORE_START
+      return {
+        topic,
+        budget: {
+          get ratePerSecond() {
+            return budget().ratePerSecond
+          },
+          get burst() {
+            return budget().burst
+          },
+        },
+        validate: (message) => this.#topics.get(topic)?.validate(message) ?? ignore('E_GOSSIP_TOPIC'),
+        deliver: (message) => this.#topics.get(topic)?.deliver(message),
+      }
+    })
+  }
+
+  async startEarly(node: EarlyContext): Promise<void> {
+    for (const feature of this.#features) await this.#start(feature, feature.early, node)
+  }
+
+  async start(node: NodeContext): Promise<void> {
+    for (const feature of this.#features) await this.#start(feature, feature.service, node)
+  }
+
+  /** See `NodeContext.use`. */
+  use<Provided>(feature: Feature<Provided>): Provided {
+    const { name } = feature
+    if (this.#services.has(name)) return this.#services.get(name) as Provided
+    if (this.#role !== undefined && !runsIn(feature, this.#role))
+      throw new CodedError('E_NOT_IN_ROLE', `a ${this.#role} node does not run ${name}`, {
+        hint: `ask a node whose role is ${feature.roles?.join(' or ')}`,
+      })
+    throw new RangeError(`the feature ${name} provides no service, or it comes later in node/features.ts`)
+  }
+
+  async #start<Context extends EarlyContext>(
+    feature: Feature,
+    load: (() => Promise<{ create: CreateFeature<Context> }>) | undefined,
+    node: Context,
+  ): Promise<void> {
+    const { name } = feature
+    this.#role = node.membership.self.role
+    if (load === undefined || !runsIn(feature, this.#role)) return
+    const running = await this.#life.create(name, async () => {
+      const created = await (await load()).create(node, Reflect.get(node.config, name))
+      checkDeclared(feature, created, node.membership.meshId)
+      return created
+    })
+    if (running.provides !== undefined) this.#services.set(name, running.provides)
+    if (running.onRewind !== undefined)
+      await this.#life.start(`${name} rewind`, () => createRewindNotice(name, running, node))
+    let tasks: ScheduledTasks | undefined
+    await this.#life.start(name, () => ({
+      name,
+      start: async () => {
+        await running.start?.()
+        for (const spec of running.gossip ?? []) this.#topics.set(spec.topic, spec)
+        tasks = node.scheduler.schedule(running.tasks ?? [])
+      },
+      stop: async () => {
+        for (const { topic } of running.gossip ?? []) this.#topics.delete(topic)
+        await tasks?.stop()
+        await running.stop?.()
+      },
+    }))
+    this.running.push(running)
+  }
+}
+
+function runsIn({ roles }: Feature, role: Role): boolean {
+  return roles?.includes(role) ?? true
+}
+
+/** A handler for a topic that is not declared would never be called, so the node refuses to start with one. */
+function checkDeclared(feature: Feature, { gossip = [], answers = {} }: RunningFeature<unknown>, meshId: string): void {
+  const declared = [...(feature.gossip?.(meshId) ?? []), ...Object.keys(feature.queries ?? {})]
+  const handled = [...gossip.map(({ topic }) => topic), ...Object.keys(answers)]
+  const missing = handled.find((topic) => !declared.includes(topic))
+  if (missing !== undefined) throw new RangeError(`the topic ${missing} is not declared in its feature.ts`)
+}

@@ -1,0 +1,35 @@
+import type { PeerId } from '@libp2p/interface'
+
+/** A value in a peer's answer. It may be missing or have any type; every method then returns `-`. */
+export interface PeerValue {
+  at(...path: string[]): PeerValue
+  /** A string or a number, made safe for a terminal. */
+  text(): string
+  number(digits: number): string
+  exponential(digits: number): string
+  flag(yes: string, no: string): string
+  list(): PeerValue[]
+}
+
+/** A column of the table that `kairos query` prints. The last column may have the width 0. */
+export type QueryColumn = readonly [title: string, width: number, show: (row: PeerValue) => string]
+
+/** A topic of `kairos query`. Its name has up to 32 lower-case letters and hyphens. */
+export interface QueryDeclaration {
+  /** The parameters of `kairos query` that apply to the topic. */
+  params?: readonly ('cid' | 'history' | 'limit' | 'after' | 'from')[]
+  columns: readonly QueryColumn[]
+}
+
+export interface Asker {
+  /** Undefined when the question comes from this node's own API. */
+  peer?: PeerId
+  /** Aborts when nobody reads the answer any more. */
+  signal: AbortSignal
+}
+
+/** Yields JSON rows of at most 64 KiB each. Any member may ask, so `params` must be checked and bounded. */
+export type QueryAnswer = (
+  params: Readonly<Record<string, string | number | boolean | null | undefined>>,
+  asker: Asker,
+) => AsyncIterable<unknown>

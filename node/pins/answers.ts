@@ -1,0 +1,14 @@
+import { CodedError } from '../../protocols/shared/errors.ts'
+import type { NodeContext } from '../host/node-context.ts'
+import type { QueryAnswer } from '../host/query-topic.ts'
+import { isOfCell } from '../membership/of-cell.ts'
+import { localStatuses } from './status.ts'
+
+/** Answers `kairos query pins`, but only within the node's own cell. */
+export function answerPins({ operations, membership }: Pick<NodeContext, 'operations' | 'membership'>): QueryAnswer {
+  return (params, { peer, signal }) => {
+    if (peer !== undefined && !isOfCell(membership, peer, ['light', 'full']))
+      throw new CodedError('E_PINS_STRANGER', 'this node shows its pins to light and full members of its own cell only')
+    return localStatuses(operations.pins, params, signal)
+  }
+}

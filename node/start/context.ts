@@ -1,0 +1,39 @@
+import { coherence } from '../coherence/feature.ts'
+import type { EarlyContext, Parts } from '../host/node-context.ts'
+import type { Agreeing } from './consensus.ts'
+import type { Runtime } from './runtime.ts'
+
+/** Released nodes wrote these stores without the prefix of features. */
+const UNPREFIXED_STORES = ['phase']
+
+/** What a feature can use once the network, the cell and the chain run. */
+export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext {
+  const { config, paths, events, log, metrics, scheduler, fatal } = runtime
+  const { clock, membership, privateKey, network, refusals, judge, cell, chain, database } = services
+  return {
+    config,
+    paths,
+    clock,
+    scheduler,
+    membership,
+    privateKey,
+    network,
+    refusals,
+    cell,
+    cellState: cell?.state,
+    mesh: chain,
+    events,
+    log,
+    metrics,
+    use: (feature) => runtime.features.use(feature),
+    store: (name) => database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
+    judge,
+    fatal,
+    stop: () => void runtime.stop(),
+  }
+}
+
+/** Adds content and pins, and the service of coherence, which many features read. */
+export function partsOf(early: EarlyContext, stored: Pick<Parts, 'content' | 'pins'>): Parts {
+  return { ...early, ...early.use(coherence), ...stored }
+}
