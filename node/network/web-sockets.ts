@@ -30,6 +30,8 @@ export function boundedWebSockets(options: WebSocketOptions): (components: WebSo
   }
 }
 
+type Upgraded = (webSocket: EventEmitter, request: IncomingMessage) => void
+
 /** What libp2p's own listener has, though its types do not say so. */
 interface Inner {
   server: Server
@@ -37,7 +39,7 @@ interface Inner {
   wsServer: {
     options: { maxPayload: number }
     on(event: 'headers', listener: (headers: string[], request: IncomingMessage) => void): void
-    on(event: 'connection', listener: (socket: EventEmitter) => void): void
+    handleUpgrade(request: IncomingMessage, socket: Socket, head: Buffer, done: Upgraded): void
   }
 }
 
@@ -64,6 +66,13 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
   // Written when a request is taken for a WebSocket.
   wsServer.on('headers', (_, { socket }) => settle.get(socket)?.())
   // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
-  wsServer.on('connection', (socket) => socket.on('error', () => undefined))
+  const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
+  wsServer.handleUpgrade = (request, socket, head, done) =>
+    handleUpgrade(request, socket, head, (webSocket) =>
+      done(
+        webSocket.on('error', () => undefined),
+        request,
+      ),
+    )
   return listener
 }
