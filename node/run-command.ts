@@ -3,6 +3,7 @@ import { CodedError } from '../protocols/shared/errors.ts'
 import { OTHER_NAMES, VERBS } from './features.ts'
 import { EXIT } from './host/error-kinds.ts'
 import { usageError, report } from './cli/failure.ts'
+import { useOverview } from './cli/help.ts'
 import { createIo, type Io, type Streams } from './cli/io.ts'
 import { createProgram, globalFlags } from './cli/program.ts'
 import { inTypedWords, verbIn } from './cli/typed-words.ts'
@@ -24,6 +25,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     words = createProgram(streams.stdout).parseOptions(args).operands
     const isHelp = words[0] === 'help'
     if (isHelp) words.shift()
+    if (!args.includes('--all')) useOverview(program)
     await registerVerbs(program, io, words[0])
     program.hook('preAction', () => limitTime(io, timeout))
     await program.parseAsync(isHelp ? helpOf(program, words) : args, { from: 'user' })
@@ -75,7 +77,7 @@ function limitTime(io: Io, controller: AbortController): void {
 }
 
 function tooLate(seconds: number): CodedError {
-  const hint = 'give it longer with --timeout; `kairos status` tells whether the node is well'
+  const hint = 'allow more time with --timeout; `kairos status` shows whether the node is healthy'
   return new CodedError('E_TIMEOUT', `not done within ${seconds} s`, { hint })
 }
 

@@ -40,7 +40,7 @@ async function adopt(node: PlacedNode, member: PlacedNode, { signal }: PrepareOp
   const { genesis } = resolvePaths({ path: member.path })
   await kairos(node.path, ['init', '--genesis', genesis], signal).catch((error: unknown) => {
     say(`${node.name} stays out: ${messageOf(error)}`)
-    say('  its volume was lost or is new; put a backup back, or begin anew: docker-compose down --volumes')
+    say('  its volume was lost or is new; restore a backup, or start over: docker-compose down --volumes')
   })
 }
 

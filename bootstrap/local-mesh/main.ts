@@ -35,14 +35,14 @@ interface Options {
 }
 
 const program = new Command('npm start --')
-  .description('Nine processes of four operators on this machine, on a real recording.')
-  .option('--once', 'start, wait until ready, print, stop', false)
-  .option('--json', 'with --once: one JSON document on stdout', false)
+  .description('Run a local mesh of nine nodes and four operators on a real recording.')
+  .option('--once', 'start the mesh, wait until it is ready, print its state and stop', false)
+  .option('--json', 'with --once, print one JSON document', false)
   .option('--fresh', 'remove the directories of an earlier run first', false)
-  .option('--path <dir>', 'where the nine directories are', join('.kairos', 'local-mesh'))
-  .option('--speed <days>', 'days of the recording per second', positive, 30)
-  .option('--for <duration>', 'stop by itself after this long (90s, 5m)', seconds)
-  .option('--timeout <duration>', 'give up when not ready by then (90s, 5m)', seconds, 300)
+  .option('--path <dir>', 'the directory that holds the nine nodes', join('.kairos', 'local-mesh'))
+  .option('--speed <days>', 'playback speed, in days of the recording per second', positive, 30)
+  .option('--for <duration>', 'stop after this long (90s, 5m)', seconds)
+  .option('--timeout <duration>', 'give up if the mesh is not ready after this long (90s, 5m)', seconds, 300)
 
 /** A number alone is seconds. */
 function seconds(text: string): number {
@@ -91,7 +91,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
     if (isReady || !deadline.aborted) throw error
     await mesh.refresh()
     say(`not ready after ${options.timeout} s: ${mesh.unready().join('; ')}`)
-    say('  a slow or busy machine needs longer: npm start -- --timeout SECONDS; --fresh begins anew')
+    say('  on a slow or busy machine, allow more time with npm start -- --timeout SECONDS; --fresh starts over')
     return EXIT.unhealthy
   } finally {
     await mesh.stop()

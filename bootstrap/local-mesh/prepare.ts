@@ -76,7 +76,7 @@ export async function prepare(nodes: PlacedNode[], options: PrepareOptions): Pro
         'E_LOCAL_MESH',
         `${missing.name} is no member of the local mesh, whose other nodes hold data`,
         {
-          hint: `put ${missing.path} back, or remove all and begin anew: npm start -- --fresh`,
+          hint: `restore ${missing.path}, or delete everything and start over: npm start -- --fresh`,
         },
       )
     await removeOld(options.root, nodes)

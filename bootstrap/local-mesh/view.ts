@@ -22,8 +22,8 @@ const HEAD = [
 
 /** What the words of the table mean. */
 export const LEGEND = [
-  'COLLAPSED: the signal has kept to its rhythm. open: not yet, or no longer.',
-  'ALARM: how likely noise alone looks so. Who dissents has another rhythm.',
+  'COLLAPSED: the signal follows its rhythm. open: not yet, or no longer.',
+  'ALARM: the chance that this is noise. A dissenter is out of phase.',
 ]
 
 /** One row a node, then the mesh's own value, who leads the cells, and the chain; no line is over 80 columns. */

@@ -5,7 +5,7 @@ import { examples, type Register } from '../cli/program.ts'
 const load = () => Promise.all([import('../configuration.ts'), import('../config/paths.ts'), import('yaml')] as const)
 
 export const register: Register = (program, io) => {
-  const config = program.command('config').description('the configuration file of this node')
+  const config = program.command('config').description('show and change the configuration of this node')
   examples(config, 'kairos config show', 'kairos config get api.port')
   registerShow(config, io)
   registerGet(config, io)
@@ -16,8 +16,8 @@ export const register: Register = (program, io) => {
 function registerShow(config: Command, io: Io): void {
   const command = config
     .command('show')
-    .description('every key with the value in effect, secrets hidden')
-    .option('--sources', 'where each value is from: variable, file or default')
+    .description('list every key with its effective value; secrets are hidden')
+    .option('--sources', 'show where each value comes from: variable, file or default')
     .action(async ({ sources: wanted }: { sources?: true }) => {
       const [{ loadConfig }, { resolvePaths }, yaml] = await load()
       const { redact } = await import('../http/redact.ts')
@@ -32,7 +32,7 @@ function registerShow(config: Command, io: Io): void {
 function registerGet(config: Command, io: Io): void {
   const command = config
     .command('get <key>')
-    .description('the value in effect of one key or section')
+    .description('print the effective value of a key or section')
     .action(async (key: string) => {
       const [{ getKey, loadConfig }, { resolvePaths }, yaml] = await load()
       const path = resolvePaths({ path: io.flags.path, env: io.env }).config
@@ -45,7 +45,7 @@ function registerGet(config: Command, io: Io): void {
 function registerSet(config: Command, io: Io): void {
   const command = config
     .command('set <key> <value>')
-    .description('change one key in the file; comments stay')
+    .description('change one key in the file, keeping its comments')
     // A value may begin with a dash: a negative number, a list.
     .allowUnknownOption()
     .action(async (key: string, value: string) => {
@@ -67,7 +67,7 @@ function registerSet(config: Command, io: Io): void {
 function registerValidate(config: Command, io: Io): void {
   const command = config
     .command('validate [file]')
-    .description('check the file, or another one; exit code 3 when it is not valid')
+    .description('validate the configuration file, or another file; exit code 3 if it is invalid')
     .action(async (file?: string) => {
       const [{ loadConfig }, { resolvePaths }] = await load()
       const { checkConfig } = await import('../coherence/check-config.ts')

@@ -5,7 +5,7 @@ import { examples, type Register } from '../cli/program.ts'
 import { list } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const key = program.command('key').description('the key that this node is')
+  const key = program.command('key').description('manage the private key of this node')
   examples(key, 'kairos key show')
   registerShow(key, io)
   registerExport(key, io)
@@ -33,8 +33,8 @@ function registerShow(key: Command, io: Io): void {
 function registerExport(key: Command, io: Io): void {
   const command = key
     .command('export')
-    .description('the secret key itself, for a backup: whoever reads it is this node')
-    .option('-o, --output <file>', 'write a new file (0600) in place of stdout')
+    .description('export the private key for a backup; anyone who has it can act as this node')
+    .option('-o, --output <file>', 'write to a new file (mode 0600) instead of stdout')
     .action(async ({ output = STDOUT }: { output?: string }) => {
       const { formatNodeKey } = await import('../storage/key-file.ts')
       const text = formatNodeKey((await ownKey(io)).key)

@@ -9,7 +9,7 @@ import { LOG_LEVELS, type LogLevel } from '../config/sections-source.ts'
 type Line = Record<string, unknown>
 
 export const register: Register = (program, io) => {
-  const log = program.command('log').description('the log of the running node')
+  const log = program.command('log').description('read the log of the running node, or set its level')
   examples(log, 'kairos log tail --no-follow', 'kairos log level debug kairos:network')
   registerTail(log, io)
   registerLevel(log, io)
@@ -18,8 +18,8 @@ export const register: Register = (program, io) => {
 function registerTail(log: Command, io: Io): void {
   const command = log
     .command('tail')
-    .description('the last lines, then each new one until Ctrl-C')
-    .option('--no-follow', 'only the last lines')
+    .description('print the last lines, then follow the log until Ctrl-C')
+    .option('--no-follow', 'print the last lines and exit')
     .action(async ({ follow }: { follow: boolean }) => {
       const client = createClient(io)
       const lines = follow ? client.rows(tailLog) : (await client.ask(showLog)).lines
@@ -33,7 +33,7 @@ function registerLevel(log: Command, io: Io): void {
     .command('level')
     .description('set the lowest level that is logged, until the node stops')
     .addArgument(new Argument('<level>', 'lowest level').choices(LOG_LEVELS))
-    .argument('[component]', 'such as kairos:network; all unless told')
+    .argument('[component]', 'a component such as kairos:network; all components by default')
     .action(async (level: LogLevel, component?: string) => {
       const document = await createClient(io).ask(setLogLevel, { level, component })
       await io.document(document, () => table(['COMPONENT', 'LEVEL'], Object.entries(document.levels)))

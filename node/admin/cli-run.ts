@@ -13,8 +13,8 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 export const register: Register = (program, io) => {
   const command = program
     .command('run')
-    .description('run the node until Ctrl-C or SIGTERM; a second signal ends it at once')
-    .option('--insecure-listen', 'let the API listen to other machines without TLS (api.insecure_listen)')
+    .description('run the node until Ctrl-C or SIGTERM; a second signal stops it immediately')
+    .option('--insecure-listen', 'let the API accept connections from other machines without TLS (api.insecure_listen)')
     .option('--log-level <level>', 'lowest level that is logged (logging.level)')
     .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
       const stopAsked = stopRequest(io.env)

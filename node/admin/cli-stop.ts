@@ -6,7 +6,7 @@ import { examples, type Register } from '../cli/program.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('stop')
-    .description('ask the running node to stop, and wait until it has')
+    .description('stop the running node and wait until it has exited')
     .action(async () => {
       const client = createClient(io)
       await client.ask(stopNode)

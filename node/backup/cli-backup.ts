@@ -10,9 +10,9 @@ export const register: Register = (program, io) => {
     .command('backup')
     .description('write the agreed state, the chain and the journal of a running node to one file')
     .option('-o, --output <file>', 'the new file, or - for standard output')
-    .option('--secrets', 'include the key of the node, which a restore needs to continue the same mesh')
+    .option('--secrets', 'include the node’s key, which a restore needs to continue the same mesh')
     .option('--content', 'include the content of all pins')
-    .option('--stale', 'take the state of this node without asking a quorum')
+    .option('--stale', 'use this node’s own copy of the state, without a quorum')
     .action(async ({ output, ...flags }: BackupFlags & { output?: string }) => {
       if (output === undefined)
         throw new CodedError('E_USAGE', 'the backup needs a file to go to', { hint: 'kairos backup -o FILE' })
@@ -25,7 +25,7 @@ export const register: Register = (program, io) => {
 function registerVerify(backup: Command, io: Io): void {
   const command = backup
     .command('verify')
-    .description('check that a backup is whole and show what it holds; no node is needed')
+    .description('verify a backup and show what it contains; no node is needed')
     .argument('<file>', 'the backup, or - for standard input')
     .action(async (file: string) => {
       const { chunksOfFile, verifyBackup } = await import('./verify.ts')

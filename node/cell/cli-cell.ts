@@ -9,12 +9,12 @@ import { showCell, takeSnapshot, transferLeadership } from './routes.ts'
 import { cellText } from './text.ts'
 
 export const register: Register = (program, io) => {
-  const cell = program.command('cell').description('the cell: what the full nodes of one operator agree on')
+  const cell = program.command('cell').description('manage the cell, the Raft cluster of one operator’s full nodes')
   examples(cell, 'kairos cell status')
   routeVerb(cell, io, showCell, {
     name: 'status',
     isDefault: true,
-    description: 'the cell as this node sees it; exit code 5 without a leader or with a problem',
+    description: 'show the cell as this node sees it; exit code 5 if it has no leader or has a problem',
     examples: ['kairos cell status', 'kairos cell status --json'],
     text: cellText,
     exitCode: ({ leader, problem }) => (leader !== null && problem === null ? EXIT.ok : EXIT.unhealthy),
@@ -22,13 +22,13 @@ export const register: Register = (program, io) => {
   routeVerb(cell, io, transferLeadership, {
     name: 'transfer',
     arguments: ['peer'],
-    description: 'hand leadership over, to the fittest member unless told; peer id or name',
+    description: 'transfer leadership to a member (peer id or name), by default the most suitable one',
     examples: ['kairos cell transfer', 'kairos cell transfer alpha-2'],
     text: ({ name }) => printable(`${name} leads`),
   })
   routeVerb(cell, io, takeSnapshot, {
     name: 'snapshot',
-    description: 'take a snapshot of the agreed state now, so that the log can be cut',
+    description: 'take a snapshot of the agreed state now, so that the log can be compacted',
     examples: ['kairos cell snapshot'],
     text: ({ root, index }) => `${root} at ${index}`,
   })
@@ -39,10 +39,10 @@ export const register: Register = (program, io) => {
 function registerRecovery(cell: Command, io: Io): void {
   const recover = cell
     .command('recover')
-    .description('make this stopped node the only voter of a cell that has lost its majority for good')
+    .description('make this stopped node the only voter of a cell that has permanently lost its quorum')
     .option('-y, --yes', 'do not ask')
     .option('--dry-run', 'show what would be kept and what may be lost, and change nothing')
-    .option('--rm <peers>', 'also revoke these lost or stolen nodes; peer ids or names, between commas', listArgument)
+    .option('--rm <peers>', 'also revoke these lost or stolen nodes (comma-separated peer ids or names)', listArgument)
     .action(async (flags: RecoverFlags) => (await import('./recover.ts')).recoverCell(io, flags))
   examples(recover, 'kairos cell recover --dry-run', 'kairos cell recover --yes --rm alpha-2,alpha-3')
   const rejoin = cell

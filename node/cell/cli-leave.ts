@@ -16,10 +16,10 @@ interface Flags {
 
 export const register: Register = (program, io) => {
   const command = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
-    .description('have its pins moved to other members, hand leadership and vote over to them, and stop the node')
+    .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
     .option('-y, --yes', 'do not ask')
-    .option('--no-drain', 'at once: its copies are lost, and replaced only where others have the content')
-    .option('--drain-timeout <duration>', 'give up after this long without a copy that moves (10m)', limitArgument)
+    .option('--no-drain', 'leave immediately; copies on this node are replaced only if other nodes have the content')
+    .option('--drain-timeout <duration>', 'give up if no copy has moved for this long (10m)', limitArgument)
     .action((flags: Flags) => leave(io, flags))
   examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain')
 }
@@ -36,7 +36,10 @@ async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void>
       if ('left' in row) document = row
       else if (isTold) line.show(() => `${copies(row.copiesLeft)} left`)
       else {
-        if (!io.flags.json) io.note(`moving ${copies(row.copiesLeft)} to other members first; Ctrl-C stays`)
+        if (!io.flags.json)
+          io.note(
+            `moving ${copies(row.copiesLeft)} to other members first; Ctrl-C cancels, and the node stays a member`,
+          )
         isTold = true
       }
     }

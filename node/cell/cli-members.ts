@@ -11,12 +11,12 @@ import { drainText, grantText, membersText, removalText } from './text.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const members = program.command('members').description('the members of this node’s cell')
+  const members = program.command('members').description('list and manage the members of this node’s cell')
   examples(members, 'kairos members', 'kairos members ls --stale --json')
   routeVerb(members, io, listMembers, {
     name: 'ls',
     isDefault: true,
-    description: 'list them, as a majority agrees now; exit code 5 when there is no quorum',
+    description: 'list the members; exit code 5 if there is no quorum',
     examples: ['kairos members ls', 'kairos members ls --stale'],
     isTable: true,
     text: ({ members }, width) => membersText(members, width),
@@ -24,7 +24,7 @@ export const register: Register = (program, io) => {
   routeVerb(members, io, removeMember, {
     name: 'rm',
     arguments: ['peer'],
-    description: 'take a member’s vote and revoke its certificate, for good; peer id or name',
+    description: 'remove a member (peer id or name) and permanently revoke its certificate',
     examples: [`kairos members rm ${PEER}`, 'kairos members rm alpha-2 --reason "disk stolen"'],
     text: removalText,
   })
@@ -39,14 +39,14 @@ export const register: Register = (program, io) => {
   routeVerb(members, io, drainMember, {
     name: 'drain',
     arguments: ['peer'],
-    description: 'give a member no more copies and move those that it has elsewhere; peer id or name',
+    description: 'move all copies off a member (peer id or name) and allocate no new ones to it',
     examples: ['kairos members drain alpha-2'],
     text: drainText,
   })
   routeVerb(members, io, undrainMember, {
     name: 'undrain',
     arguments: ['peer'],
-    description: 'take draining back; peer id or name',
+    description: 'stop draining a member (peer id or name)',
     examples: ['kairos members undrain alpha-2'],
     text: drainText,
   })
@@ -54,7 +54,7 @@ export const register: Register = (program, io) => {
 
 function registerLabel(members: Command, io: Io): void {
   const command = spelled(members.command('label <peer> <label>'), { key: '<label>', value: '<label>' })
-    .description('set a label of a member (KEY=VALUE) or drop it (KEY=); peer id or name')
+    .description('set (KEY=VALUE) or remove (KEY=) a label of a member (peer id or name)')
     .action(async (peer: string, label: string) => {
       const document = await createClient(io).ask(labelMember, { peer, ...labelOf(label) })
       const { key, value, name } = document

@@ -19,7 +19,7 @@ const MOST_LISTED = 1000
 const LEAST_OF_CID = /^[a-z][a-z2-7]{9,}$/i
 
 export const register: Register = (program, io) => {
-  const epoch = program.command('epoch').description('the chain: epochs that the validators of the mesh have signed')
+  const epoch = program.command('epoch').description('list, export and verify epochs, the signed blocks of the chain')
   examples(epoch, 'kairos epoch ls')
   registerLs(epoch, io)
   registerShow(epoch, io)
@@ -31,7 +31,7 @@ function registerLs(epoch: Command, io: Io): void {
   const command = longFlag(defaultVerb(epoch, 'ls'), io)
     .description('list final epochs, the newest first')
     .option('--from <height>', 'from there upward', countArgument(1))
-    .option('--limit <n>', 'how many, at most 1000', countArgument(1, 1000), 20)
+    .option('--limit <n>', 'how many to list, at most 1000', countArgument(1, 1000), 20)
     .action(async (flags: { from?: number; limit: number }) => {
       const shown: EpochRow[] = []
       for await (const row of createClient(io).rows(listEpochs, flags)) {
@@ -48,8 +48,8 @@ function registerLs(epoch: Command, io: Io): void {
 function registerShow(epoch: Command, io: Io): void {
   const command = epoch
     .command('show')
-    .argument('[height]', 'its height, latest, or how its CID begins', epochArgument)
-    .description('one epoch: T_global, the reports that it comes from, and who signed; the newest unless told')
+    .argument('[height]', 'a height, latest, or a CID prefix', epochArgument)
+    .description('show an epoch (the latest by default) with its T_global, reports and signers')
     .action(async (epoch?: number | string) => {
       const client = createClient(io)
       const document = await client.ask(showEpoch, { height: await heightOf(client, epoch) })
@@ -61,10 +61,10 @@ function registerShow(epoch: Command, io: Io): void {
 function registerExport(epoch: Command, io: Io): void {
   const command = epoch
     .command('export')
-    .argument('<height>', 'its height, latest, or how its CID begins', epochArgument)
-    .description('an epoch as a file that a stranger can verify, with all that this needs')
-    .option('--from <height>', 'begin the way at this epoch, for who has a checkpoint of it', countArgument(1))
-    .option('-o, --output <file>', 'where; stdout unless told, when that is no terminal')
+    .argument('<height>', 'a height, latest, or a CID prefix', epochArgument)
+    .description('export an epoch with everything that a third party needs to verify it')
+    .option('--from <height>', 'start the proof at this epoch, for a verifier who has its checkpoint', countArgument(1))
+    .option('-o, --output <file>', 'the output file; stdout by default, unless that is a terminal')
     .action(async (epoch: number | string, { from, output = STDOUT }: { from?: number; output?: string }) => {
       const client = createClient(io)
       const height = (await heightOf(client, epoch)) ?? 'latest'
@@ -104,10 +104,10 @@ const MESH = 'bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 function registerVerify(epoch: Command, io: Io): void {
   const command = epoch
     .command('verify <file>')
-    .description('whether an exported epoch is what it says, by its signatures alone; no node need run')
+    .description('verify the signatures of an exported epoch; no node is needed')
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
-    const verified = verifyEpochFile(await readBounded(file, 'name what `kairos epoch export` wrote'), {
+    const verified = verifyEpochFile(await readBounded(file, 'give a file that `kairos epoch export` wrote'), {
       ...(await trustOf(io, flags)),
       now: Date.now(),
     })
@@ -123,8 +123,8 @@ function registerVerify(epoch: Command, io: Io): void {
 
 export function trustFlags(command: Command): Command {
   return command
-    .option('--genesis <file>', 'the genesis of the mesh, or its mesh id; that of the node here unless told')
-    .option('--checkpoint <height:cid>', 'a recent epoch that somebody you trust vouches for; trust begins there')
+    .option('--genesis <file>', 'the genesis file or id of the mesh; by default that of the local node')
+    .option('--checkpoint <height:cid>', 'a recent epoch from a source that you trust; verification starts there')
 }
 
 /** What the flags name; by default the mesh of the node that is set up here. */

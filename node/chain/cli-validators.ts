@@ -12,19 +12,19 @@ import { parseDuration } from '../config/units.ts'
 export const register: Register = (program, io) => {
   const validators = program
     .command('validators')
-    .description('who decides the epochs of the mesh, and by which policy; changes are voted on')
+    .description('show the validators and the policy of the chain, and vote on changes')
   examples(validators, 'kairos validators')
   routeVerb(validators, io, showValidators, {
     name: 'ls',
     isDefault: true,
-    description: 'operators, their weight and nodes, and the policy',
+    description: 'list the operators with their weights and nodes, and the policy',
     examples: ['kairos validators ls', 'kairos validators ls --json'],
     isTable: true,
     text: validatorsText,
   })
   routeVerb(validators, io, listMotions, {
     name: 'motions',
-    description: 'changes that are voted on, or carried and not in effect yet',
+    description: 'list the motions that are open, or have passed and are not in effect yet',
     examples: ['kairos validators motions'],
     isTable: true,
     text: ({ motions }, width) => motionsText(motions, width),
@@ -36,7 +36,7 @@ export const register: Register = (program, io) => {
 function registerVote(validators: Command, io: Io): void {
   const command = validators
     .command('vote')
-    .argument('<motion>', 'its id, or how that begins', motionArgument)
+    .argument('<motion>', 'the motion’s id, or a prefix of it', motionArgument)
     .description('vote for a motion with the power of this validator')
     .option('--no', 'against it')
     .action(async (motion: string, flags: { no?: true }) => {
@@ -70,7 +70,9 @@ interface OperatorFlags extends When {
 
 /** What validators may move to change: more than two thirds of the power carry it. */
 function registerMove(validators: Command, io: Io): void {
-  const move = validators.command('move').description('move a change of the operators or the policy, and vote for it')
+  const move = validators
+    .command('move')
+    .description('propose a change to the operators or the policy, and vote for it')
   examples(move, 'kairos validators move remove-operator delta')
   registerOperator(move, io)
   registerRemove(move, io)
@@ -82,12 +84,12 @@ function registerOperator(move: Command, io: Io): void {
   const command = whenFlags(
     move
       .command('operator')
-      .description('a new operator with its first nodes, or another weight or name for one that there is')
+      .description('add an operator with its first nodes, or change the weight or name of an existing one')
       .requiredOption('--name <name>', 'for people')
       .requiredOption('--cell <cell>', 'its cell')
       .requiredOption(
         '--weight <n>',
-        'whole, from 1 on; of four operators or more none may have a third',
+        'a positive integer; with four or more operators, each must have less than a third of the total',
         countArgument(1, 2 ** 33 - 1),
       )
       .option('--member <peers...>', 'peer ids of its first full nodes, or names where they are known'),
@@ -99,7 +101,7 @@ function registerOperator(move: Command, io: Io): void {
 
 function registerRemove(move: Command, io: Io): void {
   const command = whenFlags(
-    move.command('remove-operator <cell>').description('an operator goes, with its vote and its weight'),
+    move.command('remove-operator <cell>').description('remove an operator, with its vote and its weight'),
   ).action((cell: string, when: When) => send(io, { type: 'operator-remove', cell }, when))
   examples(command, 'kairos validators move remove-operator delta --effective-at 90000')
 }
@@ -124,7 +126,7 @@ function registerPolicy(move: Command, io: Io): void {
   const command = whenFlags(
     move
       .command('policy <key=value...>')
-      .description(`another policy: ${Object.keys(POLICY).join(', ')}; times such as 500ms, 2s or 21d`),
+      .description(`change the policy: ${Object.keys(POLICY).join(', ')}; times are written like 500ms, 2s or 21d`),
   ).action((given: string[], when: When) =>
     send(io, { type: 'policy-set', policy: Object.assign({}, ...given.map(policyArgument)) as Partial<Policy> }, when),
   )
@@ -139,10 +141,10 @@ function whenFlags(command: Command): Command {
   return command
     .option(
       '--effective-at <height>',
-      'the epoch from which it is to hold; as soon as it may unless told',
+      'the epoch at which the change takes effect; by default the earliest possible',
       countArgument(1),
     )
-    .option('--expires-in <epochs>', 'lapses when it is not carried by then', countArgument(1, 1_000_000))
+    .option('--expires-in <epochs>', 'the motion expires if it has not passed by then', countArgument(1, 1_000_000))
 }
 
 async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {

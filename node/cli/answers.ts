@@ -28,7 +28,7 @@ export async function refusalOf(response: IncomingMessage): Promise<CodedError> 
     })
   if (statusCode === 502 || statusCode === 504)
     return new CodedError('E_NODE_UNREACHABLE', `the node does not answer the proxy in front of it (${statusCode})`, {
-      hint: 'see whether the node runs, and whether the proxy waits long enough for it',
+      hint: 'check that the node is running and that the proxy’s timeout is long enough',
     })
   return new CodedError('E_NOT_A_NODE', `the API answered ${statusCode} without a document`, { hint: CHECK_API })
 }
@@ -66,7 +66,7 @@ export async function* rowsOf<T>(response: IncomingMessage): AsyncIterable<T> {
   if (rest !== '') throw cutShort(undefined)
 }
 
-const CHECK_API = 'check --api: something else may listen there'
+const CHECK_API = 'check --api: another program may be listening there'
 
 function parsed<T>(text: string): T {
   try {
@@ -99,7 +99,7 @@ function isLastError(row: unknown): row is ErrorBody {
 function cutShort(cause: unknown): CodedError {
   const why = cause === undefined ? 'connection closed' : messageOf(cause)
   return new CodedError('E_NODE_UNREACHABLE', `the node broke off in the middle of its answer (${why})`, {
-    hint: 'its log says more: `kairos log tail`',
+    hint: 'see its log for details: `kairos log tail`',
     cause,
   })
 }

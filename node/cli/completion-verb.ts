@@ -5,7 +5,7 @@ import { examples, type Register } from './program.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('completion')
-    .description('a script that completes verbs and flags in a shell')
+    .description('print a shell completion script')
     .addArgument(new Argument('<shell>', 'which').choices(SHELLS))
     .action((shell: Shell) => io.write(completionScript(program, shell)))
   examples(command, 'kairos completion bash', 'kairos completion zsh', 'kairos completion fish')

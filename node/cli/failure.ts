@@ -41,12 +41,12 @@ export function report(io: Io, given: unknown): number {
 
 const FILE_HINTS: Readonly<Record<string, string>> = {
   ENOENT: 'check the spelling of the path',
-  ENOTDIR: 'check the path: a part of it is no directory',
+  ENOTDIR: 'check the path: a part of it is not a directory',
   EISDIR: 'name a file: this is a directory',
-  EACCES: 'let this user have it, or name another place',
-  EPERM: 'let this user have it, or name another place',
-  EROFS: 'name a place that can be written',
-  ENOSPC: 'free some space, or name another place',
+  EACCES: 'give this user permission, or choose another path',
+  EPERM: 'give this user permission, or choose another path',
+  EROFS: 'choose a writable path',
+  ENOSPC: 'free some space, or choose another path',
 }
 
 /** What the system says of a path that the user gave: `ENOENT: no such file or directory, open '/x'` is no sentence. */

@@ -1,15 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 import { version } from '../host/version.ts'
+import { fullHelp } from './help.ts'
 import type { GlobalFlags, Io, Streams } from './io.ts'
 import { parseDuration, parseSize } from '../config/units.ts'
 
 /** A verb's file exports this; it may load its own parts. */
 export type Register = (program: Command, io: Io) => void | Promise<void>
-
-const EXIT_CODES = Object.entries(EXIT).map(
-  ([name, code]) => `  ${String(code).padEnd(4)}${EXIT_MEANINGS[name as keyof typeof EXIT]}\n`,
-)
 
 /**
  * The program without its verbs: global flags, help, and errors that are thrown, never printed.
@@ -18,20 +14,22 @@ const EXIT_CODES = Object.entries(EXIT).map(
  */
 export function createProgram(stdout: Streams['stdout'] = process.stdout): Command {
   const program = new Command('kairos')
-    .description('A node of a Kairos mesh: a common clock and coherence, a common memory, a common chain.')
-    .addOption(switchOf('--json', 'print documents as JSON, streams as NDJSON', 'KAIROS_JSON'))
-    .addOption(new Option('--api <url>', 'the running node’s API; by default the one of --path').env('KAIROS_API'))
-    .addOption(new Option('--token <token>', 'its bearer token; by default the one of --path').env('KAIROS_TOKEN'))
-    .addOption(new Option('--path <dir>', 'directory of the node; by default the XDG places').env('KAIROS_PATH'))
+    .description('Run and manage a node of a Kairos mesh.')
+    .addOption(switchOf('--json', 'print JSON (NDJSON for streams)', 'KAIROS_JSON'))
+    .addOption(new Option('--api <url>', 'URL of the node’s API; by default read from --path').env('KAIROS_API'))
+    .addOption(
+      new Option('--token <token>', 'bearer token for the API; by default read from --path').env('KAIROS_TOKEN'),
+    )
+    .addOption(new Option('--path <dir>', 'the node’s directory; by default the XDG directories').env('KAIROS_PATH'))
     .addOption(
       new Option('--timeout <duration>', 'give up after this long (30s, 5m)')
         .env('KAIROS_TIMEOUT')
         .argParser(limitArgument),
     )
-    .addOption(switchOf('-q, --quiet', 'only data, no notes', 'KAIROS_QUIET'))
+    .addOption(switchOf('-q, --quiet', 'print only data, without notes', 'KAIROS_QUIET'))
     .addOption(switchOf('--no-progress', 'no progress bar', 'KAIROS_NO_PROGRESS'))
-    .addOption(switchOf('--debug', 'show the stack of an error', 'KAIROS_DEBUG'))
-    .configureHelp({ showGlobalOptions: true })
+    .addOption(switchOf('--debug', 'show stack traces of errors', 'KAIROS_DEBUG'))
+    .configureHelp({ showGlobalOptions: true, formatHelp: fullHelp })
     .configureOutput({
       writeOut: (text) => void stdout.write(text),
       writeErr: () => {},
@@ -40,7 +38,6 @@ export function createProgram(stdout: Streams['stdout'] = process.stdout): Comma
     })
     .version(`kairos ${version().version}`, '--version', 'print the version')
     .helpCommand('help [verb...]', 'explain a verb, with examples')
-    .addHelpText('after', `\nExit codes:\n${EXIT_CODES.join('')}`)
     .exitOverride()
   // As Kubo and IPFS Cluster have it.
   const encoding = new Option('--enc <encoding>').choices(['json', 'text']).hideHelp()
@@ -127,9 +124,7 @@ export function pairArgument(text: string, before: Record<string, string> = {}):
 
 /** For verbs that print a table: what a terminal is too narrow for. */
 export function longFlag(command: Command, io: Io): Command {
-  return command
-    .option('-l, --long', 'whole ids and every column, however wide')
-    .on('option:long', () => (io.isLong = true))
+  return command.option('-l, --long', 'show full ids and all columns').on('option:long', () => (io.isLong = true))
 }
 
 /** Adds the examples that `help` shows; they work as printed. */

@@ -24,14 +24,14 @@ interface Flags {
 export function registerHistory(coherence: Command, io: Io): void {
   const command = coherence
     .command('history')
-    .description('the past, oldest first')
-    .option('--since <duration>', 'from this long ago', durationArgument)
+    .description('show past coherence, oldest first')
+    .option('--since <duration>', 'start this long ago', durationArgument)
     .option('--limit <n>', 'most points', countArgument(1), 100)
-    .option('--from <time>', 'out of the journal: from this time on, or this long ago; a day unless told', timeArgument)
-    .option('--to <time>', 'the same up to this time', timeArgument)
-    .option('--peer <peer>', 'the same of another node: out of the copy that this one has of its journal')
-    .option('--points <n>', 'most stretches of the journal (60; in a picture 400)', countArgument(1, 10_000))
-    .option('--svg <file>', 'draws what the journal has', String)
+    .option('--from <time>', 'read the journal from this time, or from this long ago; one day by default', timeArgument)
+    .option('--to <time>', 'read the journal up to this time', timeArgument)
+    .option('--peer <peer>', 'show another node, from the local copy of its journal')
+    .option('--points <n>', 'the maximum number of intervals (60, or 400 for a picture)', countArgument(1, 10_000))
+    .option('--svg <file>', 'draw the history from the journal', String)
     .action(async ({ since, limit, ...flags }: Flags) => {
       const begin = since === undefined ? undefined : Math.max(0, Date.now() - since * 1000)
       const { svg, ...range } = { ...flags, from: flags.from ?? begin ?? (flags.to ?? Date.now()) - DAY_MS }

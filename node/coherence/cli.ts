@@ -12,7 +12,9 @@ import { registerCoherenceAnalyze } from './analyze/cli.ts'
 import { registerHistory } from './cli-history.ts'
 
 export const register: Register = (program, io) => {
-  const coherence = program.command('coherence').description('how far signals and oscillators move as one')
+  const coherence = program
+    .command('coherence')
+    .description('show and analyse how closely signals follow their oscillators')
   examples(coherence, 'kairos coherence', 'kairos coherence history --json')
   registerLive(coherence, io)
   registerHistory(coherence, io)
@@ -21,9 +23,9 @@ export const register: Register = (program, io) => {
 
 function registerLive(coherence: Command, io: Io): void {
   const command = longFlag(defaultVerb(coherence, 'show'), io)
-    .description('T of this node and of the mesh, now')
-    .option('--watch', 'again and again, until Ctrl-C')
-    .option('--every <duration>', 'with --watch: how often', limitArgument, 1)
+    .description('show the current T of this node and of the mesh')
+    .option('--watch', 'refresh until Ctrl-C')
+    .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (flags: { watch?: true; every: number }) => {
       const client = createClient(io)
       await watch(io, flags, async () => {

@@ -37,16 +37,16 @@ interface Flags extends WaitFlags {
 
 export const register: Register = (program, io) => {
   const command = spelled(program.command('add <path...>'), { pinName: '--name', name: '--name' })
-    .description('add files, directories and what comes through a pipe; - reads stdin')
-    .option('-r, --recursive', 'directories with all that they hold')
-    .option('-w, --wrap-with-directory', 'put what is added into a directory')
+    .description('add files and directories; - reads stdin')
+    .option('-r, --recursive', 'add directories recursively')
+    .option('-w, --wrap-with-directory', 'wrap the added files in a directory')
     .option('-Q, --quieter', 'print only the last CID')
-    .option('-H, --hidden', 'also names that begin with a dot')
-    .option('--dereference', 'what symbolic links lead to; else the links themselves')
-    .option('-n, --only-hash', 'print the CIDs and store nothing; no node need run')
-    .option('--car', 'the file is a CAR archive: store its blocks')
-    .option('--name <name>', 'name of the one file, for - or in place of its own; with --pin also of the pin')
-    .option('--pin', 'agree that it is kept, while it is added; for good unless --expire-in is given')
+    .option('-H, --hidden', 'include names that begin with a dot')
+    .option('--dereference', 'follow symbolic links instead of adding the links')
+    .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
+    .option('--car', 'import the blocks of a CAR archive')
+    .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
+    .option('--pin', 'pin the content as it is added; permanently, unless --expire-in is given')
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
@@ -70,7 +70,7 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   // In Kubo `add` pins.
   const isSilent = flags.pin ?? flags.onlyHash ?? flags.quieter
   if (isSilent === undefined && io.stderr.isTTY === true)
-    io.note('nothing was pinned: with --pin it is kept when room is needed')
+    io.note('nothing was pinned: without --pin, garbage collection may remove the content')
 }
 
 interface Shown {

@@ -7,9 +7,9 @@ import { examples, sizeArgument, type Register } from '../cli/program.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('cat <cid>')
-    .description('write a file to stdout; CID or CID/path')
+    .description('write a file (CID or CID/path) to stdout')
     .option('--offset <bytes>', 'start here (0, 64KiB)', sizeArgument)
-    .option('-l, --length <bytes>', 'at most this many', sizeArgument)
+    .option('-l, --length <bytes>', 'the maximum number of bytes', sizeArgument)
     .action(async (path: string, range: { offset?: number; length?: number }) => {
       const client = createClient(io)
       const wanted = { path: await contentMeant(client, path), ...range }

@@ -11,9 +11,12 @@ import { printable } from '../cli/text.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('get <cid>')
-    .description('write a file or a directory to disk; CID or CID/path')
-    .option('-o, --output <path>', 'where; by default its name, here; - is stdout, where a directory comes as tar')
-    .option('--car', 'as one CAR file, with every block')
+    .description('save a file or directory (CID or CID/path) to disk')
+    .option(
+      '-o, --output <path>',
+      'the output path, by default its name; - is stdout, where a directory is written as tar',
+    )
+    .option('--car', 'write one CAR file with all blocks')
     .action(async (text: string, { output, car }: { output?: string; car?: true }) => {
       const client = createClient(io)
       const path = await contentMeant(client, text)

@@ -12,7 +12,7 @@ const LEAST_WITH_CIDS = 100
 
 export const register: Register = (program, io) => {
   const command = longFlag(program.command('ls <cid>'), io)
-    .description('what a directory holds; CID or CID/path')
+    .description('list a directory (CID or CID/path)')
     .action(async (text: string) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS

@@ -10,11 +10,11 @@ import { showGc, showVerify } from './repo-rows.ts'
 import { humanSize, list } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const repo = program.command('repo').description('the block store of this node')
+  const repo = program.command('repo').description('manage the block store of this node')
   examples(repo, 'kairos repo stat')
   routeVerb(repo, io, showRepo, {
     name: 'stat',
-    description: 'what it holds, and may hold',
+    description: 'show the usage and quota of the block store',
     examples: ['kairos repo stat', 'kairos repo stat --json'],
     text: statText,
   })
@@ -25,7 +25,7 @@ export const register: Register = (program, io) => {
 function registerGc(repo: Command, io: Io): void {
   const command = repo
     .command('gc')
-    .description('remove the blocks that nothing holds; reads and writes go on meanwhile')
+    .description('remove unpinned blocks; reads and writes continue meanwhile')
     .action(() => showGc(io, createClient(io).rows(collectGarbage)))
   examples(command, 'kairos repo gc')
 }
@@ -33,8 +33,8 @@ function registerGc(repo: Command, io: Io): void {
 function registerVerify(repo: Command, io: Io): void {
   const command = repo
     .command('verify')
-    .description('check every block against its hash; exit code 5 when one is damaged')
-    .option('--repair', 'fetch what is damaged from other copies')
+    .description('check every block against its hash; exit code 5 if one is damaged')
+    .option('--repair', 'fetch damaged blocks from other nodes')
     .action(({ repair }: { repair?: true }) => showVerify(io, createClient(io).rows(verifyRepo, { repair })))
   examples(command, 'kairos repo verify --repair')
 }

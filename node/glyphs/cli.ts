@@ -24,7 +24,9 @@ import { folded } from './words.ts'
 const AT_ONCE = 8
 
 export const register: Register = (program, io) => {
-  const glyph = program.command('glyph').description('small things to practise with, such as a breathing rhythm')
+  const glyph = program
+    .command('glyph')
+    .description('manage glyphs: small signed exercises, such as a breathing rhythm')
   examples(glyph, 'kairos glyph ls', 'kairos glyph ls sleep', 'kairos glyph show resonance')
   for (const registerOne of [registerAdd, registerLs, registerShow, registerUpdate, registerExport])
     registerOne(glyph, io)
@@ -33,7 +35,7 @@ export const register: Register = (program, io) => {
 function registerAdd(glyph: Command, io: Io): void {
   const command = glyph
     .command('add <path...>')
-    .description('sign and pin glyphs: files, or folders of them, with their media beside them')
+    .description('sign and pin glyph files, or folders of them, together with their media')
     .action((paths: string[]) => addAll(io, paths))
   examples(command, 'kairos glyph add bootstrap/glyphs', 'kairos glyph add bootstrap/glyphs/box.md')
 }
@@ -87,9 +89,9 @@ function addedText({ flags }: Io, { cid, glyph: { name } }: GlyphDocument): stri
 
 function registerLs(glyph: Command, io: Io): void {
   const command = staleFlag(longFlag(glyph.command('ls [words...]'), io), io)
-    .description('the glyphs that are pinned, or those that hold all of these words')
-    .option('--name <text>', 'those with this in their name')
-    .option('--harmony <harmony>', 'those of this harmony')
+    .description('list the pinned glyphs, or those that contain all of these words')
+    .option('--name <text>', 'only glyphs whose name contains this')
+    .option('--harmony <harmony>', 'only glyphs of this harmony')
     .action(async (words: string[], { name, harmony }: { name?: string; harmony?: string }) => {
       const rows: GlyphRow[] = []
       let unread = 0
@@ -127,7 +129,7 @@ async function glyphMeant(client: Client, text: string): Promise<string> {
 
 function registerShow(glyph: Command, io: Io): void {
   const command = staleFlag(glyph.command('show <glyph>'), io)
-    .description('one of them, by name or CID, after its signature was checked')
+    .description('verify and show a glyph, by name or CID')
     .action(async (text: string) => {
       const client = createClient(io)
       const document = await client.ask(getGlyph, { path: await glyphMeant(client, text) })
@@ -139,7 +141,7 @@ function registerShow(glyph: Command, io: Io): void {
 function registerUpdate(glyph: Command, io: Io): void {
   const command = glyph
     .command('update <glyph> <path>')
-    .description('the next version of a glyph, pinned as it was and in its place')
+    .description('publish the next version of a glyph and move its pin to it')
     .action(async (text: string, path: string) => {
       const client = createClient(io)
       const files = await glyphFiles(path)
@@ -154,8 +156,8 @@ function registerUpdate(glyph: Command, io: Io): void {
 
 function registerExport(glyph: Command, io: Io): void {
   const command = staleFlag(glyph.command('export <glyph>'), io)
-    .description(`write it and its media to a new folder, which \`glyph add\` takes back unchanged`)
-    .option('-o, --output <path>', 'where; by default its name, here')
+    .description('write a glyph and its media to a new folder, which `glyph add` accepts unchanged')
+    .option('-o, --output <path>', 'the output folder; by default the glyph’s name')
     .action(async (text: string, { output }: { output?: string }) => {
       const client = createClient(io)
       const { cid, glyph } = await client.ask(getGlyph, { path: await glyphMeant(client, text) })

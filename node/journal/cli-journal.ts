@@ -13,24 +13,24 @@ import { journalStatus, listJournal, orderEntries, renewJournal } from './routes
 import type { JournalHead, JournalRow, OrderDocument } from './schemas.ts'
 import { timeArgument } from './time-argument.ts'
 
-const PEER = ['--peer <peer>', 'of another node, by name or peer id: the copy that this node has'] as const
+const PEER = ['--peer <peer>', 'use the local copy of another node’s journal (name or peer id)'] as const
 const KINDS = ['phase', 'event', 'call', 'seen']
 
 export const register: Register = (program, io) => {
-  const journal = program.command('journal').description('what nodes noted, so that it cannot be changed afterwards')
+  const journal = program.command('journal').description('read and verify the tamper-evident journals of nodes')
   examples(journal, 'kairos journal', 'kairos journal ls --from 1h --kind call', 'kairos journal head')
   registerList(journal, io)
   registerTail(journal, io)
   routeVerb(journal, io, journalStatus, {
     name: 'head',
-    description: 'how far it has grown, and who has checked that',
+    description: 'show the size of the journal and the witnesses that have signed it',
     examples: ['kairos journal head'],
     text: headText,
   })
   routeVerb(journal, io, orderEntries, {
     name: 'order',
     arguments: ['first', 'second'],
-    description: 'which of two entries was there first, by what their nodes had seen of each other',
+    description: 'show which of two entries provably came first',
     examples: ['kairos journal order one#12 two#40'],
     text: orderText,
   })
@@ -43,7 +43,9 @@ export const register: Register = (program, io) => {
 function registerRenew(journal: Command, io: Io): void {
   const command = journal
     .command('renew')
-    .description('leave the journal for good and begin another: for a restored node whose witness knows a lost past')
+    .description(
+      'abandon the journal and start a new one; for a restored node whose witness knows entries that it lost',
+    )
     .option('--yes', 'do not ask')
     .action(async ({ yes }: { yes?: true }) => {
       if (yes === undefined) await confirm(io, 'The node leaves its journal for good, and begins one with another key.')
@@ -64,9 +66,9 @@ interface ListFlags {
 
 function registerList(journal: Command, io: Io): void {
   const command = defaultVerb(journal, 'ls')
-    .description('its entries, oldest first: the newest ones unless a beginning is given')
-    .option('--from <time>', 'from this time on, or from this long ago', timeArgument)
-    .option('--to <time>', 'up to this time', timeArgument)
+    .description('list entries, oldest first; the latest entries unless a start is given')
+    .option('--from <time>', 'start at this time, or this long ago', timeArgument)
+    .option('--to <time>', 'end at this time', timeArgument)
     .option('--after <index>', 'after this entry', countArgument(0))
     .option('--kind <kind>', `one of ${KINDS.join(', ')}`)
     .option('--limit <n>', 'most entries', countArgument(1, 10_000), 100)
@@ -86,9 +88,9 @@ function registerList(journal: Command, io: Io): void {
 function registerTail(journal: Command, io: Io): void {
   const command = journal
     .command('tail')
-    .description('its last entries, then each new one until Ctrl-C')
+    .description('print the last entries, then follow the journal until Ctrl-C')
     .option('--kind <kind>', `one of ${KINDS.join(', ')}`)
-    .option('--limit <n>', 'how many of the last ones come first', countArgument(1, 10_000), 10)
+    .option('--limit <n>', 'how many past entries to print first', countArgument(1, 10_000), 10)
     .option(...PEER)
     .action(async (flags: Pick<ListFlags, 'kind' | 'limit' | 'peer'>) => {
       requireKind(flags.kind)

@@ -9,10 +9,10 @@ export const register: Register = (program, io) => {
   const command = program
     .command('memory')
     .argument('<time>', 'a time such as 2026-03-01T12:00Z, or how long ago: 90m, 7d', timeArgument)
-    .description('what a node was at a time: its coherence, the mesh’s, and the epoch')
+    .description('show a node’s coherence, the mesh’s coherence and the epoch at a past time')
     .option(
       '--peer <peer>',
-      'another node, by name or peer id: out of the copy that is here, or in the own cell out of its journal',
+      'another node (name or peer id), read from the local copy of its journal or, within the cell, from that node',
     )
     .action(async (time: number, { peer }: { peer?: string }) => {
       const document = await createClient(io).ask(showMemory, { time, peer })

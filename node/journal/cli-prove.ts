@@ -17,12 +17,16 @@ interface Flags {
 export function registerProve(journal: Command, io: Io): void {
   const command = journal
     .command('prove')
-    .argument('<entry>', 'its number, as `journal ls` shows it; or a time: what `memory` shows of it', entryArgument)
-    .description('an entry with the proof that it is in the journal, for whoever is offline')
-    .option('-o, --output <file>', 'where to write it, by default to standard output')
+    .argument(
+      '<entry>',
+      'an index from `journal ls`, or a time, which selects the entry that `memory` shows',
+      entryArgument,
+    )
+    .description('export an entry with an inclusion proof that can be verified offline')
+    .option('-o, --output <file>', 'the output file; stdout by default')
     .option(
       '--epoch <file>',
-      'writes also the epoch that fixes it: more than two thirds of the validators stand for it',
+      'also write the epoch that anchors the entry, signed by more than two thirds of the voting power',
     )
     .action(async (entry: Entry, { output = STDOUT, epoch }: Flags) => {
       if (epoch !== undefined && isStdout(epoch) && isStdout(output))
@@ -53,7 +57,7 @@ async function fixedAt(client: Client, index: number): Promise<{ size: number; h
   const { size, height } = await client.ask(fixedBy, { index })
   if (size !== null && height !== null) return { size, height }
   throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that fixes entry ${index}`, {
-    hint: 'wait some seconds for the next epochs; they have the reports of full nodes only',
+    hint: 'wait a few seconds for the next epochs; epochs contain only the reports of full nodes',
   })
 }
 

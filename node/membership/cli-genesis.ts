@@ -19,7 +19,9 @@ interface Flags {
 type Weights = Record<string, number>
 
 export const register: Register = (program, io) => {
-  const genesis = program.command('genesis').description('the founding document of a mesh; its CID is the mesh id')
+  const genesis = program
+    .command('genesis')
+    .description('create or show the genesis, the founding document whose CID is the mesh id')
   examples(genesis, 'kairos genesis show')
   registerCreate(genesis, io)
   registerShow(genesis, io)
@@ -28,12 +30,16 @@ export const register: Register = (program, io) => {
 function registerCreate(genesis: Command, io: Io): void {
   const command = genesis
     .command('create <founder...>')
-    .description('write the genesis of several founders, from the files with their entries, to stdout')
+    .description('combine the entry files of several founders into a genesis, on stdout')
     .option('--name <name>', 'name of the mesh', 'kairos')
-    .option('--weight <weight...>', 'of each operator (3), or of one by its cell (alpha=3)', weightArgument)
+    .option(
+      '--weight <weight...>',
+      'the weight of every operator (3), or of one cell’s operator (alpha=3)',
+      weightArgument,
+    )
     .option('--omega <rad/s>', 'ω of the mesh’s oscillator', positiveArgument)
-    .option('--threshold <i_c>', 'collapse at |T|² of this', positiveArgument)
-    .option('--epoch <duration>', 'pace of the epochs', durationArgument)
+    .option('--threshold <i_c>', 'the value of |T|² at which a signal collapses', positiveArgument)
+    .option('--epoch <duration>', 'the time between epochs', durationArgument)
     .action(async (files: string[], flags: Flags) => {
       const { createGenesis, meshIdOf } = await import('../../protocols/admission/index.ts')
       const { genesisText } = await import('./files.ts')
@@ -53,7 +59,7 @@ function registerCreate(genesis: Command, io: Io): void {
 
 function registerShow(genesis: Command, io: Io): void {
   const command = longFlag(genesis.command('show'), io)
-    .description('the genesis of this node’s mesh')
+    .description('show the genesis of this node’s mesh')
     .action(async () => {
       const { meshIdOf } = await import('../../protocols/admission/index.ts')
       const { requireMembership } = await import('./files.ts')

@@ -32,14 +32,14 @@ interface Flags extends ProfileFlags {
 export const register: Register = (program, io) => {
   const command = program
     .command('init')
-    .description('make key, configuration and a mesh of one; or the entry of a founder for a mesh of several')
-    .option('--name <name>', 'name of the node; by default the machine’s')
+    .description('create a key, a configuration and a one-node mesh, or a founder’s entry for a larger mesh')
+    .option('--name <name>', 'name of this node; by default the host name')
     .addOption(new Option('--role <role>', 'what it does').choices(['full', 'light', 'witness', 'relay']))
-    .option('--cell <cell>', 'its cell: one operator’s nodes')
+    .option('--cell <cell>', 'name of its cell, the group of one operator’s nodes')
     .option('--listen <address...>', 'multiaddrs to listen on')
     .addOption(profileOption())
-    .option('--founder', 'make no mesh; print the public entry for `kairos genesis create`')
-    .addOption(new Option('--genesis <file>', 'be a founder of this mesh').conflicts('founder'))
+    .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
+    .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
     .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
 }
@@ -79,7 +79,7 @@ async function adopt(place: Workplace, file: string): Promise<{ genesis: Genesis
   const founder = founderOf(genesis, peerId)
   if (founder === undefined)
     throw new CodedError('E_NOT_FOUNDER', `${file} does not list this node (${peerId}) as a founder`, {
-      hint: 'give the entry that `kairos init --founder` prints to who writes the genesis, or join with a ticket',
+      hint: 'send the entry that `kairos init --founder` prints to the author of the genesis, or join with a ticket',
     })
   await requireFree(place, (files) => meshIdOf(files.genesis) === meshIdOf(genesis))
   return { genesis, founder }

@@ -16,14 +16,16 @@ interface Flags {
 
 export const register: Register = (program, io) => {
   const command = spelled(program.command('invite'), { expiresInSeconds: '--expires' })
-    .description('sign a ticket that lets another node into the mesh')
+    .description('create a ticket that lets another node join the mesh')
     .addOption(
-      new Option('--role <role>', 'what the guest does').choices(['full', 'light', 'witness', 'relay']).default('full'),
+      new Option('--role <role>', 'the role of the new node')
+        .choices(['full', 'light', 'witness', 'relay'])
+        .default('full'),
     )
-    .option('--cell <cell>', 'its cell; by default this node’s own')
-    .addOption(new Option('--rights <rights...>', 'what it may give in turn').choices(['issue', 'found']))
-    .option('--expires <duration>', 'the ticket ends after this; a day unless told', durationArgument)
-    .option('--uses <n>', 'how many nodes may use it; one unless told', countArgument(1))
+    .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
+    .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
+    .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
+    .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
     .action(async ({ expires, ...flags }: Flags) => {
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
       const document = await createClient(io).ask(inviteMember, request)

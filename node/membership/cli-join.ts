@@ -11,13 +11,16 @@ interface Flags extends ProfileFlags {
 export const register: Register = (program, io) => {
   const command = program
     .command('join <ticket...>')
-    .description('trade a ticket for membership of a mesh; a node that the ticket names must be running')
-    .option('--name <name>', 'name of this node; by default the machine’s')
+    .description('join a mesh with a ticket; a node that the ticket names must be running')
+    .option('--name <name>', 'name of this node; by default the host name')
     .option(
       '--listen <address...>',
       'multiaddrs to listen on; by default all addresses, or loopback for a loopback ticket',
     )
-    .option('--at <address...>', 'multiaddrs, with /p2p/, of full nodes of the cell that may invite as its signer may')
+    .option(
+      '--at <address...>',
+      'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
+    )
     .addOption(profileOption())
     // More than one where a ticket was pasted with its line breaks and without quote marks.
     .action((parts: string[], flags: Flags) => join(io, parts.join(' '), flags))

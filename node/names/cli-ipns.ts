@@ -19,7 +19,8 @@ export function registerIpns(name: Command, io: Io): void {
   routeVerb(name, io, publishName, {
     name: 'publish',
     arguments: ['name'],
-    description: 'publish a name as an IPNS name, which nodes outside the cell can follow; renewed by itself',
+    description:
+      'publish a name over IPNS, so that nodes outside the cell can follow it; the record is renewed automatically',
     flags: { key: { value: 'file' } },
     examples: ['kairos name publish site'],
     meant: async ({ name, key }) => ({
@@ -35,7 +36,7 @@ export function registerIpns(name: Command, io: Io): void {
   routeVerb(name, io, unpublishName, {
     name: 'unpublish',
     arguments: ['name'],
-    description: 'renew it no more; the last record expires within two days',
+    description: 'stop publishing a name; its last record expires within two days',
     examples: ['kairos name unpublish site'],
     meant: async (given) => ({ ...given, name: ownName(given.name) }),
     text: ({ name, ipns }) => `${name} is no longer published as ${ipns}`,
@@ -44,7 +45,7 @@ export function registerIpns(name: Command, io: Io): void {
     name: 'import',
     arguments: ['ipns', 'name'],
     flags: { record: { value: 'file' } },
-    description: 'have a name of the cell follow an IPNS name of somebody else, until it is set by hand',
+    description: 'make a name follow someone else’s IPNS name until it is set by hand',
     examples: [`kairos name import ${IPNS} docs`],
     meant: async ({ record, ...given }) => ({
       ...given,
@@ -61,7 +62,7 @@ export function registerIpns(name: Command, io: Io): void {
 function registerRecord(name: Command, io: Io): void {
   const command = name
     .command('record <name>')
-    .description('write the record of a published name, or of /ipns/…, as a file that Kubo takes (`ipfs routing put`)')
+    .description('export the IPNS record of a published name or of /ipns/…, for Kubo’s `ipfs routing put`')
     .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {
       const chunks = createClient(io).bytes(readNameRecord, { name: plainName(asked) })
@@ -75,7 +76,7 @@ function registerKey(name: Command, io: Io): void {
   const command = name
     .command('key <name>')
     .description(
-      'write the secret key of a published name, for a backup or for Kubo: who has it can publish in its place',
+      'export the private key of a published name, for a backup or for Kubo; anyone who has it can publish the name',
     )
     .requiredOption('-o, --output <file>', 'a new file (0600), or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {

@@ -13,7 +13,7 @@ import { proveName } from './routes.ts'
 export function registerProofs(name: Command, io: Io): void {
   const prove = name
     .command('prove <name>')
-    .description('write what a name of any cell stands for as a file that proves it to a stranger')
+    .description('export a proof of a name’s value, in any cell, that a third party can verify')
     .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
     .action(async (asked: string, { output }: { output: string }) => {
       const chunks = createClient(io).bytes(proveName, { name: asked })
@@ -24,9 +24,9 @@ export function registerProofs(name: Command, io: Io): void {
 
   const verify = name
     .command('verify <file>')
-    .description('what a name stands for by such a file alone; no node need run')
+    .description('verify such a proof and print the name’s value; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
-    const bytes = await readBounded(file, 'name what `kairos name prove` wrote')
+    const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote')
     const document = await verified(bytes, await trustOf(io, flags))
     await io.document(document, (width) =>
       list(

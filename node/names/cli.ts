@@ -17,15 +17,13 @@ const OTHER = 'bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy'
 const LARGEST_PAGE = 1000
 
 export const register: Register = (program, io) => {
-  const name = program
-    .command('name')
-    .description('what content is called in the cell; @NAME stands wherever a CID may')
+  const name = program.command('name').description('manage names for content; @NAME is accepted wherever a CID is')
   examples(name, `kairos name set site ${CID}`, 'kairos cat @site', 'kairos name ls')
   routeVerb(name, io, setName, {
     name: 'set',
     arguments: ['name', 'cid'],
     flags: { was: { value: 'cid' } },
-    description: 'have a name stand for a CID; whoever changes it at the same moment is told what stands there',
+    description: 'point a name at a CID; a conflicting change is refused and shows the current value',
     examples: [`kairos name set site ${CID}`, `kairos name set site ${OTHER} --was ${CID}`],
     meant: async (given, client) => ({
       ...given,
@@ -37,7 +35,7 @@ export const register: Register = (program, io) => {
   routeVerb(name, io, getName, {
     name: 'get',
     arguments: ['name'],
-    description: 'print the CID that a name stands for; CELL/NAME for one of another cell, /ipns/… for an IPNS name',
+    description: 'print the CID of a name: NAME, CELL/NAME for another cell, or /ipns/… for an IPNS name',
     examples: ['kairos name get site', 'kairos name get home/site'],
     text: (document) => {
       for (const line of ipnsText(document)) io.note(line)
@@ -57,7 +55,7 @@ export const register: Register = (program, io) => {
   registerHistory(name, io)
   routeVerb(name, io, listFollowed, {
     name: 'followed',
-    description: 'the names that pins follow (`kairos pin add @NAME --follow`), and which version is kept',
+    description: 'list the names that pins follow (`kairos pin add @NAME --follow`) and their pinned versions',
     examples: ['kairos name followed'],
     text: ({ name, held, next }) => printable(`${name}: ${held} is kept${next === null ? '' : ` until ${next} is`}`),
   })
@@ -69,7 +67,7 @@ function registerHistory(name: Command, io: Io): void {
   routeVerb(name, io, showNameHistory, {
     name: 'history',
     arguments: ['name'],
-    description: 'what a name has stood for: the newest versions, who set them, and when',
+    description: 'list the latest versions of a name, who set them, and when',
     examples: ['kairos name history site'],
     isTable: true,
     text: ({ versions, names }, width) =>
@@ -91,10 +89,10 @@ interface LsFlags {
 
 function registerLs(name: Command, io: Io): void {
   const command = staleFlag(longFlag(name.command('ls [start]'), io), io)
-    .description('list the names of the cell, or those that begin so')
-    .option('--limit <n>', 'how many, up to 1000; 100 unless told', countArgument(1, LARGEST_PAGE))
-    .option('--after <name>', 'go on behind this name')
-    .option('--all', 'page by page to the end')
+    .description('list the names of the cell, or those with a prefix')
+    .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1, LARGEST_PAGE))
+    .option('--after <name>', 'continue after this name')
+    .option('--all', 'list all pages')
     .action(async (start: string | undefined, { all, limit, after }: LsFlags) => {
       const client = createClient(io)
       const load = (from: string | undefined, most = limit) =>

@@ -14,7 +14,7 @@ import type { PeerRow, PingRow } from './schemas.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const peers = program.command('peers').description('connected and known members of the mesh')
+  const peers = program.command('peers').description('list and manage connections to members of the mesh')
   examples(peers, 'kairos peers', 'kairos peers ls --json')
   routeVerb(peers, io, listPeers, {
     name: 'ls',
@@ -35,7 +35,7 @@ export const register: Register = (program, io) => {
   routeVerb(peers, io, removePeer, {
     name: 'rm',
     arguments: ['peer'],
-    description: 'revoke the certificate of a node, for good: its key can no longer connect; peer id or name',
+    description: 'permanently revoke the certificate of a node (peer id or name), so that it can no longer connect',
     examples: [`kairos peers rm ${PEER} --reason "disk stolen"`],
     text: removalText,
   })
@@ -44,7 +44,7 @@ export const register: Register = (program, io) => {
 function registerPing(peers: Command, io: Io): void {
   const command = peers
     .command('ping')
-    .description('measure round trips to a member, by peer id or name; exit code 2 when none came back')
+    .description('measure the round-trip time to a member (peer id or name); exit code 2 if it never answers')
   const paramsOf = routeFlags(command, pingPeer, { arguments: ['peer'], flags: { count: { short: '-n' } } })
   command.action(async (...given: unknown[]) => {
     let answered = 0

@@ -13,12 +13,10 @@ interface Flags {
 export const register: Register = (program, io) => {
   const command = program
     .command('ui')
-    .description(
-      'open the page of the node in a browser, signed in; its address is good for one browser, for 5 minutes',
-    )
-    .option('--read-only', 'a page that can change nothing')
-    .option('--no-open', 'print the address alone')
-    .option('--revoke', 'sign every browser out instead')
+    .description('open the node’s web page in a browser; the sign-in link works once, within 5 minutes')
+    .option('--read-only', 'open a read-only page')
+    .option('--no-open', 'only print the link')
+    .option('--revoke', 'sign out all browsers instead')
     .action(async ({ readOnly, revoke, open }: Flags) => {
       const client = createClient(io)
       if (revoke) {

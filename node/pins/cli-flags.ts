@@ -23,8 +23,8 @@ export interface WaitFlags {
 export function replicationFlags(command: Command): Command {
   const both = '--replication'
   spelled(command, { replicationMin: ['--rmin', both], replicationMax: ['--rmax', both] })
-    .option('--rmin <n>', 'copies that there must be; -1 for every member', copiesArgument)
-    .option('--rmax <n>', 'copies that there may be; -1 for every member', copiesArgument)
+    .option('--rmin <n>', 'minimum number of copies; -1 for every member', copiesArgument)
+    .option('--rmax <n>', 'maximum number of copies; -1 for every member', copiesArgument)
   // IPFS Cluster has two names for each.
   for (const [name, bound] of [
     ['replication-min', 'rmin'],
@@ -41,29 +41,29 @@ export function replicationFlags(command: Command): Command {
 export function expiryFlag(command: Command): Command {
   return spelled(command, { expiresInSeconds: '--expire-in' }).option(
     '--expire-in <duration>',
-    'your claim ends after this (12h, 30d); never lifts an expiry',
+    'your claim expires after this long (12h, 30d); never lifts an expiry',
     (text) => (text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text))),
   )
 }
 
 export function pinFlags(command: Command): Command {
-  return expiryFlag(replicationFlags(command.option('--replication <n>', 'both --rmin and --rmax', copiesArgument)))
-    .option('--allocations <peers>', 'peer ids or names that hold it before others, between commas', listArgument)
-    .addOption(metadataOption('kept with the pin; may be given again'))
+  return expiryFlag(replicationFlags(command.option('--replication <n>', 'set both --rmin and --rmax', copiesArgument)))
+    .option('--allocations <peers>', 'preferred holders (comma-separated peer ids or names)', listArgument)
+    .addOption(metadataOption('metadata stored with the pin; repeatable'))
     .option('--priority <n>', '0 to 9, higher is fetched first', priorityArgument)
 }
 
 export function waitFlags(command: Command): Command {
   const spellings = { waitCopies: '--wait-limit', waitTimeoutMs: '--wait-timeout' }
   return spelled(command, { ...spellings, 'wait.copies': '--wait-limit', 'wait.timeoutMs': '--wait-timeout' })
-    .option('--wait', 'until the copies are held, with progress')
+    .option('--wait', 'wait until the copies are pinned, showing progress')
     .addOption(
-      new Option('--wait-limit <n>', 'until this many are; all unless told')
+      new Option('--wait-limit <n>', 'wait for this many copies; all by default')
         .argParser(countArgument(1))
         .implies({ wait: true }),
     )
     .addOption(
-      new Option('--wait-timeout <duration>', 'at most this long (30s, 5m); then exit code 7')
+      new Option('--wait-timeout <duration>', 'wait at most this long (30s, 5m), then exit with code 7')
         .argParser(limitArgument)
         .implies({ wait: true }),
     )

@@ -38,7 +38,7 @@ import { spelled } from '../cli/typed-words.ts'
 import { showVerify } from '../content/repo-rows.ts'
 
 export const register: Register = (program, io) => {
-  const pin = program.command('pin').description('what the cell keeps: agreed (ls), and as it is observed (status)')
+  const pin = program.command('pin').description('manage pins, the content that the cell keeps')
   examples(pin, 'kairos pin ls', 'kairos pin status --filter pin_error')
   for (const registerOne of [
     registerAdd,
@@ -67,12 +67,14 @@ interface AddFlags extends PinFlags, WaitFlags {
 function registerAdd(pin: Command, io: Io): void {
   const command = pin
     .command('add <cid...>')
-    .description('agree that they are kept; CID or CID/path; one that is pinned already is changed')
-    .option('--name <name>', 'for people; need not be unique')
-    .addOption(new Option('--mode <mode>', 'with all below it, or its own block').choices(['recursive', 'direct']))
-    .option('--origins <addresses>', 'multiaddresses of peers that have it, between commas', listArgument)
-    .option('--local', 'of a light node: on this node alone, and not in its cell')
-    .option('--follow', 'of a @NAME: also each newer version; the one before is kept until it is held')
+    .description('pin content (CID or CID/path), or change an existing pin')
+    .option('--name <name>', 'a label for the pin; need not be unique')
+    .addOption(
+      new Option('--mode <mode>', 'pin the whole DAG, or only its root block').choices(['recursive', 'direct']),
+    )
+    .option('--origins <addresses>', 'comma-separated multiaddrs of peers that have the content', listArgument)
+    .option('--local', 'on a light node, pin on this node only instead of in its cell')
+    .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
   waitFlags(pinFlags(command)).action((paths: string[], flags: AddFlags) =>
     each(io, paths, (path, show) => add(io, path, flags, show)),
   )
@@ -115,8 +117,8 @@ async function followed(client: Client, path: string, pin: PinOptions): Promise<
 function registerRm(pin: Command, io: Io): void {
   const command = pin
     .command('rm <cid...>')
-    .description('end your claim, by CID or name; what nobody else claims goes with the next `repo gc`')
-    .option('--all-claims', 'also end the claims of followed names, glyphs and tokens')
+    .description('remove your claim on a pin (CID or name); the next `repo gc` deletes content that has no other claim')
+    .option('--all-claims', 'also remove the claims of followed names, glyphs and tokens')
     .action((texts: string[], { allClaims }: { allClaims?: true }) =>
       each(io, texts, (text, show) => remove(io, text, allClaims, show)),
     )
@@ -154,8 +156,8 @@ async function unfollowed(client: Client, name: string) {
 function registerUpdate(pin: Command, io: Io): void {
   const command = pin
     .command('update <from> <to>')
-    .description('pin one as another is pinned, and unpin that one in the same step')
-    .option('--keep', 'leave the first one pinned')
+    .description('pin a new CID with the options of an existing pin, and unpin the old CID atomically')
+    .option('--keep', 'keep the old CID pinned')
     .action(async (before: string, after: string, { keep }: { keep?: true }) => {
       const client = createClient(io)
       const [from, to] = [await contentMeant(client, before), await contentMeant(client, after)]
@@ -214,22 +216,22 @@ interface LookFlags {
 
 function lookFlags(command: Command, io: Io): Command {
   return staleFlag(longFlag(command, io), io)
-    .option('--name <start>', 'those whose name begins with this')
-    .addOption(metadataOption('those that have this; may be given again'))
-    .addOption(new Option('--mode <mode>', 'those of this mode').choices(['recursive', 'direct']))
-    .addOption(new Option('--type <mode>', 'the same, as in Kubo').choices(['recursive', 'direct', 'all']))
-    .option('--allocated-to <peer>', 'those that this node is to hold; peer id or name')
+    .option('--name <start>', 'only pins whose name has this prefix')
+    .addOption(metadataOption('only pins with this metadata; repeatable'))
+    .addOption(new Option('--mode <mode>', 'only pins of this mode').choices(['recursive', 'direct']))
+    .addOption(new Option('--type <mode>', 'same as --mode, as in Kubo').choices(['recursive', 'direct', 'all']))
+    .option('--allocated-to <peer>', 'only pins allocated to this node (peer id or name)')
     .addOption(new Option('--order <order>', 'by this').choices(['cid', 'name', 'created']))
-    .option('--limit <n>', 'how many, up to 1000; 100 unless told', countArgument(1))
-    .option('--after <cursor>', 'go on behind this, as the page before tells')
-    .option('--all', 'page by page to the end')
+    .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1))
+    .option('--after <cursor>', 'continue from the cursor that the previous page printed')
+    .option('--all', 'list all pages')
 }
 
 function registerLs(pin: Command, io: Io): void {
   const command = pin
     .command('ls [cid]')
-    .description('what was agreed on: one pin, or a page of them')
-    .option('--local', 'what this node keeps itself')
+    .description('list the agreed pins, or show one')
+    .option('--local', 'list what this node stores itself')
   lookFlags(command, io).action(async (text: string | undefined, flags: LookFlags) => {
     const client = createClient(io)
     if (text !== undefined) {
@@ -264,11 +266,13 @@ function statusesArgument(text: string): string[] {
 function registerStatus(pin: Command, io: Io): void {
   const command = pin
     .command('status [cid]')
-    .description(
-      'what is observed of one pin, or of a page of them: each copy, why it is not there, when it was proven',
+    .description('show the status of each copy of one or all pins, with its error and its last audit')
+    .option('--local', 'only on this node')
+    .option(
+      '--filter <statuses>',
+      'only pins with a copy in one of these states, such as pinning,pin_error',
+      statusesArgument,
     )
-    .option('--local', 'at this node alone')
-    .option('--filter <statuses>', 'those with a copy in one of these, such as pinning,pin_error', statusesArgument)
   spelled(lookFlags(command, io), { statuses: '--filter' }).action(
     async (text: string | undefined, flags: LookFlags) => {
       const client = createClient(io)
@@ -338,8 +342,8 @@ function queryOf({ filter, type, all: _all, ...given }: LookFlags): GivenParams<
 function registerRecover(pin: Command, io: Io): void {
   const command = pin
     .command('recover [cid]')
-    .description('try again at once what failed, of one pin or of all')
-    .option('--local', 'at this node alone')
+    .description('retry one failed pin, or all of them, immediately')
+    .option('--local', 'only on this node')
     .action(async (text: string | undefined, { local }: { local?: true }) => {
       const client = createClient(io)
       const path = text === undefined ? undefined : await contentMeant(client, text)
@@ -353,8 +357,8 @@ function registerRecover(pin: Command, io: Io): void {
 function registerVerify(pin: Command, io: Io): void {
   const command = pin
     .command('verify <cid>')
-    .description('read every block of a pin here and check its hash; exit code 5 when one is damaged or missing')
-    .option('--repair', 'fetch those from other copies')
+    .description('check the hash of every local block of a pin; exit code 5 if one is damaged or missing')
+    .option('--repair', 'fetch damaged or missing blocks from other nodes')
     .action(async (text: string, { repair }: { repair?: true }) => {
       const client = createClient(io)
       await showVerify(io, client.rows(verifyPin, { path: await contentMeant(client, text), repair }))
@@ -364,7 +368,7 @@ function registerVerify(pin: Command, io: Io): void {
 
 function registerPlan(pin: Command, io: Io): void {
   const command = staleFlag(longFlag(pin.command('plan'), io), io)
-    .description('what repair and rebalance would move now, and why; nothing is changed')
+    .description('show which copies repair and rebalancing would move, and why; nothing is changed')
     .action(async () => {
       const document = await createClient(io).ask(planRepairs)
       await io.document(document, (width) => planText(document, width))

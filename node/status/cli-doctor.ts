@@ -10,8 +10,8 @@ const INDENT = 6
 export const register: Register = (program, io) => {
   const command = program
     .command('doctor')
-    .description('check this node, running or not; each finding with its remedy; exit code 5 when something is wrong')
-    .option('--bundle <file>', 'also write a report for whoever helps, without secrets')
+    .description('check this node, running or not, and suggest remedies; exit code 5 if something is wrong')
+    .option('--bundle <file>', 'also write a support bundle, which contains no secrets')
     .action(async ({ bundle }: { bundle?: string }) => {
       const [{ examine }, { writeBundle }] = await Promise.all([
         import('./doctor/examine.ts'),

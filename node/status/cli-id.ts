@@ -7,7 +7,7 @@ import { list } from '../cli/text.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('id')
-    .description('who this node is')
+    .description('show the identity of this node')
     .action(async () => {
       const node = await createClient(io).ask(showId)
       await io.document(node, () => describe(node))

@@ -8,10 +8,10 @@ import { listLogs, showWitnessKey } from './routes.ts'
 import type { LogRow } from './schemas.ts'
 
 export const register: Register = (program, io) => {
-  const witness = program.command('witness').description('journals and logs that this node checks')
+  const witness = program.command('witness').description('show the journals and logs that this node witnesses')
   examples(witness, 'kairos witness', 'kairos witness key')
   const command = longFlag(defaultVerb(witness, 'ls'), io)
-    .description('each with how far it was checked; those that were rewritten first')
+    .description('list the logs and how far each was checked; rewritten logs come first')
     .action(async () => {
       const client = createClient(io)
       const rows: (WitnessRow | LogRow)[] = []
@@ -24,7 +24,7 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos witness ls --json')
   routeVerb(witness, io, showWitnessKey, {
     name: 'key',
-    description: 'what others need to check the signatures of this witness',
+    description: 'print the key that verifies this witness’s signatures',
     examples: ['kairos witness key'],
     text: ({ key }) => `${key}\n`,
   })

@@ -58,9 +58,9 @@ describe('the page as a light node', function () {
     })
   })
 
-  it('hears the signals itself, and verifies epochs from the genesis on', async () => {
+  it('hears the signals itself, and verifies epochs starting from the genesis', async () => {
     await sees(/hears 2 signals/)
-    await sees(/from the genesis on/)
+    await sees(/starting from the genesis/)
     await looking.inspect('light')
   })
 
@@ -70,7 +70,7 @@ describe('the page as a light node', function () {
     const { page } = looking
     await page.getByRole('link', { name: 'Content', exact: true }).click()
     await page.getByRole('button', { name: 'file.txt', exact: true }).click()
-    const [saved] = await Promise.all([page.waitForEvent('download'), press('Fetch it with this browser')])
+    const [saved] = await Promise.all([page.waitForEvent('download'), press('Download through this browser')])
     assert.equal(saved.suggestedFilename(), 'file.txt')
     assert.isTrue(FILE.equals(await readFile(await saved.path())))
     await looking.inspect('light-pin')
@@ -108,7 +108,7 @@ describe('the page as a light node', function () {
 
   it('forgets its key when it leaves', async () => {
     await press('Leave the mesh')
-    await sees(/It can be a node of its own/)
+    await sees(/This browser can join as a light node/)
     assert.isNull(await looking.page.evaluate(`localStorage.getItem('kairos-light')`))
   })
 })

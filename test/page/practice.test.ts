@@ -104,9 +104,9 @@ describe('the page: practice', function () {
   it('says why the strap is silent, and hears it again by itself', async () => {
     const { page } = looking
     await strap.say(...LOOSE)
-    await sees('The strap feels no skin.')
+    await sees('The strap has no skin contact.')
     await strap.leave()
-    await sees('The strap is no longer heard.')
+    await sees('The connection to the strap was lost.')
     await looking.inspect('practice-without-strap')
     await strap.comeBack()
     await breathe(4)
@@ -126,7 +126,7 @@ describe('the page: practice', function () {
     await page.locator('.past .curve').waitFor()
     await looking.inspect('practice-past')
     await press('Remove…')
-    await press('Remove for good')
+    await press('Remove permanently')
     await page.getByText('Sessions on this node').waitFor({ state: 'hidden' })
     assert.equal(await pins(), '')
   })
@@ -142,14 +142,14 @@ describe('the page: practice', function () {
   it('shows people who practise to each other, when both want it', async () => {
     const other = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
     const join = async ({ page }: Looking, name: string) => {
-      await page.getByLabel('See others of the mesh').check()
+      await page.getByLabel('See who else in the mesh').check()
       await page.getByLabel('They call me').fill(name)
       await page.getByRole('button', { name: 'Begin' }).click()
     }
     try {
       await other.page.getByRole('link', { name: 'Practice', exact: true }).click()
       await join(other, MARKUP)
-      await other.page.getByText('Nobody else practises in the open now.').waitFor()
+      await other.page.getByText('Nobody else is sharing a session now.').waitFor()
       await join(looking, 'Ben')
       await looking.page.clock.runFor(3000)
       await other.page.getByText('Ben').waitFor()
@@ -161,7 +161,7 @@ describe('the page: practice', function () {
       await other.page.getByText('Ben').waitFor({ state: 'hidden' })
       assert.notInclude(await stage.did('one', ['query', 'practice']), 'Ben')
       assert.notInclude(await stage.did('one', ['journal', 'ls', '--kind', 'call']), 'practice/')
-      assert.isFalse(await looking.page.getByLabel('See others of the mesh').isChecked())
+      assert.isFalse(await looking.page.getByLabel('See who else in the mesh').isChecked())
     } finally {
       await other.close()
     }

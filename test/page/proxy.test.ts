@@ -36,6 +36,6 @@ describe('the page behind nginx, under a path prefix', () => {
     expect(await page.evaluate('navigator.serviceWorker.ready.then(({ scope }) => scope)')).to.equal(`${nginx.url}/`)
     await stage.did('one', ['stop'])
     await page.reload()
-    await sees(/^The node does not answer\. This is how it was/)
+    await sees(/^The node does not answer\. This is its state/)
   })
 })

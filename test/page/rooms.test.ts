@@ -141,7 +141,7 @@ describe('the page, on a mesh of two nodes', function () {
     await page.locator('chain-room th button').first().click()
     const [saved] = await Promise.all([
       page.waitForEvent('download'),
-      page.getByRole('button', { name: 'Save with all that proves it' }).click(),
+      page.getByRole('button', { name: 'Save with its proof' }).click(),
     ])
     await looking.inspect('epoch')
     await page.keyboard.press('Escape')
@@ -164,7 +164,7 @@ describe('the page, on a mesh of two nodes', function () {
       .getByRole('button', { name: /, entry \d+$/ })
       .last()
       .click()
-    await sees(/(Epoch \d+ fixes it|No epoch)/)
+    await sees(/(Epoch \d+ anchors this entry|No epoch)/)
     await looking.inspect('entry')
     const save = page.getByRole('button', { name: 'Save with its proof' })
     const [saved] = await Promise.all([page.waitForEvent('download'), save.click()])

@@ -11,7 +11,7 @@ const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 const CHECKPOINT = '1200:bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 
 export const register: Register = (program, io) => {
-  const chain = program.command('chain').description('see whether the chain is halted, and recover it')
+  const chain = program.command('chain').description('check whether the chain is halted, and recover it')
   examples(chain, 'kairos chain status')
   routeVerb(chain, io, showRecovery, {
     name: 'status',
@@ -42,10 +42,10 @@ function registerRecover(chain: Command, io: Io): void {
   const command = chain
     .command('recover')
     .description(
-      'continue a halted chain without the operators that are gone for good; each remaining operator runs it',
+      'resume a halted chain without operators that are permanently gone; each remaining operator must run this',
     )
-    .option('--without <cells...>', 'the cells of the operators that are gone for good')
-    .option('--accept <peers...>', 'nodes that may speak for a cell which was recovered or restored')
+    .option('--without <cells...>', 'the cells of the operators that are permanently gone')
+    .option('--accept <peers...>', 'nodes that may represent a recovered or restored cell')
     .action(async ({ without = [], accept = [] }: { without?: string[]; accept?: string[] }) => {
       const cells = without.flatMap((given) => given.split(','))
       const document = await createClient(io).ask(recoverChain, { without: cells, accept })

@@ -49,32 +49,38 @@ const ONE_SIGNAL = {
 export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
   const command = coherence
     .command('analyze')
-    .description('run the coherence operator over a recording, offline')
+    .description('analyse the coherence of a recording, offline')
     .argument('<file>', 'CSV or NDJSON, or - for stdin')
-    .option('--column <name>', 'raw real samples, by name or number, with --block')
+    .option('--column <name>', 'the column of raw samples, by name or number; needs --block')
     .option('--block <n>', 'samples per Goertzel block, at least one cycle', countArgument(2))
     .option('--phase-column <name>', 'phases in rad')
-    .option('--reference-column <name>', 'phases of a second signal in rad, in place of omega')
+    .option('--reference-column <name>', 'the column with the phase of a second signal, in rad; replaces omega')
     .option('--rate <hz>', 'samples per second, also as 1/3600', numberArgument)
-    .option('--time-column <name>', 'times: seconds, Unix times, dates')
-    .option('--omega <rad/s>', 'the rhythm to look for', numberArgument)
-    .option('--period <s>', 'the same as a period', numberArgument)
+    .option('--time-column <name>', 'the column of times: seconds, Unix times or dates')
+    .option('--omega <rad/s>', 'the angular frequency to look for', numberArgument)
+    .option('--period <s>', 'the period to look for, instead of --omega', numberArgument)
     .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
     .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
     .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
-    .option('--tau-max <s>', 'the same as the time in which a coherent input collapses', numberArgument)
-    .option('--window <n>', 'mean over the last N samples in its place', countArgument(1))
-    .option('--threshold <c>', 'collapse at |T|² of this', numberArgument, 0.95)
-    .option('--bandwidth <part>', 'occupied part of the band when the input was filtered', numberArgument)
-    .option('--every <n>', 'a point of the series every N samples', countArgument(1))
+    .option('--tau-max <s>', 'set the time constant by how long a coherent input takes to collapse', numberArgument)
+    .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))
+    .option('--threshold <c>', 'the value of |T|² at which a signal collapses', numberArgument, 0.95)
+    .option('--bandwidth <part>', 'the fraction of the band that a filtered input occupies', numberArgument)
+    .option('--every <n>', 'print one point of the series every N samples', countArgument(1))
     .addOption(
-      new Option('--on-bad-sample <what>', 'what a bad line does').choices(['stop', 'invalid']).default('stop'),
+      new Option('--on-bad-sample <what>', 'what to do with a line that cannot be read')
+        .choices(['stop', 'invalid'])
+        .default('stop'),
     )
-    .option('--missing <value>', 'a number or word that stands for no value, such as -999; again for more', more)
+    .option('--missing <value>', 'a number or word that marks a missing value, such as -999; repeatable', more)
     .option('--svg <file>', 'write a picture')
-    .option('--columns <a,b,…>', 'raw real samples, with --block: how far every pair keeps step', listArgument)
-    .option('--phase-columns <a,b,…>', 'the same of phases in rad', listArgument)
-    .option('--matrix', 'the same of all columns of numbers: raw with --block, else phases')
+    .option(
+      '--columns <a,b,…>',
+      'compute the coherence of every pair of these raw columns; needs --block',
+      listArgument,
+    )
+    .option('--phase-columns <a,b,…>', 'compute the coherence of every pair of these phase columns (rad)', listArgument)
+    .option('--matrix', 'use all numeric columns: as raw samples with --block, otherwise as phases')
     .action(async (file: string, flags: Flags & MatrixFlags) => {
       if ((flags.columns ?? flags.phaseColumns ?? flags.matrix) !== undefined) {
         return printMatrix(command, { ...flags, file, rateHz: flags.rate, periodS: flags.period }, io)

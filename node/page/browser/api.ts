@@ -49,8 +49,8 @@ export async function post<R extends Route>(path: R['path'], params: GivenParams
     if (!isAway(error)) throw error
     throw new ApiError(
       UNREACHABLE,
-      t('The node does not answer, and this is not kept for later.'),
-      t('Try when it is back'),
+      t('The node does not answer, and this change cannot be queued.'),
+      t('Try again when the node is back'),
     )
   })
   return (await response.json()) as DocumentOf<R>
@@ -73,7 +73,7 @@ async function whole(path: string, init: RequestInit): Promise<Blob> {
   const frames = new FrameReader()
   const parts = frames.read(new Uint8Array(await response.arrayBuffer()))
   const { end } = frames
-  if (end === undefined) throw new ApiError(UNREACHABLE, t('The node broke off.'))
+  if (end === undefined) throw new ApiError(UNREACHABLE, t('The connection to the node was lost.'))
   if (end !== '') throw errorIn(JSON.parse(end) as Refusal)
   return new Blob(parts as Uint8Array<ArrayBuffer>[])
 }
@@ -89,15 +89,15 @@ export function rowsIn<T>(text: string): T[] {
 export async function send(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(addressOf(path), init).catch((error: unknown) => {
     if (init.signal?.aborted) throw error
-    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('See whether it runs: kairos doctor'))
+    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('Check that it is running: kairos doctor'))
   })
   if (response.ok) return response
   const refusal: unknown = await response.json().catch(() => undefined)
   if (isRefusal(refusal)) throw errorIn(refusal)
   // A proxy answers in place of a node that is away.
   if (response.status >= 502 && response.status <= 504)
-    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('See whether it runs: kairos doctor'))
-  throw new ApiError('E_NOT_A_NODE', t('The answer was {0}, without a reason.', response.status))
+    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('Check that it is running: kairos doctor'))
+  throw new ApiError('E_NOT_A_NODE', t('The node answered with status {0} and gave no reason.', response.status))
 }
 
 interface Refusal {

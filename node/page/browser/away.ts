@@ -41,17 +41,17 @@ class AwayNotice extends LitElement {
     const refused = outbox.waiting.filter(({ error }) => error !== undefined)
     const waiting = outbox.waiting.filter(({ error }) => error === undefined).map(({ name }) => name)
     return html`<div class="notice" role="status">
-      ${since === undefined ? nothing : html`<p class="bad">${t('The node does not answer. This is how it was at {0}.', when)}</p>`}
-      ${waiting.length === 0 ? nothing : html`<p>${t('Sent when it answers:')} <bdi>${list(waiting)}</bdi>.</p>`}
+      ${since === undefined ? nothing : html`<p class="bad">${t('The node does not answer. This is its state as of {0}.', when)}</p>`}
+      ${waiting.length === 0 ? nothing : html`<p>${t('Waiting to be sent:')} <bdi>${list(waiting)}</bdi>.</p>`}
       ${refused.map(
         (one) =>
           html`<p>
-            <span class="bad"><bdi>${one.name}</bdi> ${t('was not taken.')}</span> ${sentence(one.error!.message)}
+            <span class="bad"><bdi>${one.name}</bdi> ${t('was refused.')}</span> ${sentence(one.error!.message)}
             <button class="link" @click=${() => outbox.send()}>${t('Try again')}</button>
             <button class="link" @click=${() => outbox.forget(one)}>${t('Forget it')}</button>
           </p>`,
       )}
-      ${this.isOld ? html`<p>${t('The node has a newer page.')} <button class="link" @click=${() => location.reload()}>${t('Open it')}</button></p>` : nothing}
+      ${this.isOld ? html`<p>${t('A newer version of this page is available.')} <button class="link" @click=${() => location.reload()}>${t('Open it')}</button></p>` : nothing}
     </div>`
   }
 }

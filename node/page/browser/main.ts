@@ -95,7 +95,7 @@ class KairosPage extends LitElement {
     } catch {
       this.#path = ''
       this.room = undefined
-      this.error = new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Load the page again'))
+      this.error = new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Reload the page'))
     }
   }
 
@@ -115,7 +115,7 @@ class KairosPage extends LitElement {
       <away-notice></away-notice>
       <main id="main" tabindex="-1">${problem(this.error)}${this.room}</main>
       <footer>
-        ${this.session.right === 'read' ? t('Opened to look only.') : nothing}
+        ${this.session.right === 'read' ? t('This page is read-only.') : nothing}
         <button class="link" ?hidden=${this.session.right === 'read'} @click=${this.#signOut}>
           ${t('Sign out all browsers')}
         </button>
@@ -130,10 +130,10 @@ class KairosPage extends LitElement {
       <h1>${away ? t('The node does not answer') : t('Sign in')}</h1>
       ${
         away
-          ? html`<p>${t('This page goes on by itself when the node is back. On its machine, start it:')}</p>
+          ? html`<p>${t('This page reconnects when the node is back. To start the node, run this on its machine:')}</p>
               <pre>kairos run</pre>`
-          : html`<p>${hadCode ? t('This address has signed a browser in already, or is too old.') : nothing}</p>
-              <p>${t('On the machine of this node, run this. It opens the page signed in:')}</p>
+          : html`<p>${hadCode ? t('This sign-in link has already been used or has expired.') : nothing}</p>
+              <p>${t('To sign in, run this on the node’s machine:')}</p>
               <pre>kairos ui</pre>`
       }
       ${error.code === 'E_UNAUTHORIZED' || away ? nothing : problem(error)}

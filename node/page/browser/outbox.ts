@@ -35,7 +35,7 @@ class Outbox extends EventTarget {
       const cache = await caches.open(CACHE)
       await cache.put(path, new Response(body, { headers: { ...about, [NAME]: encodeURIComponent(name) } }))
     } catch {
-      throw new ApiError('E_NODE_UNREACHABLE', t('The node does not answer, and the browser cannot keep this for it.'))
+      throw new ApiError('E_NODE_UNREACHABLE', t('The node does not answer, and the browser cannot queue this change.'))
     }
     this.#tell([...this.waiting, { path, name, error: undefined }])
   }

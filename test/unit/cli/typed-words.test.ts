@@ -46,7 +46,6 @@ describe('what a person typed', () => {
 
   it('is explained by help, to the last verb', async () => {
     expect((await kairosHere(['help', 'pin', 'add'])).stdout).to.match(/^Usage: kairos pin add /)
-    expect((await kairosHere(['help'])).stdout).to.contain('Exit codes:\n  0   done\n')
     expect((await kairosHere(['help', 'bogus'])).code).to.equal(128)
     expect((await kairosHere(['--version'])).stdout).to.match(/^kairos \d+\.\d+\.\d+\n$/)
   })

@@ -24,7 +24,7 @@ class LightFetch extends LitElement {
         ?disabled=${this.#doing.isBusy}
         @click=${() => this.#doing.run(() => saveFile(this.path, this.name))}
       >
-        ${this.#doing.isBusy ? t('Fetching…') : t('Fetch it with this browser')}
+        ${this.#doing.isBusy ? t('Fetching…') : t('Download through this browser')}
       </button>
       ${problem(this.#doing.error)}`
   }

@@ -46,7 +46,7 @@ class Light extends EventTarget {
 
   /** The node that serves the page may be away while it is loaded; then it is tried again when something is asked. */
   #fail(): void {
-    const error = new ApiError('E_INTERNAL', t('The light node could not be loaded.'), t('Load the page again'))
+    const error = new ApiError('E_INTERNAL', t('The light node could not be loaded.'), t('Reload the page'))
     this.#ready.promise.catch(() => undefined)
     this.#ready.reject(error)
     for (const answer of this.#answers.values()) answer.reject(error)

@@ -59,9 +59,11 @@ class LightPanel extends LitElement {
   #outside(): TemplateResult {
     const { problem: why = null } = light.state ?? {}
     if (!light.isPossible)
-      return html`<p class="quiet">${t('It can be a node, too, where the page comes by TLS or from this machine.')}</p>`
+      return html`<p class="quiet">
+        ${t('This browser can join as a node if the page is served over TLS or from this machine.')}
+      </p>`
     return html`<p>
-        ${t('It can be a node of its own: it then hears the others itself, and stays in the mesh when this node is gone.')}
+        ${t('This browser can join as a light node. It then receives reports directly, and stays in the mesh when this node stops.')}
       </p>
       ${wrong(why)}
       ${
@@ -84,11 +86,11 @@ class LightPanel extends LitElement {
     return html`<p>
         <b>${name}</b>
         ${t('is a light node. It is connected to {0}.', plural(connected.length, t('node'), t('nodes')))}
-        ${signals === 0 ? t('It hears no signal.') : t('It hears {0}, |T|² {1}.', heard, decimal(magnitudeSquared, 2))}
+        ${signals === 0 ? t('It receives no signal.') : t('It receives reports from {0}, |T|² {1}.', heard, decimal(magnitudeSquared, 2))}
       </p>
       ${epoch === null ? nothing : verified(epoch)} ${wrong(why)}
       <p class="quiet">
-        ${connected.length === 0 ? t('It looks for the others.') : t('Connected: {0}.', list(connected))}
+        ${connected.length === 0 ? t('It is looking for other nodes.') : t('Connected: {0}.', list(connected))}
       </p>
       <form class="line" @submit=${this.#fetch}>
         <input name="path" aria-label=${t('CID of a file')} placeholder=${t('CID of a file')} required />
@@ -107,10 +109,12 @@ const wrong = (why: LightError | null): TemplateResult | typeof nothing =>
 
 function verified({ height, time, signed, trust, recovery }: LightEpoch): TemplateResult {
   const from =
-    trust === 'genesis' ? t('from the genesis on') : t('from the epoch on that its node told it when it joined')
+    trust === 'genesis'
+      ? t('starting from the genesis')
+      : t('starting from the checkpoint that it received when it joined')
   return html`<p>
     ${t('It has verified epoch {0} of {1}, {2}.', count(height), clock(time), from)}
-    <b class="good">${t('Signed by {0} % of the votes', Math.round(signed * 100))}.</b>
+    <b class="good">${t('Signed by {0} % of the voting power', Math.round(signed * 100))}.</b>
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
   </p>`
 }
@@ -136,7 +140,7 @@ async function join(): Promise<void> {
     throw new ApiError(
       'E_LISTEN',
       t('This node does not listen for browsers.'),
-      t('Add /ip4/127.0.0.1/tcp/0/ws to network.listen, and start it again'),
+      t('Add /ip4/127.0.0.1/tcp/0/ws to network.listen and restart the node'),
     )
   const { chain } = await get<typeof showStatus>('/api/v1/status', {})
   const { ticket } = await post<typeof inviteMember>('/api/v1/invite', { role: 'light', expiresInSeconds: TICKET_S })

@@ -38,7 +38,7 @@ class EpochDialog extends Dialog {
       [t('Signals'), `${collapsed ? t('in phase') : t('not in phase')}, |T|² ${decimal(magnitudeSquared, 3)}`],
       [
         t('Signed by'),
-        t('{0}: {1} of the votes', names(certificate.signers), percent(certificate.power / certificate.total)),
+        t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
       ],
       [t('Reports of'), names(reportRows)],
       ['CID', html`<code>${cid}</code>`],
@@ -66,7 +66,7 @@ class EpochDialog extends Dialog {
               evidenceRows.map(({ key, kind }) => `${key}: ${kind}`),
             )
       }
-      <button ?disabled=${this.#asking.isBusy} @click=${this.#export}>${t('Save with all that proves it')}</button>
+      <button ?disabled=${this.#asking.isBusy} @click=${this.#export}>${t('Save with its proof')}</button>
       ${problem(this.#asking.error)}`
   }
 

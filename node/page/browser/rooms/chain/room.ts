@@ -46,14 +46,12 @@ export default class ChainRoom extends Room {
       <section>
         <h2>${t('Motions')}</h2>
         ${motions === undefined ? missing(this.#motions.error) : motions.map((motion) => this.#motion(motion))}
-        ${motions?.length === 0 ? html`<p class="quiet">${t('Nothing is voted on.')}</p>` : nothing}
+        ${motions?.length === 0 ? html`<p class="quiet">${t('There are no open motions.')}</p>` : nothing}
         ${problem(this.#voting.error)}
       </section>
       <section>
         <h2>${t('Check a file')}</h2>
-        <p class="quiet">
-          ${t('An epoch that somebody has saved is checked in this page. The file is not sent anywhere.')}
-        </p>
+        <p class="quiet">${t('Verify a saved epoch in this browser. The file is not uploaded.')}</p>
         <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#check} /></label>
         <div role="status">${this.#checked === undefined ? nothing : checked(this.#checked)}</div>
         ${problem(this.#checking.error)}
@@ -102,9 +100,10 @@ export default class ChainRoom extends Room {
   #motion({ id, text, by, yes, no, state, holdsFrom, expires }: Motion): TemplateResult {
     const vote = (yes: boolean) =>
       this.#voting.run(() => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion: id, yes }))
-    const end = state === 'carried' ? t('Carried, holds from epoch {0}', holdsFrom) : t('Open until epoch {0}', expires)
+    const end =
+      state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : t('Open until epoch {0}', expires)
     return html`<div class="motion">
-      <p><b>${sentence(text)}</b> <span class="quiet">${t('Moved by {0}.', by)}</span></p>
+      <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
       <p>${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}</p>
       ${
         this.canChange && state === 'open'
@@ -162,7 +161,7 @@ function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): Templa
       </tbody>
     </table>
     <p class="quiet">
-      ${toleratedFaults === 0 ? t('None of them may lie.') : t('{0} of them may lie, and the chain still holds.', toleratedFaults)}
+      ${toleratedFaults === 0 ? t('The chain tolerates no faulty operator.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
     </p>`
 }
 
@@ -178,11 +177,11 @@ function checked({
 }: CheckedFile): TemplateResult {
   const reason =
     recovery === undefined
-      ? t('The genesis is too old to prove it: what counts is that the node has the same epoch.')
-      : t('What counts is that the node has the same epoch.')
+      ? t('The genesis is too old to prove this epoch, so it was compared with the node’s own copy.')
+      : t('The epoch was compared with the node’s own copy.')
   return html`<p>
     <span class="good">${t('The file is genuine.')}</span>
-    ${t('Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the votes.', count(height), mesh, date(time), collapsed ? t('in phase') : t('not in phase'), decimal(magnitudeSquared, 3), percent(signed))}
+    ${t('Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the voting power.', count(height), mesh, date(time), collapsed ? t('in phase') : t('not in phase'), decimal(magnitudeSquared, 3), percent(signed))}
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
     ${byNode ? reason : nothing}
   </p>`

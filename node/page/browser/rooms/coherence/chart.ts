@@ -77,7 +77,7 @@ class CoherenceChart extends LitElement {
           aria-valuetext=${`${when}: ${values.map(({ name, text }) => `${name} ${text}`).join('; ')}`}
           @input=${this.#slide}
         />
-        <span class="quiet">${when || t('move it, or point at the picture')}</span>
+        <span class="quiet">${when || t('move the slider, or point at the chart')}</span>
       </label>`
   }
 
@@ -201,7 +201,7 @@ function dataOf(all: readonly Stretch[][]): AlignedData {
 /** No coherence without the chance that noise alone shows it (docs/coherence.md P5). */
 function valueAt(stretches: readonly Stretch[], time: number): string {
   const row = stretches.findLast(({ from }) => from <= time)?.row
-  if (row === undefined) return t('nothing noted')
+  if (row === undefined) return t('no data')
   const { mean, nEff, falseAlarm } = row
   const value = `|T|² ${decimal(mean, 3)}`
   return nEff === null ? value : t('{0}, N_eff {1}, by chance: {2}', value, decimal(nEff, 1), chance(falseAlarm!))
@@ -209,7 +209,7 @@ function valueAt(stretches: readonly Stretch[], time: number): string {
 
 function summary(rows: Past['rows']): string {
   const values = rows.reduce((sum, { count }) => sum + count, 0)
-  if (values === 0) return t('nothing noted')
+  if (values === 0) return t('no data')
   const part = (of: (row: Past['rows'][number]) => number) =>
     rows.reduce((sum, row) => sum + of(row) * row.count, 0) / values
   return t(

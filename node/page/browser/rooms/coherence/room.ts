@@ -8,6 +8,7 @@ import { missing, problem, Room } from '../../room.ts'
 import './chart.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
+import { recordedPart } from './recorded.ts'
 import { t } from '../../words.ts'
 
 const SPANS = [
@@ -49,7 +50,14 @@ export default class CoherenceRoom extends Room {
   async #load(signal: AbortSignal): Promise<Shown> {
     if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
     const now = Date.now()
-    const range = this.#span === undefined ? this.#range : { from: now - this.#span, to: now }
+    if (this.#span === undefined) return this.#loadRange(this.#range, signal)
+    const whole = await this.#loadRange({ from: now - this.#span, to: now }, signal)
+    const range = recordedPart(whole.range, whole.pasts)
+    // The shorter range is loaded again, because the node then answers in finer steps.
+    return range === undefined ? whole : this.#loadRange(range, signal)
+  }
+
+  async #loadRange(range: Range, signal: AbortSignal): Promise<Shown> {
     const [epochs, ...pasts] = await Promise.all([
       epochsIn(range, signal),
       ...this.#nodes.map((name) => pastOf(name, range, signal)),
@@ -83,7 +91,7 @@ export default class CoherenceRoom extends Room {
         )}
       </fieldset>
       <details class="choices">
-        <summary>${t('Between two times')}</summary>
+        <summary>${t('Custom range')}</summary>
         <label
           >${t('from')} <input type="datetime-local" step="1" .value=${this.#at('from')} @change=${this.#between}
         /></label>
@@ -111,7 +119,7 @@ export default class CoherenceRoom extends Room {
         <coherence-chart .pasts=${pasts} .range=${range} .epochs=${epochs ?? []} @range=${this.#zoom}></coherence-chart>
       </div>
       <p class="quiet">
-        ${t('{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shaded: a node was steady. {1} Drag over the picture to look closer.', isEmpty ? t('Nothing was noted in this time. ') : '', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('A mark at the foot is an epoch.'))}
+        ${t('{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.', isEmpty ? t('Nothing was recorded in this range. ') : '', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
       </p>`
   }
 

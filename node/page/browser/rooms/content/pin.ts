@@ -28,7 +28,7 @@ class PinDialog extends Dialog {
 
   content(): TemplateResult {
     const { pin } = this
-    if (pin === undefined) return html`<p>${t('It is pinned no more.')}</p>`
+    if (pin === undefined) return html`<p>${t('This content is no longer pinned.')}</p>`
     return html`<p><code>${pin.cid}</code></p>
       <content-view .cid=${pin.cid}></content-view>
       <light-fetch .path=${pin.cid} .name=${pin.name}></light-fetch>
@@ -59,7 +59,7 @@ class PinDialog extends Dialog {
           ${t('Copies: from')}
           <input name="min" type="number" min="-1" max="64" .value=${String(replicationMin)} required /> ${t('to')}
           <input name="max" type="number" min="-1" max="64" .value=${String(replicationMax)} required />
-          <span class="quiet">${t('-1 is every node')}</span>
+          <span class="quiet">${t('-1 means every node')}</span>
         </label>
         <button ?disabled=${this.#doing.isBusy}>${t('Save')}</button>
       </form>

@@ -49,7 +49,7 @@ export default class ContentRoom extends Room {
         type="search"
         class="search"
         aria-label=${t('Search pins')}
-        placeholder=${t('How a name begins, or a CID')}
+        placeholder=${t('Search by name or CID')}
         @input=${this.#searched}
       />
       ${found === undefined ? missing(this.#found.error) : html`${problem(this.#found.error)} ${this.#pins(found)}`}
@@ -71,9 +71,9 @@ export default class ContentRoom extends Room {
 
   #pins({ pins, isAll }: Found): TemplateResult {
     if (pins.length === 0) {
-      const what = this.#search === '' ? t('Nothing is pinned yet.') : t('No pin is called so.')
+      const what = this.#search === '' ? t('Nothing is pinned yet.') : t('No pin has this name.')
       return html`<p class="empty">
-        ${what} ${this.canChange ? t('Drop files or folders here to keep them.') : nothing}
+        ${what} ${this.canChange ? t('Drop files or folders here to pin them.') : nothing}
       </p>`
     }
     return html`<table>

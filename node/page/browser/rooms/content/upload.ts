@@ -96,7 +96,11 @@ export function send(upload: Upload, changed: () => void): Promise<void> {
     // A proxy may refuse the upload in its own words, or pass on an answer that was cut.
     const isJson = request.getResponseHeader('content-type')?.includes('json') === true
     if (isJson) read()
-    else upload.error = new ApiError('E_NOT_A_NODE', t('The answer was {0}, without a reason.', request.status))
+    else
+      upload.error = new ApiError(
+        'E_NOT_A_NODE',
+        t('The node answered with status {0} and gave no reason.', request.status),
+      )
     if (upload.cid === undefined) upload.error ??= broken()
     changed()
   })
@@ -118,7 +122,11 @@ export function send(upload: Upload, changed: () => void): Promise<void> {
 }
 
 const broken = (): ApiError =>
-  new ApiError('E_NODE_UNREACHABLE', t('The node broke off.'), t('Drop it again: what is there is not sent twice'))
+  new ApiError(
+    'E_NODE_UNREACHABLE',
+    t('The connection to the node was lost.'),
+    t('Drop it again; files that have arrived are not sent twice'),
+  )
 
 const pathOf = (name: string): string => `/api/v1/add${queryOf({ name, pin: true, pinName: name })}`
 

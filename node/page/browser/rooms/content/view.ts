@@ -70,11 +70,11 @@ class ContentView extends LitElement {
     const address = addressOf(previewOf(this.#whole))
     if (seen.kind === 'folder') return this.#folder(seen.rows)
     if (seen.kind === 'text') {
-      const more = seen.isCut ? html`<p class="quiet">${t('This is how it begins.')}</p>` : nothing
+      const more = seen.isCut ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing
       return html`<pre tabindex="0" dir="auto">${seen.text}</pre>
         ${more}`
     }
-    if (seen.kind === 'image') return html`<img src=${address} alt=${t('What this CID holds')} />`
+    if (seen.kind === 'image') return html`<img src=${address} alt=${t('Contents of this CID')} />`
     if (seen.kind === 'audio') return html`<audio src=${address} controls preload="metadata"></audio>`
     if (seen.kind === 'video') return html`<video src=${address} controls preload="metadata"></video>`
     return html`<p class="quiet">${t('A browser cannot show this kind of file.')}</p>`

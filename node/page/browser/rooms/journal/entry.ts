@@ -56,8 +56,8 @@ class EntryDialog extends Dialog {
     const { height } = proof.fixed
     const fixed =
       height === null
-        ? t('No epoch that is kept here fixes it yet.')
-        : t('Epoch {0} fixes it: since then it cannot be changed unseen.', count(height))
+        ? t('No epoch stored on this node anchors this entry yet.')
+        : t('Epoch {0} anchors this entry, so any later change can be detected.', count(height))
     const keep = () => save(`entry-${proof.row.index}.tlog-proof`, new Blob([proof.file as Uint8Array<ArrayBuffer>]))
     return html`<p><span class="good">${t('Verified here.')}</span> ${signedBy(proof, this.named)} ${fixed}</p>
       <button @click=${keep}>${t('Save with its proof')}</button>`

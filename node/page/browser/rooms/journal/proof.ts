@@ -25,8 +25,7 @@ export interface Proven {
 /** @throws {ApiError} why it proves nothing */
 export function proven(bytes: Uint8Array, name: string): Proven {
   const text = bytes.length > MOST_BYTES ? undefined : textOf(bytes)?.replaceAll('\r\n', '\n')
-  if (text === undefined)
-    throw new ApiError('E_JOURNAL_PROOF', t('{0}: this is no proof of an entry of a journal', name))
+  if (text === undefined) throw new ApiError('E_JOURNAL_PROOF', t('{0}: this is not a proof of a journal entry', name))
   try {
     const { index, entry, checkpoint, peerId, meshId, witnesses } = checkProof(text, name)
     return { row: rowIn(index, entry), size: checkpoint.size, peerId, meshId, witnesses }

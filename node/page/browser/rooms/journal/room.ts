@@ -13,10 +13,10 @@ import { wordsFor } from './words.ts'
 import { t } from '../../words.ts'
 
 const KINDS = [
-  ['event', t('What happened')],
-  ['call', t('What people changed')],
-  ['seen', t('Journals of others that were checked')],
-  ['phase', t('Each look at the signals')],
+  ['event', t('Events')],
+  ['call', t('Changes by users')],
+  ['seen', t('Checks of other journals')],
+  ['phase', t('Coherence samples')],
 ] as const
 const PAGE = 50
 
@@ -84,9 +84,7 @@ export default class JournalRoom extends Room {
   #checks(): TemplateResult {
     return html`<section>
       <h2>${t('Check a proof')}</h2>
-      <p class="quiet">
-        ${t('An entry that somebody has saved with its proof is checked in this page, of any mesh. Nothing is sent.')}
-      </p>
+      <p class="quiet">${t('Verify a saved journal entry of any mesh in this browser. The file is not uploaded.')}</p>
       <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#choose} /></label>
       <div role="status">${this.#proven === undefined ? nothing : this.#told(this.#proven)}</div>
       ${problem(this.#checking.error)}
@@ -108,7 +106,7 @@ export default class JournalRoom extends Room {
     return html`<ol class="log">
         ${rows.map((row) => this.#entry(row))}
       </ol>
-      ${oldest === undefined ? html`<p class="quiet">${t('Nothing of this kind was noted.')}</p>` : nothing}
+      ${oldest === undefined ? html`<p class="quiet">${t('There are no entries of this kind.')}</p>` : nothing}
       <div class="line">
         <button ?disabled=${this.#to === undefined} @click=${() => this.#show(this.#kind, undefined)}>
           ${t('Newest')}
@@ -166,7 +164,7 @@ function checkedBy({ size, from, witnesses }: JournalHead): TemplateResult {
     ${
       witnesses.length === 0
         ? html`<p class="quiet">
-            ${t('No witness has checked it. A node with the role witness does that for the whole mesh.')}
+            ${t('No witness has checked this journal. A node with the witness role checks all journals of the mesh.')}
           </p>`
         : html`<ul class="plain">
             ${witnesses.map(

@@ -9,21 +9,21 @@ const short = (cid: unknown): string => shortCid(String(cid))
 
 /** Of events that tell of several changes, by the type and the change. */
 const CHANGES: Readonly<Record<string, (data: Data) => string>> = {
-  'pin agreed': (data) => t('{0} is to be held', pinned(data)),
-  'pin removed': (data) => t('{0} need not be held any more', pinned(data)),
-  'pin pinned': (data) => t('{0} is held here', pinned(data)),
-  'pin unpinned': (data) => t('{0} is held here no more', pinned(data)),
-  'pin failed': (data) => t('{0} could not be held here: {1}', pinned(data), data['reason']),
+  'pin agreed': (data) => t('{0} was added to the pinset', pinned(data)),
+  'pin removed': (data) => t('{0} was removed from the pinset', pinned(data)),
+  'pin pinned': (data) => t('{0} was pinned on this node', pinned(data)),
+  'pin unpinned': (data) => t('{0} was unpinned on this node', pinned(data)),
+  'pin failed': (data) => t('{0} could not be pinned on this node: {1}', pinned(data), data['reason']),
   'cell leader': ({ peerId }) => (peerId ? t('{0} leads the cell', peerId) : t('The cell has no leader')),
   'cell joined': ({ peerId }) => t('{0} joined the cell', peerId),
   'cell promoted': ({ peerId }) => t('{0} votes in the cell', peerId),
   'cell removed': ({ peerId }) => t('{0} left the cell', peerId),
-  'cell recovered': () => t('The cell works here again'),
-  'cell problem': ({ message }) => t('The cell does not work here: {0}', message),
-  'name set': ({ name, cid }) => t('The name {0} stands for {1}', name, short(cid)),
-  'name removed': ({ name }) => t('The name {0} is gone', name),
+  'cell recovered': () => t('The cell is working again on this node'),
+  'cell problem': ({ message }) => t('The cell is not working on this node: {0}', message),
+  'name set': ({ name, cid }) => t('The name {0} points to {1}', name, short(cid)),
+  'name removed': ({ name }) => t('The name {0} was removed', name),
   'name published': ({ name, ipns }) => t('The name {0} is published as {1}', name, ipns),
-  'name unpublished': ({ name }) => t('The name {0} is published no more', name),
+  'name unpublished': ({ name }) => t('The name {0} is no longer published', name),
 }
 
 /** What happened, where there are better words for it than the entry's own. */
@@ -35,7 +35,7 @@ const WORDS: Readonly<Record<string, (data: Data) => string>> = {
   collapse: ({ scope, collapsed }) =>
     scope === 'mesh'
       ? t(collapsed === true ? 'The mesh came into phase' : 'The mesh fell out of phase')
-      : t(collapsed === true ? 'The signal here became steady' : 'The signal here was steady no more'),
+      : t(collapsed === true ? 'This node’s signal became steady' : 'This node’s signal stopped being steady'),
   node: ({ state }) => t(state === 'started' ? 'The node started' : 'The node stopped'),
 }
 

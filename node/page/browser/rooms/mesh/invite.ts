@@ -15,7 +15,7 @@ const ROLES = [
   ['full', t('votes, holds pins, reports coherence')],
   ['light', t('reports coherence, holds no pins for others')],
   ['witness', t('keeps all epochs and checks all journals')],
-  ['relay', t('carries connections of nodes without an address')],
+  ['relay', t('relays connections for nodes without a public address')],
 ] as const
 
 /** A ticket lets another node join: as text for a terminal, as a picture for a camera. */
@@ -39,7 +39,7 @@ class InviteDialog extends Dialog {
   #form(): TemplateResult {
     return html`<form @submit=${this.#ask}>
       <fieldset>
-        <legend>${t('What it is to be')}</legend>
+        <legend>${t('Role of the new node')}</legend>
         ${ROLES.map(
           ([role, does]) =>
             html`<label class="choice">
@@ -49,7 +49,8 @@ class InviteDialog extends Dialog {
         )}
       </fieldset>
       <label
-        >${t('Good for')} <input name="uses" type="number" min="1" max="1000" value="1" required /> ${t('nodes')}</label
+        >${t('Valid for')}
+        <input name="uses" type="number" min="1" max="1000" value="1" required /> ${t('nodes')}</label
       >
       <label>
         ${t('and for')}
@@ -80,7 +81,7 @@ class InviteDialog extends Dialog {
         ${this.#isCopied ? t('Copied') : t('Copy')}
       </button>
       ${code(ticket)}
-      <p class="quiet">${t('Good {0} until {1}. Whoever has it can join.', good, date(expires))}</p>`
+      <p class="quiet">${t('Valid {0} until {1}. Anyone who has the ticket can join.', good, date(expires))}</p>`
   }
 
   #ask(event: SubmitEvent): void {

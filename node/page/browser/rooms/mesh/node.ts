@@ -40,7 +40,7 @@ class NodeDialog extends Dialog {
       [t('Version'), node.version ?? t('not known')],
       [t('Connection'), connectionOf(node)],
       [t('Reachability'), reachabilityOf(node)],
-      [t('Signal |T|²'), node.t === null ? t('none is heard') : decimal(node.magnitudeSquared, 3)],
+      [t('Signal |T|²'), node.t === null ? t('no signal') : decimal(node.magnitudeSquared, 3)],
       [t('Peer id'), html`<code>${node.peerId}</code>`],
     ]
     if (member !== undefined)
@@ -63,7 +63,7 @@ class NodeDialog extends Dialog {
           ([key, value]) =>
             html`<li>
               ${key}: ${value}
-              <button class="link" aria-label=${t('Drop the label {0}', key)} @click=${() => this.#label(key, null)}>
+              <button class="link" aria-label=${t('Remove the label {0}', key)} @click=${() => this.#label(key, null)}>
                 ${t('Drop')}
               </button>
             </li>`,
@@ -82,7 +82,7 @@ class NodeDialog extends Dialog {
       </form>
       <h3>${t('Copies')}</h3>
       <p class="quiet">
-        ${draining ? t('Its copies move to others, and it gets no more.') : t('Draining moves its copies to others before it goes.')}
+        ${draining ? t('Its copies are moving to other members, and it gets no new ones.') : t('Draining moves its copies to other members before you remove it.')}
       </p>
       <button
         ?disabled=${this.#doing.isBusy}
@@ -108,9 +108,11 @@ class NodeDialog extends Dialog {
       })
     return html`<div class="problem">
       <p>
-        ${t('{0} loses its vote and its place in the mesh for good. To come back it needs a new key and a ticket.', name)}
+        ${t('{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.', name)}
       </p>
-      <button class="danger" ?disabled=${this.#doing.isBusy} @click=${remove}>${t('Remove {0} for good', name)}</button>
+      <button class="danger" ?disabled=${this.#doing.isBusy} @click=${remove}>
+        ${t('Remove {0} permanently', name)}
+      </button>
     </div>`
   }
 
@@ -135,7 +137,7 @@ class NodeDialog extends Dialog {
 function connectionOf({ isSelf, isConnected, link, roundTripMs }: MeshNode): string {
   if (isSelf) return t('this node')
   if (!isConnected) return t('not connected')
-  const kinds = { direct: t('direct'), punched: t('direct, by hole punching'), relayed: t('by a relay') }
+  const kinds = { direct: t('direct'), punched: t('direct, by hole punching'), relayed: t('through a relay') }
   return `${kinds[link ?? 'direct']}${roundTripMs === null ? '' : `, ${milliseconds(roundTripMs)}`}`
 }
 

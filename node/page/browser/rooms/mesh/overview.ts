@@ -89,7 +89,7 @@ export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
     ...absencesOf(nodes),
     ...reachNotes(known),
     ...pinNotes(known),
-    ...rhythmOf(nodes),
+    ...outOfPhase(nodes),
     ...beliefOf(known),
   ]
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
@@ -119,8 +119,11 @@ function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Know
 
 function reachNotes({ status: { network } }: Known): Note[] {
   if (network.reachability !== 'hidden') return []
-  if (network.relays.length === 0) return [{ tone: 'watch', text: t('This node is hidden and has no relay') }]
-  return [{ tone: 'quiet', text: t('This node is hidden, and is reached through {0}', list(network.relays)) }]
+  if (network.relays.length === 0)
+    return [{ tone: 'watch', text: t('This node is not directly reachable and has no relay') }]
+  return [
+    { tone: 'quiet', text: t('This node is not directly reachable; it is reached through {0}', list(network.relays)) },
+  ]
 }
 
 /** Light nodes come and go. */
@@ -135,14 +138,14 @@ function pinNotes({ lacking = [] }: Known): Note[] {
   const failed = lacking.filter(({ copies }) => copies.some(({ status }) => status.endsWith('_error')))
   const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)
   if (failed.length > names.length) names.push(t('{0} more', count(failed.length - names.length)))
-  return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins that lack copies: {0}', list(names)) }]
+  return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins with too few copies: {0}', list(names)) }]
 }
 
-/** To listen to something else is honest, and no fault. */
-function rhythmOf(nodes: readonly MeshNode[]): Note[] {
+/** A node that is out of phase reports what it measures, so this is a note and not a fault. */
+function outOfPhase(nodes: readonly MeshNode[]): Note[] {
   const others = nodes.filter(({ dissents }) => dissents).map(({ name }) => name)
   if (others.length === 0) return []
-  return [{ tone: 'quiet', text: t('Listening to another rhythm: {0}', list(others)) }]
+  return [{ tone: 'quiet', text: t('Not in phase with the mesh: {0}', list(others)) }]
 }
 
 function beliefOf({ believed, recovery }: Known): Note[] {
@@ -154,12 +157,16 @@ function beliefOf({ believed, recovery }: Known): Note[] {
     )
     const from =
       believed &&
-      t('Epochs are verified from {0} on, as the node told it on {1}', count(believed.height), date(believed.at))
+      t(
+        'Epochs are verified from {0} on, a checkpoint received from the node on {1}',
+        count(believed.height),
+        date(believed.at),
+      )
     return [{ tone: 'quiet', text: from === null ? text : `${text} ${from}` }]
   }
   if (believed === null) return []
   const text = t(
-    'The genesis is too old to begin at: epochs are verified from {0} on, as the node told it on {1}',
+    'The genesis is too old to start from. Epochs are verified from {0} on, a checkpoint received from the node on {1}',
     count(believed.height),
     date(believed.at),
   )

@@ -64,7 +64,7 @@ class MeshPicture extends LitElement {
     const here = self.find(({ node }) => node.isSelf)
     const linked = self.filter(({ node }) => node.isConnected && !node.isSelf)
     const who = plural(this.nodes.length, t('node'), t('nodes'))
-    const label = t('{0}; the table below says the same', t('{0} of {1}', who, operatorsIn(groups.length)))
+    const label = t('{0}; the table below has the same data', t('{0} of {1}', who, operatorsIn(groups.length)))
     return html`<svg viewBox="${x} ${y} ${width} ${height}" role="img" aria-label=${label}>
         <defs>${STATES.map((state) => svg`<line class="hand ${state}" />`)}</defs>
         ${groups.map(({ x, y, radius }) => svg`<circle class="operator" cx=${x} cy=${y} r=${radius} />`)}

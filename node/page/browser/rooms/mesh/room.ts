@@ -113,7 +113,7 @@ export default class MeshRoom extends Room {
       const why = error === undefined ? t('Being checked here') : t('Not verified here: {0}', error.message)
       return figure(t('Newest epoch'), count(height), why)
     }
-    const signed = t('Signed by {0} % of the votes', Math.round(value.signed * 100))
+    const signed = t('Signed by {0} % of the voting power', Math.round(value.signed * 100))
     return figure(
       t('Newest epoch'),
       count(value.height),
@@ -127,7 +127,7 @@ export default class MeshRoom extends Room {
     return html`${nodes.length > MOST_ROWS ? this.#searching() : nothing}
       ${
         found.length > shown.length
-          ? html`<p class="quiet">${t('These are {0} of {1}.', count(shown.length), count(found.length))}</p>`
+          ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length))}</p>`
           : nothing
       }
       <table class="nodes">
@@ -201,30 +201,39 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
 
 function phase({ status: { global } }: Known): TemplateResult {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
-  if (weightReporting === 0) return figure(t('Signals'), t('None'), t('No node listens to anything: see signal.source'))
-  const agree = t('{0} % agree, {1} % are needed', Math.round(weightAgreeing * 100), Math.ceil(NEEDED * 100))
-  const figures = t('|T|² is {0}. {1}. By chance: {2}', decimal(magnitudeSquared, 2), agree, chance(falseAlarm))
+  if (weightReporting === 0) return figure(t('Signals'), t('None'), t('No node has a signal: see signal.source'))
+  const agree = t(
+    '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
+    Math.round(weightAgreeing * 100),
+    Math.ceil(NEEDED * 100),
+  )
+  const figures = t(
+    '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}',
+    agree,
+    decimal(magnitudeSquared, 2),
+    chance(falseAlarm),
+  )
   return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), figures)
 }
 
 function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError | undefined): TemplateResult {
-  if (pins === null) return figure(t('Pins'), t('None'), t('The role of this node keeps none'))
+  if (pins === null) return figure(t('Pins'), t('None'), t('A node with this role stores no pins'))
   if (pins.agreed === null) return figure(t('Pins'), count(pins.pinned), t('Held on this node'))
   if (pins.agreed === 0) return figure(t('Pins held'), t('None yet'), t('Nothing is pinned in the cell {0}', cell))
   if (error !== undefined)
-    return figure(t('Pins agreed'), count(pins.agreed), t('Not known who holds them: {0}', error.message))
+    return figure(t('Pins agreed'), count(pins.agreed), t('Their status is unknown: {0}', error.message))
   const held = `${lacking.length === MOST_LACKING ? '< ' : ''}${count(pins.agreed - lacking.length)}`
   return figure(
     t('Pins held'),
     t('{0} of {1}', held, count(pins.agreed)),
-    t('With all their copies, as {0} has agreed', cell),
+    t('These have all the copies that the cell {0} agreed on', cell),
   )
 }
 
 function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed }: MeshNode): string {
   if (!isConnected && !isSelf) return t('not connected')
   if (heard === null) return t('none')
-  if (dissents) return t('other rhythm')
+  if (dissents && collapsed) return t('out of phase')
   return collapsed ? t('steady') : t('not steady')
 }
 

@@ -100,8 +100,8 @@ export default class NodeRoom extends Room {
     const shown = this.#search === '' ? wanted?.filter(isChanged) : wanted
     return html`<h2>${t('Configuration')}</h2>
       <p class="quiet">
-        ${this.#search === '' ? t('These are not as they are by default. ') : nothing}
-        ${withCommands(t('`kairos config set KEY VALUE` changes one, for the next start.'))}
+        ${this.#search === '' ? t('These keys differ from their defaults. ') : nothing}
+        ${withCommands(t('`kairos config set KEY VALUE` changes a key; the change applies at the next start.'))}
       </p>
       <input
         type="search"
@@ -116,7 +116,7 @@ export default class NodeRoom extends Room {
   #lines(): TemplateResult {
     if (!this.canChange)
       return html`<h2>${t('Log')}</h2>
-        <p class="quiet">${t('This page was opened to look only, without the log.')}</p>`
+        <p class="quiet">${t('The log is not available on a read-only page.')}</p>`
     const { value, error } = this.#log
     const lines = value?.filter(({ level }) => LEVELS.indexOf(level as 'info') >= LEVELS.indexOf(this.#least))
     return html`<header class="head">
@@ -137,7 +137,7 @@ export default class NodeRoom extends Room {
         </div>
       </header>
       ${problem(this.#setting.error)} ${lines === undefined ? missing(error) : problem(error)}
-      ${lines?.length === 0 ? html`<p class="quiet">${t('Nothing of this level was written lately.')}</p>` : nothing}
+      ${lines?.length === 0 ? html`<p class="quiet">${t('There are no recent log lines at this level.')}</p>` : nothing}
       <ol class="log">
         ${lines?.slice(-MOST_LINES).toReversed().map(line)}
       </ol>`

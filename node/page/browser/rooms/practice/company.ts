@@ -87,7 +87,7 @@ class PracticeCompany extends LitElement {
   override render(): TemplateResult {
     const others = [...this.#others.values()].toSorted((a, b) => a.name.localeCompare(b.name))
     return html`<section class="company" aria-label=${t('Others who practise now')}>
-      ${others.length === 0 ? html`<p class="quiet">${t('Nobody else practises in the open now.')}</p>` : nothing}
+      ${others.length === 0 ? html`<p class="quiet">${t('Nobody else is sharing a session now.')}</p>` : nothing}
       <ul class="plain">
         ${others.slice(0, MOST_SHOWN).map(
           ({ name, node, glyph, coherence, breaths }) =>

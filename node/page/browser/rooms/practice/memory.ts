@@ -87,6 +87,6 @@ export async function recall(cid: string): Promise<Heard[]> {
     const { coherence } = JSON.parse(text) as { coherence: Heard[] }
     return coherence.map(({ time, coherence }) => ({ time: Number(time), coherence: Number(coherence) }))
   } catch {
-    throw new ApiError('E_INPUT_SYNTAX', t('This is no session that can be read.'), t('See it in the room Content'))
+    throw new ApiError('E_INPUT_SYNTAX', t('This session cannot be read.'), t('Open it under Content'))
   }
 }

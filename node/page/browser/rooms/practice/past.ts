@@ -76,7 +76,7 @@ class PracticePast extends LitElement {
   #removal(cid: string): TemplateResult {
     if (this.#removing === cid)
       return html`<button class="danger" ?disabled=${this.#doing.isBusy} @click=${() => this.#remove(cid)}>
-        ${t('Remove for good')}
+        ${t('Remove permanently')}
       </button>`
     const ask = () => {
       this.#removing = cid

@@ -23,9 +23,9 @@ interface Row {
  */
 export function intervalsOf(bytes: Uint8Array): number[] {
   if (bytes.length > MOST_BYTES)
-    throw refuse(t('The file has over {0} MB: that is no recording of heart beats.', MOST_BYTES / 1e6))
+    throw refuse(t('The file is larger than {0} MB, which is too large for a heartbeat recording.', MOST_BYTES / 1e6))
   const text = textOf(bytes)
-  if (text === undefined) throw refuse(t('The file is no text.'))
+  if (text === undefined) throw refuse(t('The file is not a text file.'))
   const rows = rowsOf(text)
   const from = rows.findIndex(({ cells }) => cells.some(isNumber))
   if (from < 0) throw refuse(t('The file holds no numbers.'))
@@ -42,11 +42,11 @@ export function intervalsOf(bytes: Uint8Array): number[] {
     ? refuse(t('No column holds intervals between heart beats: most are between {0} and {1} ms.', LEAST_MS, MOST_MS))
     : refuse(
         t('Several columns could be the intervals between heart beats.'),
-        t('Call the right one RR, or leave the others out'),
+        t('Name the right column RR, or remove the others'),
       )
 }
 
-function refuse(message: string, hint = t('Export the RR intervals as CSV, one a line, in milliseconds')): ApiError {
+function refuse(message: string, hint = t('Export the RR intervals as CSV, one per line, in milliseconds')): ApiError {
   return new ApiError('E_INPUT_SYNTAX', message, hint)
 }
 
@@ -76,7 +76,7 @@ function valuesOf(rows: readonly Row[], column: number, isMeant: boolean): numbe
     const cell = cells[column] ?? ''
     if (isNumber(cell)) return Number(cell)
     if (isMeant && !EMPTY.test(cell))
-      throw refuse(t('Line {0}: “{1}” is no number.', line, cell.slice(0, 40)), t('Mend the line or remove it'))
+      throw refuse(t('Line {0}: “{1}” is no number.', line, cell.slice(0, 40)), t('Correct the line or remove it'))
     return NaN
   })
 }

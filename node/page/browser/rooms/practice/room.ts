@@ -69,10 +69,10 @@ export default class PracticeRoom extends Room {
     if (rows.length === 0)
       return this.#search === ''
         ? html`<div class="empty">
-            <p>${t('There are no glyphs here yet. Twelve come along with the program:')}</p>
+            <p>${t('There are no glyphs here yet. Twelve are included with the program:')}</p>
             <pre>kairos glyph add bootstrap/glyphs</pre>
           </div>`
-        : html`<p class="quiet">${t('No glyph has these words.')}</p>`
+        : html`<p class="quiet">${t('No glyph matches these words.')}</p>`
     return html`<ul class="glyphs">
       ${rows.map(
         ({ cid, name, symbol, breath }) =>

@@ -127,7 +127,7 @@ class PracticeSession extends LitElement {
       <legend>${t('In company')}</legend>
       <label>
         <input type="checkbox" .checked=${this.#seenAs !== undefined} @change=${see} />
-        ${t('See others of the mesh who practise now, and let them see my coherence')}
+        ${t('See who else in the mesh is practising, and share my coherence with them')}
       </label>
       ${
         this.#seenAs === undefined
@@ -178,12 +178,12 @@ class PracticeSession extends LitElement {
       <p class="quiet">
         ${
           missing > 0
-            ? t('It means something after {0} breaths: {1} more, about {2}.', LEAST_BREATHS, missing, left)
-            : t('Chance that noise alone shows as much: {0}.', chance(falseAlarm))
+            ? t('The value is meaningful after {0} breaths: {1} more, about {2}.', LEAST_BREATHS, missing, left)
+            : t('Chance that noise alone reaches this value: {0}.', chance(falseAlarm))
         }
       </p>
       ${curve(heard, aim)}
-      ${aim === undefined || heard.length < 2 ? nothing : html`<p class="quiet">${t('The line across is what this glyph aims at.')}</p>`}
+      ${aim === undefined || heard.length < 2 ? nothing : html`<p class="quiet">${t('The horizontal line is this glyph’s target.')}</p>`}
     </div>`
   }
 
@@ -195,7 +195,7 @@ class PracticeSession extends LitElement {
       source === 'none'
         ? nothing
         : mean === undefined
-          ? t('Too few breaths were heard for a coherence: {0} of {1}.', coherence.length, LEAST_BREATHS)
+          ? t('Too few breaths were detected to compute coherence: {0} of {1}.', coherence.length, LEAST_BREATHS)
           : t('Mean coherence {0}.', decimal(mean, 2))
     return html`<section class="over" aria-label=${t('The session that is over')}>
       <p><bdi>${glyph.name}</bdi>, ${duration(seconds)}. ${found}</p>
@@ -204,7 +204,7 @@ class PracticeSession extends LitElement {
         ${this.canChange ? html`<button ?disabled=${this.#keeping.isBusy} @click=${() => this.#keep(practice)}>${t('Keep it')}</button>` : nothing}
         <button @click=${() => this.#forget(practice)}>${t('Forget it')}</button>
       </div>
-      ${this.canChange ? html`<p class="quiet">${t('Kept sessions lie on this node alone; who belongs to its mesh can read them.')}</p>` : nothing}
+      ${this.canChange ? html`<p class="quiet">${t('Saved sessions are stored on this node only. Any member of its mesh can read them.')}</p>` : nothing}
       ${problem(this.#keeping.error)}
     </section>`
   }

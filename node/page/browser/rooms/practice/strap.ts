@@ -121,15 +121,15 @@ export function explained(silence: Silence): ApiError {
   switch (silence) {
     case 'gone':
       return fault(
-        t('The strap is no longer heard.'),
-        t('It is looked for, and the session goes on; see that it is worn and near'),
+        t('The connection to the strap was lost.'),
+        t('The session continues while the page reconnects; check that the strap is worn and in range'),
       )
     case 'loose':
-      return fault(t('The strap feels no skin.'), t('Wet its electrodes, and wear it tighter'))
+      return fault(t('The strap has no skin contact.'), t('Wet its electrodes, and wear it tighter'))
     case 'mute':
       return fault(
-        t('This strap tells the pulse, but not the time between beats, which is what counts here.'),
-        t('Take another one, or taps'),
+        t('This strap reports the pulse, but not the intervals between beats, which are needed here.'),
+        t('Use another strap, or taps'),
       )
   }
 }
@@ -142,10 +142,10 @@ function cannot(): ApiError {
     )
   const isChromium = 'userAgentData' in navigator
   return fault(
-    t('This browser knows no Bluetooth.'),
+    t('This browser does not support Bluetooth.'),
     isChromium
       ? t('On Linux, switch it on at chrome://flags/#enable-web-bluetooth; or choose another source')
-      : t('Chrome and Edge do; or choose another source'),
+      : t('Use Chrome or Edge, or choose another source'),
   )
 }
 
@@ -154,5 +154,5 @@ function refusal({ name, message }: Error): ApiError {
   if (name === 'NotFoundError') return fault(t('No strap was chosen.'), again)
   if (name === 'NotAllowedError' || name === 'SecurityError')
     return fault(t('The browser was not allowed to use Bluetooth.'), t('Allow it in its settings'))
-  return fault(t('The strap could not be heard: {0}', message), again)
+  return fault(t('The strap could not be read: {0}', message), again)
 }

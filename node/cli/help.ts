@@ -1,0 +1,77 @@
+import { Help, type Command } from 'commander'
+import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
+
+/**
+ * The topics of `kairos help`, in order. A new verb does not need an entry here: it names an existing or a new topic
+ * with commander's `.helpGroup('Content')`, and is listed under "Other" if it names none.
+ */
+const TOPICS: Readonly<Record<string, readonly string[]>> = {
+  Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
+  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'clock'],
+  Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
+  Cluster: ['peers', 'members', 'cell', 'leave'],
+  Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo', 'state'],
+  Chain: ['epoch', 'validators', 'chain'],
+  Coherence: ['coherence', 'glyph'],
+  Journal: ['journal', 'memory', 'witness'],
+}
+
+const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
+  code: String(code),
+  meaning: EXIT_MEANINGS[name as keyof typeof EXIT],
+}))
+
+/** Formats the help of a verb as commander does, and that of the program with every verb, option and exit code. */
+export function fullHelp(command: Command, help: Help): string {
+  if (command.parent !== null) return Help.prototype.formatHelp.call(help, command, help)
+  const item = (term: string, text: string) => help.formatItem(term, help.padWidth(command, help), text, help)
+  const verbItem = (verb: Command) => item(help.subcommandTerm(verb), help.subcommandDescription(verb))
+  const options = help.visibleOptions(command).map((option) => item(option.flags, help.optionDescription(option)))
+  return paragraphs([
+    ...heading(command, help),
+    ...byTopic(command, help).map(([topic, verbs]) => [`${topic}:`, ...verbs.map(verbItem)]),
+    ['Options:', ...options],
+    ['Exit codes:', ...EXIT_CODES.map(({ code, meaning }) => `  ${code.padEnd(4)}${meaning}`)],
+  ])
+}
+
+/** Replaces the help of the program, but not that of its verbs, with an overview that fits an 80 × 24 terminal. */
+export function useOverview(program: Command): void {
+  const formatHelp = (command: Command, help: Help) => (command === program ? overview : fullHelp)(command, help)
+  program.configureHelp({ ...program.configureHelp(), formatHelp })
+}
+
+function overview(program: Command, help: Help): string {
+  const topics = byTopic(program, help)
+  const width = Math.max(...topics.map(([topic]) => topic.length))
+  const row = (label: string, words: string[]) => help.formatItem(label, width, words.join(', '), help)
+  const names = (verbs: Command[]) => verbs.map((verb) => verb.name())
+  const flags = help.visibleOptions(program).flatMap(({ long }) => (long === undefined ? [] : [long]))
+  return paragraphs([
+    ...heading(program, help),
+    ['Commands:', ...topics.map(([topic, verbs]) => row(topic, names(verbs)))],
+    [help.boxWrap(`Options: ${flags.join(', ')}`, help.helpWidth ?? 80)],
+    [
+      'kairos init && kairos run   starts a first node',
+      'kairos help COMMAND         explains one command, with examples',
+      'kairos help --all           describes all commands, options and exit codes',
+    ],
+  ])
+}
+
+function heading(program: Command, help: Help): string[][] {
+  return [[`Usage: ${help.commandUsage(program)}`], [program.description()]]
+}
+
+function byTopic(program: Command, help: Help): [string, Command[]][] {
+  const verbs = help.visibleCommands(program).filter((verb) => verb.name() !== 'help')
+  const topicOf = (verb: Command) =>
+    verb.helpGroup() || (Object.keys(TOPICS).find((topic) => TOPICS[topic]!.includes(verb.name())) ?? 'Other')
+  const groups = Map.groupBy(verbs, topicOf)
+  const order = new Set([...Object.keys(TOPICS), ...groups.keys()])
+  return [...order].flatMap((topic) => (groups.has(topic) ? [[topic, groups.get(topic)!]] : []))
+}
+
+function paragraphs(blocks: readonly string[][]): string {
+  return `${blocks.map((lines) => lines.join('\n')).join('\n\n')}\n`
+}
