@@ -171,7 +171,8 @@ function beginsTable([first, ...rest]: readonly Filled[], names: readonly string
 
 /** As numpy, MATLAB and many devices write comments. #N/A and #REF! are what spreadsheets write in cells. */
 function isComment(text: string): boolean {
-  return /^\s*(?:#(?![\w/]+[!?/])|%|\/\/)/.test(text)
+  // A row may begin with a semicolon too, so a comment of that kind must have words and no second semicolon.
+  return /^\s*(?:#(?![\w/]+[!?/])|%|\/\/|!\s*\p{L}|;+\s*\p{L}[^;\s=:]*[\s=:]+[^;\s][^;]*$)/u.test(text)
 }
 
 /** A line that a device puts between its rows to mark an event, such as `*** paused ***` or `[start]`. */

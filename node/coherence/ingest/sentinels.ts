@@ -1,7 +1,7 @@
 /** A value that comes so often is no accident. */
 const LEAST_TIMES = 3
-/** What loggers usually write for no value, such as -999, 9999.9 and the ends of 16 bits. Once is enough for these. */
-const USUAL = /^(?:-?9{2,}(?:\.9+)?|-32768|-?32767|65535)$/
+/** What loggers usually write for no value, such as -999, -999.25, 1e30 and the ends of 16 or 32 bits. Once is enough for these. */
+const USUAL = /^(?:-?9{2,}(?:\.9+|\.25)?|-?3276[78]|65535|-?214748364[78]|4294967295|.*e\+3\d)$/
 
 /** One end of the values seen: the outermost, how often it came, and the next one to it. */
 class End {

@@ -34,6 +34,16 @@ describe('recordings as devices write them', () => {
         await same([...above, ...rows.slice(0, 2), `${mark}2, 3`, ...rows.slice(2)], NUMBERED)
     })
 
+  for (const mark of ['; ', ';', '! '])
+    it(`may have a preamble with ${mark} above columns that spaces divide`, async () => {
+      await same([`${mark}device 12`, `${mark}rate 10`, ...VALUES.map((value, k) => `${k} ${value}`)], NUMBERED)
+    })
+
+  it('may have an empty first field before a semicolon', async () => {
+    await same(['; room temperature', ...VALUES.map((value, k) => `${k}; ${value}`)], NUMBERED)
+    await same([';value', ...VALUES.map((value) => `;${value}`)], `--column value --rate 1 ${RHYTHM}`)
+  })
+
   for (const marker of ['99,,/muse/elements/blink', '*** paused ***', '--- lap 2 ---', '[start]', 'MARK'])
     it(`may have the marker ${marker}, which takes no time`, async () => {
       const lines = [HEADER, ...rows.slice(0, 100), marker, ...rows.slice(100)]
@@ -69,6 +79,11 @@ describe('recordings as devices write them', () => {
   it('get a warning for a single -999 among small values, raw or phases', async () => {
     for (const flags of [NUMBERED, '--phase-column 2 --rate 1 --period 8 --tau 80'])
       expect((await run(rows.with(77, '77,-999,'), flags)).warnings.join()).to.match(/-999 is far .* --missing/)
+  })
+
+  it('get that warning for the other usual stand-ins', async () => {
+    for (const value of ['-999.25', '1e30', '-2147483648'])
+      expect((await run(rows.with(77, `77,${value},`), NUMBERED)).warnings.join(), value).to.include('is far from')
   })
 
   it('are refused with hints that name flags', async () => {
