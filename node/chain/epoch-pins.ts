@@ -3,11 +3,10 @@ import { CID } from 'multiformats/cid'
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import type { CellState } from '../cell/types.ts'
 import type { Content } from '../content/index.ts'
+import { EPOCH_MARK, EPOCH_PIN_NAME } from '../pins/marks.ts'
 import type { PinsetIndex } from '../pins/pinset-index.ts'
 import type { PinOperations } from '../pins/types.ts'
 
-const NAME = /^epochs (\d+)-(\d+)$/
-const EPOCH_METADATA = { key: 'kind', value: 'epochs' } as const
 /** One pass removes at most this many pins, so that it never floods the cell's log. */
 const MAX_REMOVED = 64
 /** The cell has agreed on an unpin, and this node is expected to carry it out within this time. */
@@ -24,7 +23,7 @@ export interface AgreedPins {
 
 export function agreedPins(index: Pick<PinsetIndex, 'find'>, cell: Pick<CellState, 'tree'>): AgreedPins {
   return {
-    epochs: () => index.find({ by: 'metadata', ...EPOCH_METADATA }),
+    epochs: () => index.find({ by: 'metadata', ...EPOCH_MARK }),
     nameOf: (cid) => pinOf(cell.tree, cid)?.name,
   }
 }
@@ -45,7 +44,7 @@ export interface SegmentPin {
   readonly bytes: number | undefined
 }
 
-/** The pins that a cell makes of its epochs by itself. */
+/** The pins that a cell makes of its epochs by itself. One that a person pins too loses its mark, and is left alone. */
 export class EpochPins {
   readonly #init: EpochPinsInit
 
@@ -55,7 +54,7 @@ export class EpochPins {
 
   async add(root: CID, { from, to }: { from: number; to: number }): Promise<void> {
     const { pins, signal } = this.#init
-    const metadata = { [EPOCH_METADATA.key]: EPOCH_METADATA.value }
+    const metadata = { [EPOCH_MARK.key]: EPOCH_MARK.value }
     await pins.add(root.toString(), { name: `epochs ${from}-${to}`, metadata }, signal)
   }
 
@@ -64,7 +63,7 @@ export class EpochPins {
     const { agreed, content } = this.#init
     const found: SegmentPin[] = []
     for await (const { cid } of agreed.epochs()) {
-      const [root, to] = [CID.parse(cid), Number(NAME.exec(agreed.nameOf(cid) ?? '')?.[2])]
+      const [root, to] = [CID.parse(cid), Number(EPOCH_PIN_NAME.exec(agreed.nameOf(cid) ?? '')?.[2])]
       if (to > 0) found.push({ root, to, bytes: (await content.local.get(root))?.bytes })
     }
     return found.toSorted((a, b) => a.to - b.to)

@@ -2,8 +2,10 @@ import { requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { CellState } from '../cell/types.ts'
 import { editDistance } from '../config/keys.ts'
+import { editClaims } from '../pins/claim-writer.ts'
 import { pinCidOfText, timeOf } from '../pins/documents.ts'
 import { nameRemove, names, nameSet, type Version, type Versions } from './commands.ts'
+import { follows } from '../pins/follow-commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
 
 /** Names that are compared with one that there is not: this node has other things to do. */
@@ -93,20 +95,36 @@ export class OwnNames {
   }
 
   async import(rows: readonly NameExportRow[]): Promise<NameImportDocument> {
+    await this.#cell.read()
     const outcomes = await Promise.all(rows.map((row) => this.#importOne(row)))
-    const refused = outcomes.filter((outcome) => outcome !== undefined)
-    return { imported: rows.length - refused.length, refused }
+    const refused = outcomes.flatMap((outcome) => outcome.refused ?? [])
+    const replaced = outcomes.flatMap((outcome) => outcome.replaced ?? [])
+    return { imported: rows.length - refused.length, refused, ...(replaced.length > 0 && { replaced }) }
   }
 
-  async #importOne({ name, versions }: NameExportRow) {
+  async #importOne({ name, versions }: NameExportRow): Promise<Partial<NameImportDocument>> {
     const past = versions.map(({ cid, by, time }): Version => [pinCidOfText(cid), by, Date.parse(time)])
     try {
       this.checkNew(name)
-      await this.#cell.submit(requestOf(nameSet, { name, cid: past[0]![0], by: this.#self, past }))
-      return undefined
+      const [[cid, , time], before] = [past[0]!, this.get(name)?.[0]]
+      const isReplaced = before !== undefined && before[0] !== cid
+      const goesBack = isReplaced && time <= before[2] && follows.get(this.#cell.tree, name) !== undefined
+      if (goesBack) await this.#keepFollowed(name)
+      await this.#cell.submit(requestOf(nameSet, { name, cid, by: this.#self, past }))
+      if (!isReplaced) return {}
+      const kept = goesBack ? '; the newer version stays pinned for the owner' : ''
+      return { replaced: [{ name, message: `it stood for ${before[0]}, and now stands for ${cid}${kept}` }] }
     } catch (error) {
-      return { name, code: codeOf(error), message: messageOf(error) }
+      return { refused: [{ name, code: codeOf(error), message: messageOf(error) }] }
     }
+  }
+
+  /** An old export moves a name back. The pin that follows the name would then give up the newer content. */
+  #keepFollowed(name: string): Promise<void> {
+    return editClaims({ cell: this.#cell, self: this.#self }, (edit) => {
+      const { held, next } = edit.follow(name) ?? {}
+      for (const cid of [held, next]) if (typeof cid === 'string') edit.keepForOwner(name, cid)
+    })
   }
 
   async #submit(name: string, request: ReturnType<typeof requestOf>): Promise<void> {

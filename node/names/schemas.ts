@@ -109,6 +109,10 @@ export const nameImportDocument = z
   .object({
     imported: count,
     refused: z.array(z.object({ name: z.string(), code: z.string(), message: z.string() })),
+    replaced: z
+      .array(z.object({ name: z.string(), message: z.string() }))
+      .exactOptional()
+      .describe('Names that stood for something else before; counted in `imported`, too'),
   })
   .meta({ id: 'NameImportDocument' })
 export type NameImportDocument = z.output<typeof nameImportDocument>

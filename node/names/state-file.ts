@@ -1,8 +1,8 @@
 import type { Client } from '../cli/client.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { utf8Of } from '../pins/import-lines.ts'
-import type { PinRefusedRow } from '../pins/schemas.ts'
 import { usualTime } from '../../protocols/shared/usual-time.ts'
+import type { PinImportRow, PinRefusedRow } from '../pins/schemas.ts'
 import { exportNames, IMPORT_BATCH, importNames } from './routes.ts'
 import { nameExportRow, type NameExportRow, type NameImportDocument } from './schemas.ts'
 
@@ -24,6 +24,7 @@ export async function* exportedNames(client: Client): AsyncGenerator<NameExportR
 /** Takes the names out of a file of pins and sets them; the pins keep the numbers of their lines. */
 export class NameImport {
   readonly refused: PinRefusedRow[] = []
+  readonly replaced: PinImportRow[] = []
   imported = 0
   readonly #client: Client
   #line = 1
@@ -79,12 +80,12 @@ export class NameImport {
   async #send(): Promise<void> {
     const batch = this.#batch.splice(0)
     if (batch.length === 0) return
-    const { imported, refused } = await this.#set(batch.map(({ row }) => row))
+    const { imported, refused, replaced = [] } = await this.#set(batch.map(({ row }) => row))
     this.imported += imported
-    for (const { name, code, message } of refused) {
-      const line = batch.find(({ row }) => row.name === name)?.line ?? 0
-      this.#refuse(line, code, `${name}: ${message}`)
-    }
+    const lineOf = (name: string): number => batch.find(({ row }) => row.name === name)?.line ?? 0
+    for (const { name, code, message } of refused) this.#refuse(lineOf(name), code, `${name}: ${message}`)
+    for (const { name, message } of replaced)
+      this.replaced.push({ type: 'replaced', line: lineOf(name), cid: `@${name}`, message })
   }
 
   /** A node that cannot set names takes the pins of the file all the same. */

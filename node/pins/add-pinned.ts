@@ -14,6 +14,9 @@ import { NO_PINS } from './unavailable.ts'
 
 type PinningParts = Pick<Parts, 'content' | 'membership' | 'log'> & { pins: PinService }
 
+/** Whoever adds content wants all of it kept, even if an earlier pin of it was direct or had an expiry. */
+const WHOLE_AND_LASTING = { mode: 'recursive', expiresInSeconds: 'never' } as const
+
 /** Content whose `add` also pins. */
 export function pinningContent(
   parts: Pick<Parts, 'content' | 'membership' | 'log' | 'pins'>,
@@ -61,8 +64,7 @@ async function* addPinned(
     }
     await pushes.finish()
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
-    // Whoever adds content without an expiry wants it kept, whatever expiry an earlier pin of it had.
-    const placed: PinOptions = { expiresInSeconds: 'never', ...pin, ...(allocations.length > 0 && { allocations }) }
+    const placed: PinOptions = { ...WHOLE_AND_LASTING, ...pin, ...(allocations.length > 0 && { allocations }) }
     yield* pinAll(pins, roots, { pin: placed, wait }, signal)
   } finally {
     pushes.abort()

@@ -13,6 +13,7 @@ import {
   withoutExpired,
   type PinRequest,
 } from './claims.ts'
+import { isEpochPin } from './marks.ts'
 import type { PinRemoval, PinUpdate } from './schemas.ts'
 
 // What `pin add`, `pin rm`, `pin update` and expiry propose to a cell. A pin with one ordinary claim gets the commands of
@@ -26,8 +27,11 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   const known = () => new ClaimEdit(cell.tree).get(cid)
   // A request that can shorten a pin must not be planned on a state that lacks somebody's claim.
   if (typeof request.expires === 'number' || request.mode === 'direct' || known() !== undefined) await cell.read()
-  if (isPlain(cell.tree, cid) && isImplied(cid, withClaim(known(), by, request))) {
-    await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request }] })
+  const wanted = withClaim(known(), by, request)
+  if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
+    // A person who pins the node's epochs takes the pin over, and the metadata must say so.
+    const takenOver = isEpochPin(known()) && { metadata: wanted.metadata }
+    await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request, ...takenOver }] })
     // Another claim may have been agreed on just before this one.
     if (isPlain(cell.tree, cid) && claimOf(known(), by) !== undefined) return
   }
@@ -74,7 +78,7 @@ export async function moveClaim(
   const { tree } = cell
   if (pinOf(tree, from) === undefined) throw notPinned(from)
   if (from === to) return
-  if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined) {
+  if (isPlain(tree, from) && isPlain(tree, to) && pinOf(tree, to) === undefined && !isEpochPin(pinOf(tree, from))) {
     await cell.submit({ type: 'pin-replace', from, to, keep, owner: self })
     return
   }

@@ -21,6 +21,7 @@ import {
   type ClaimedPin,
 } from './claims.ts'
 import { isSameFollow, type FollowChange } from './commands.ts'
+import { givenMetadata, hasOwnerMark } from './marks.ts'
 
 type Followers = ReadonlyMap<string, readonly (readonly [name: string, follow: Follow])[]>
 const followersByTree = new WeakMap<Tree, Followers>()
@@ -46,7 +47,9 @@ export function claimsOn(tree: Tree, pin: AgreedPin): Claim[] {
   const followers = followersOf(tree, pin.cid)
   const names = followers.map(([name]) => ({ ...terms, by: byName(name) }))
   const isForNames = followers.some(([, { isOurs, next }]) => isOurs || next === pin.cid)
-  return isForNames ? names : [...names, impliedClaim(pin.cid, pin.metadata, terms)]
+  if (isForNames) return names
+  const implied = impliedClaim(pin.cid, pin.metadata, terms)
+  return [...names, implied, ...(implied.by !== OWNER && hasOwnerMark(pin) ? [{ ...terms, by: OWNER }] : [])]
 }
 
 /** Returns the names among the claimants of a pin. */
@@ -76,8 +79,8 @@ export class ClaimEdit {
   before(cid: string): ClaimedPin | undefined {
     const pin = pinOf(this.tree, cid)
     if (pin === undefined) return undefined
-    const { name, metadata, origins, priority, created } = pin
-    return { name, metadata, origins, priority, created, claims: claimsOn(this.tree, pin) }
+    const { name, origins, priority, created } = pin
+    return { name, metadata: givenMetadata(pin), origins, priority, created, claims: claimsOn(this.tree, pin) }
   }
 
   get(cid: string): ClaimedPin | undefined {
@@ -95,7 +98,7 @@ export class ClaimEdit {
     this.pins.set(cid, pin)
     for (const name of ended) {
       const follow = this.follow(name)
-      if (follow?.next === cid) this.#handToOwner(name, follow.held)
+      if (follow?.next === cid) this.keepForOwner(name, follow.held)
       if (follow?.held === cid || follow?.next === cid) this.unfollow(name)
     }
   }
@@ -147,11 +150,11 @@ export class ClaimEdit {
     })
   }
 
-  /** Nobody asked to end the version that a name holds, so the owner takes over the name's claim on it. */
-  #handToOwner(name: string, held: string): void {
-    const pin = this.get(held)
+  /** Gives the owner the same claim as a name has on a version, so that the version stays when the name leaves it. */
+  keepForOwner(name: string, cid: string): void {
+    const pin = this.get(cid)
     const claim = claimOf(pin, byName(name))
-    if (claim !== undefined) this.pins.set(held, withAtLeast(pin!, OWNER, termsOf(claim)))
+    if (claim !== undefined) this.pins.set(cid, withAtLeast(pin!, OWNER, termsOf(claim)))
   }
 
   #setFollow(name: string, follow: Follow | null): void {

@@ -14,8 +14,9 @@ import {
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { nameFollow, nameUnfollow } from './follow-commands.ts'
 import { ClaimEdit, followersOf } from './claim-edit.ts'
-import { isImplied, type ClaimedPin } from './claims.ts'
+import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
 import { claimsSet } from './commands.ts'
+import { hasOwnerMark, withOwnerMark } from './marks.ts'
 import type { PinCell } from './ports.ts'
 
 /** One of several concurrent changes of a pin wins each round. */
@@ -47,19 +48,31 @@ export async function editClaims<T>(proposer: Proposer, plan: (edit: ClaimEdit) 
   }
 }
 
-/** Tells whether the commands of version 1 can say all that there is to say about a CID. */
+/** Tells whether a CID has at most the one claim that its pin implies, so that the commands of version 1 can change it. */
 export function isPlain(tree: Tree, cid: string): boolean {
-  return !hasClaimRecords(tree, cid) && followersOf(tree, cid).length === 0
+  const pin = pinOf(tree, cid)
+  return !hasClaimRecords(tree, cid) && followersOf(tree, cid).length === 0 && !(pin !== undefined && hasOwnerMark(pin))
+}
+
+/**
+ * Tells whether `pin-set` makes this change exactly, and cannot shorten a claim that somebody makes at the same time.
+ * Most changes are of this kind. They avoid the new command, after which no node of an earlier release can join the cell.
+ */
+function suitsPinSet(edit: ClaimEdit, cid: string, pin: ClaimedPin | undefined): boolean {
+  if (pin === undefined || !isImplied(cid, pin) || !isPlain(edit.tree, cid)) return false
+  const [was, is] = [edit.before(cid)?.claims[0], pin.claims[0]!]
+  if (was === undefined || isDeepStrictEqual(was, is)) return true
+  // `pin-set` cannot put a number of copies back to the default.
+  const losesBound = (['min', 'max'] as const).some((bound) => was[bound] !== undefined && is[bound] === undefined)
+  return is.expires === undefined && is.mode === 'recursive' && !losesBound
 }
 
 async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   const { tree } = edit
   const changed = [...edit.pins]
   const follows = edit.followChanges()
-  // New pins with one claim are most of all pins. They need nothing that would lock out a node of an earlier release.
-  const isNew = ([cid, pin]: (typeof changed)[number]): boolean =>
-    pin !== undefined && isImplied(cid, pin) && isPlain(tree, cid) && pinOf(tree, cid) === undefined
-  if (follows.length === 0 && changed.every(isNew)) return proposeAsReleased(proposer, edit)
+  if (follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
+    return proposeAsReleased(proposer, edit)
   const hasStored = changed.some(([cid]) => {
     const pin = pinOf(tree, cid)
     return pin !== undefined && storedClaims(tree, pin).length > 0
@@ -92,16 +105,21 @@ function specOf(cid: string, { claims, origins, allocations, ...pin }: ClaimedPi
   return { cid, owner, ...pin, origins: [...origins], ...preferred, expires: null, ...strongestTerms(claims) }
 }
 
+function releasedSpecOf(cid: string, pin: ClaimedPin, owner: string): PinSpec {
+  const isShared = claimOf(pin, GLYPH) !== undefined && claimOf(pin, OWNER) !== undefined
+  return specOf(cid, isShared ? { ...pin, metadata: withOwnerMark(cid, pin.metadata) } : pin, owner)
+}
+
 /**
  * Makes the same change with the commands that every release knows. They keep one set of terms for each pin, so all
  * claims get the strongest. Pins are set before any is removed, so a crash between two commands loses nothing.
  */
 async function proposeAsReleased({ cell, self }: Proposer, edit: ClaimEdit): Promise<void> {
-  const specs = [...edit.pins].flatMap(([cid, pin]) => (pin === undefined ? [] : [specOf(cid, pin, self)]))
+  const specs = [...edit.pins].flatMap(([cid, pin]) => (pin === undefined ? [] : [releasedSpecOf(cid, pin, self)]))
   const set = async (pins: PinSpec[]) => pins.length > 0 && cell.submit({ type: 'pin-set', pins })
   const isChanged = (spec: PinSpec): boolean => {
     const before = edit.before(spec.cid)
-    return before === undefined || !isDeepStrictEqual(specOf(spec.cid, before, self), spec)
+    return before === undefined || !isDeepStrictEqual(releasedSpecOf(spec.cid, before, self), spec)
   }
   await set(specs.filter(isChanged))
   const follows = edit.followChanges({ isReleased: true })

@@ -1,10 +1,11 @@
 import { askedOf, strongestTerms, type Claim, type PinSpec, type Terms } from '../../consensus/cell-state/index.ts'
+import { isEpochPin, withoutEpochMark } from './marks.ts'
 import type { PinRemoval } from './schemas.ts'
 
 // The rules of claims (docs/pins.md, "Claims"), as pure functions. A cell and a standalone node share them.
 
 export const OWNER = 'owner'
-const GLYPH = 'glyph'
+export const GLYPH = 'glyph'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
 const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
@@ -100,13 +101,18 @@ export function withTerms(pin: ClaimedPin, by: string, terms: Terms): ClaimedPin
 
 type Description = Partial<Omit<ClaimedPin, 'claims'>>
 
-/** Sets the fields that all claims share. The metadata that makes a pin a glyph stays while the glyph claims it. */
+/**
+ * Sets the fields that all claims share. The metadata that makes a pin a glyph stays while the glyph claims it. A pin
+ * that a person has asked for never becomes one of the node's own pins of epochs.
+ */
 export function described(before: ClaimedPin | undefined, given: Description, by: string): ClaimedPin {
   const ofGlyph = by === GLYPH || claimOf(before, GLYPH) === undefined ? {} : picked(before!.metadata, true)
   const created = before?.created ?? given.created
+  const name = given.name ?? before?.name ?? ''
+  const metadata = { ...(given.metadata ?? (before && withoutEpochMark(before))), ...ofGlyph }
   return {
-    name: given.name ?? before?.name ?? '',
-    metadata: { ...(given.metadata ?? before?.metadata), ...ofGlyph },
+    name,
+    metadata: before === undefined || isEpochPin(before) ? metadata : withoutEpochMark({ name, metadata }),
     origins: given.origins ?? before?.origins ?? [],
     priority: given.priority ?? before?.priority ?? 0,
     ...(created !== undefined && { created }),
@@ -117,7 +123,7 @@ export function described(before: ClaimedPin | undefined, given: Description, by
 
 /** Returns what the next version of some content takes over from the version before. */
 export function inherited({ created: _created, claims: _claims, ...description }: ClaimedPin): Description {
-  return description
+  return { ...description, metadata: withoutEpochMark(description) }
 }
 
 function picked(metadata: Metadata, isOfGlyph: boolean): Metadata {

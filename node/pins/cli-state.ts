@@ -97,7 +97,7 @@ async function importFile(io: Io, file: string, { rmin, rmax, allocations }: Imp
     await io.row(row, () => importText(row))
   }
   if (names.refused.length > 0) io.exitCode = EXIT.refused
-  for (const row of names.refused) await io.row(row, () => importText(row))
+  for (const row of [...names.replaced, ...names.refused]) await io.row(row, () => importText(row))
   const { imported, refused } = names
   if (imported + refused.length === 0) return
   const end = { type: 'names', imported, refused: refused.length }

@@ -2,6 +2,7 @@ import type { CID } from 'multiformats/cid'
 import type { AgreedPin, Claim } from '../../consensus/cell-state/index.ts'
 import { parseCid } from '../../protocols/shared/content-path.ts'
 import { claimantOf, isImplied, OWNER, type PinRequest } from './claims.ts'
+import { givenMetadata } from './marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
 /** What all of a pin that people see. */
@@ -14,7 +15,7 @@ export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (pe
     replicationMax: pin.max,
     allocations: [...pin.allocations],
     expires: pin.expires === undefined ? null : timeOf(pin.expires),
-    metadata: { ...pin.metadata },
+    metadata: { ...givenMetadata(pin) },
     origins: [...pin.origins],
     owner: pin.owner,
     priority: pin.priority,
@@ -29,13 +30,15 @@ export function shownClaims(claims: readonly Claim[]): Pick<PinDocument, 'claims
   return claims.every(({ by }) => by === OWNER) ? {} : { claims: claims.map(claimDocumentOf) }
 }
 
-/** The field `claims` of an exported line. Earlier releases can import the lines that need none. */
+/** The claims of an exported line. Release 5d40c5f refuses a line with an unknown field, but ignores these two together. */
 export function exportedClaims(
   cid: string,
   metadata: AgreedPin['metadata'],
   claims: readonly Claim[],
-): Pick<PinExportRow, 'claims'> {
-  return isImplied(cid, { metadata, claims }) ? {} : { claims: claims.map(claimDocumentOf) }
+): Pick<PinExportRow, 'owner' | 'names'> {
+  if (isImplied(cid, { metadata, claims })) return {}
+  const all = claims.map(claimDocumentOf)
+  return { owner: all.filter(({ kind }) => kind !== 'name'), names: all.filter(({ kind }) => kind === 'name') }
 }
 
 export function claimDocumentOf({ by, mode, min, max, expires }: Claim): PinClaim {
@@ -83,7 +86,7 @@ export function exportRowOf(pin: AgreedPin, claims: readonly Claim[]): PinExport
     ...(pin.asked.max !== undefined && { replicationMax: pin.asked.max }),
     allocations: [...pin.allocations],
     ...(pin.expires !== undefined && { expires: timeOf(pin.expires) }),
-    ...(Object.keys(pin.metadata).length > 0 && { metadata: { ...pin.metadata } }),
+    ...(Object.keys(pin.metadata).length > 0 && { metadata: { ...givenMetadata(pin) } }),
     ...(pin.origins.length > 0 && { origins: [...pin.origins] }),
     ...(pin.priority !== 0 && { priority: pin.priority }),
     created: timeOf(pin.created),

@@ -21,12 +21,13 @@ export function importedRows(text: string): (unknown | 'indirect')[] {
 
 function withUsualTimes(row: unknown): unknown {
   if (!isFields(row)) return row
-  const { expires, created, claims } = row
+  const { expires, created, owner, names } = row
   return {
     ...row,
     ...(typeof expires === 'string' && { expires: usualTime(expires) }),
     ...(typeof created === 'string' && { created: usualTime(created) }),
-    ...(Array.isArray(claims) && { claims: claims.map(withUsualTimes) }),
+    ...(Array.isArray(owner) && { owner: owner.map(withUsualTimes) }),
+    ...(Array.isArray(names) && { names: names.map(withUsualTimes) }),
   }
 }
 
@@ -77,11 +78,11 @@ function ofCluster(pin: Fields): Fields {
   }
 }
 
-/** `pin ls` tells some things that a pin is not asked for. */
+/** Turns a document of `pin ls` into a line of an export. In a document, `owner` and `names` speak of nodes, not of claims. */
 function ofOurDocument(pin: unknown): unknown {
-  if (!isFields(pin) || !('owner' in pin && 'names' in pin)) return pin
-  const { owner: _owner, names: _names, stale: _stale, ...row } = pin
-  return row
+  if (!isFields(pin) || !('owner' in pin && 'names' in pin) || Array.isArray(pin['owner'])) return pin
+  const { owner: _owner, names: _names, stale: _stale, claims, ...row } = pin
+  return claims === undefined ? row : { ...row, owner: claims }
 }
 
 function isSet(value: unknown): boolean {

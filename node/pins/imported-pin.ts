@@ -41,7 +41,7 @@ export function withImportedLine(
     const message = `it expired at ${timeOf(strongestTerms(all).expires!)}${stays}`
     return { pin: before, note: { type: 'skipped', line, cid, message } }
   }
-  const { created, claims: _claims, ...description } = row
+  const { created, owner: _owner, names: _names, ...description } = row
   const allocations = rewrite.allocations ?? row.allocations
   const given = {
     ...description,
@@ -68,8 +68,9 @@ function claimsIn(cid: string, row: PinExportRow, rewrite: PinRewrite): Claim[] 
       )
     return termsOf({ mode, min, max, expires: typeof expires === 'string' ? Date.parse(expires) : undefined })
   }
-  if (row.claims === undefined) return [impliedClaim(cid, row.metadata ?? {}, termsIn(row))]
-  return row.claims.map((claim) => ({
+  const claims = [...(row.owner ?? []), ...(row.names ?? [])]
+  if (claims.length === 0) return [impliedClaim(cid, row.metadata ?? {}, termsIn(row))]
+  return claims.map((claim) => ({
     ...termsIn(claim),
     by: claim.id === undefined ? claim.kind : `${claim.kind}:${claim.id}`,
   }))

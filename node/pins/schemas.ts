@@ -263,6 +263,8 @@ const repairPlan = z.object({
 export type RepairPlanDocument = z.output<typeof repairPlan>
 export const repairPlanDocument = repairPlan.extend({ names, stale: staleMark }).meta({ id: 'RepairPlanDocument' })
 
+const someClaims = z.array(pinClaim).max(128).exactOptional()
+
 /** Of one line of `state export`. */
 export const pinExportRow = z
   .strictObject({
@@ -276,12 +278,8 @@ export const pinExportRow = z
     origins: origins.exactOptional(),
     priority: priority.exactOptional(),
     created: anyTime.exactOptional(),
-    claims: z
-      .array(pinClaim)
-      .min(1)
-      .max(128)
-      .exactOptional()
-      .describe('Takes the place of mode, copies and expiry; absent if the pin has one ordinary claim'),
+    owner: someClaims.describe('All claims but those of names; absent if the pin has one ordinary claim'),
+    names: someClaims.describe('The claims of followed names. Claims take the place of mode, copies and expiry'),
   })
   .refine(...replicationOrder)
   .meta({ id: 'PinExportRow' })

@@ -77,6 +77,16 @@ for (const release of RELEASES) {
       expect(await expiryOf(preview)).to.equal(null)
     })
 
+    if (release === '5d40c5f')
+      it('import each other’s exports, also of a pin with claims', async () => {
+        const cid = (await stage.did('new', ['add', '-Q', '-', '--pin'], { input: 'followed' })).trim()
+        await did('new', 'name', 'set', 'model', cid)
+        await did('new', 'pin', 'add', '@model', '--follow')
+        const input = await did('new', 'state', 'export')
+        expect(input).to.include('"kind":"name"')
+        expect(await stage.did('old', ['state', 'import', '-'], { ...binOf('old'), input })).not.to.include('refused')
+      })
+
     it('agree on a name only if the old one knows the command', async () => {
       const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
       const { code, stderr } = await stage.kairos('new', ['name', 'set', 'site', cid])

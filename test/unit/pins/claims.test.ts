@@ -5,6 +5,7 @@ import { entries, pinOf, pins } from '../../../consensus/cell-state/index.ts'
 import { createLocalPins } from '../../../node/content/pins/index.ts'
 import { follows } from '../../../node/pins/follow-commands.ts'
 import { Follower } from '../../../node/names/follower.ts'
+import { OwnNames } from '../../../node/names/own-names.ts'
 import { expireClaims } from '../../../node/pins/agreed-claims.ts'
 import { readPinLines } from '../../../node/pins/import-lines.ts'
 import { AgreedPins } from '../../../node/pins/pinset.ts'
@@ -24,6 +25,7 @@ const SELF = peer('A')
 const [V1, V2, V3] = [1, 2, 3].map(cidOf)
 const [G1, G2] = [V1, V2].map((cid) => CID.createV1(dagCbor.code, CID.parse(cid).multihash).toString())
 const GLYPH = { name: 'Tide', metadata: { type: 'glyph', version: '1' } }
+const EPOCHS = { name: 'epochs 1-1000', metadata: { kind: 'epochs' } }
 const HOUR = { expiresInSeconds: 3600 }
 const LATER = () => Date.now() + 7_200_000
 const content = { resolve: async (path) => CID.parse(path), fetch: () => async () => Uint8Array.of(1) }
@@ -146,13 +148,31 @@ for (const [where, open] of Object.entries(PINSETS)) {
       for (const cid of [G1, G2]) expect(await get(cid).catch(codeOf)).to.equal('E_PIN_UNKNOWN')
     })
 
-    if (where !== 'a half-upgraded cell')
-      it('the owner and a glyph end their claims separately', async () => {
-        for (const cid of [G1, G2]) for (const options of [{}, GLYPH]) await pinset.add(cid, options, NEVER)
-        expect((await pinset.remove(G1, NEVER)).remaining.map(({ kind }) => kind)).to.deep.equal(['glyph'])
-        await pinset.remove(G2, NEVER, { claim: 'glyph' })
-        expect((await get(G2)).metadata, 'it is no longer listed as a glyph').to.deep.equal({})
-      })
+    it('the next version of a glyph does not take the claim of the owner along', async () => {
+      for (const options of [GLYPH, {}]) await pinset.add(G1, options, NEVER)
+      expect((await get(G1)).metadata).to.deep.equal(GLYPH.metadata)
+      await pinset.update(G1, G2, { keep: true, claim: 'glyph' }, NEVER)
+      await pinset.remove(G1, NEVER, { claim: 'glyph' })
+      expect(await get(G1)).to.deep.include({ expires: null, metadata: {} })
+      expect((await get(G2)).claims.map(({ kind }) => kind)).to.deep.equal(['glyph'])
+    })
+
+    it("a pin of epochs that a person asks for is no longer the node's to remove", async () => {
+      await pinset.add(V1, EPOCHS, NEVER)
+      expect((await pinset.update(V1, V2, { keep: true }, NEVER)).metadata).to.deep.equal({})
+      expect((await get(V1)).metadata).to.deep.equal(EPOCHS.metadata)
+      expect((await pinset.add(V1, {}, NEVER)).metadata).to.deep.equal({})
+      if (where === 'a light node') return
+      await imported(pinset, { cid: V1, ...EPOCHS })
+      expect((await get(V1)).metadata, 'after an old export was imported').to.deep.equal({})
+    })
+
+    it('the owner and a glyph end their claims separately', async () => {
+      for (const cid of [G1, G2]) for (const options of [{}, GLYPH]) await pinset.add(cid, options, NEVER)
+      expect((await pinset.remove(G1, NEVER)).remaining.map(({ kind }) => kind)).to.deep.equal(['glyph'])
+      await pinset.remove(G2, NEVER, { claim: 'glyph' })
+      expect((await get(G2)).metadata, 'it is no longer listed as a glyph').to.deep.equal({})
+    })
 
     if (where === 'a light node') return
 
@@ -230,6 +250,19 @@ for (const isHalfUpgraded of [false, true]) {
       expect(cell.pinned).to.deep.equal([V1])
     })
 
+    it('keeps the newer version when an old export moves it back, and the import says so', async () => {
+      const names = new OwnNames(cell, SELF, String, () => false)
+      await names.set('model', V1)
+      const old = await collect(names.export())
+      await names.set('model', V2)
+      await cell.moveName(V2)
+      const { replaced } = await names.import(old)
+      expect(replaced[0].message).to.include(`it stood for ${V2}`).and.include('stays pinned')
+      await cell.moveName(V1)
+      expect(cell.pinned).to.deep.equal([V1, V2])
+      expect(await names.import(old)).to.deep.equal({ imported: 1, refused: [] })
+    })
+
     it('gives no expiry of its own to a permanent pin', async () => {
       await cell.pins.add(V1, {}, NEVER)
       await cell.follow(V1, HOUR)
@@ -278,8 +311,16 @@ describe('claims in a cell', () => {
     expect(to.pinned).to.deep.equal([V2, G1])
     await imported(own, ...rows)
     expect(await own.get(V1, NEVER)).to.include({ expires: null })
-    expect((await own.get(G1, NEVER)).claims).to.deep.equal(rows.find(({ cid }) => cid === G1).claims)
+    expect((await own.get(G1, NEVER)).claims).to.deep.equal(rows.find(({ cid }) => cid === G1).owner)
     await own.close()
+  })
+
+  it('come through an import of what `pin ls --json` prints', async () => {
+    const [from, to] = [new Cell(), new Cell()]
+    await from.follow(V1)
+    const pin = await from.pins.add(V1, HOUR, NEVER)
+    await imported(to.pins, pin)
+    expect((await to.pins.get(V1, NEVER)).claims).to.deep.equal(pin.claims)
   })
 
   it('are read from a pinset of an earlier release as it meant them', async () => {
@@ -298,7 +339,8 @@ describe('claims in a cell', () => {
     await cell.pins.update(V1, V2, { keep: false }, NEVER)
     await cell.pins.remove(G1, NEVER, { claim: 'glyph' })
     await imported(cell.pins, { cid: V3 })
-    expect(cell.agreed).to.deep.equal(['pin-set', 'pin-set', 'pin-replace', 'pin-unset', 'pin-set'])
+    await imported(cell.pins, { cid: V2, name: 'for good' }, { cid: V3 })
+    expect(cell.agreed).to.deep.equal(['pin-set', 'pin-set', 'pin-replace', 'pin-unset', 'pin-set', 'pin-set'])
   })
 
   it('a light node says so when its host is too old to lift an expiry', async () => {

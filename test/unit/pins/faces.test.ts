@@ -77,7 +77,7 @@ describe('adding and pinning in one step', () => {
   }
 
   const added = (name: string, options: object) =>
-    `pins.add "bafk${name}" ${JSON.stringify({ expiresInSeconds: 'never', ...options })}`
+    `pins.add "bafk${name}" ${JSON.stringify({ mode: 'recursive', expiresInSeconds: 'never', ...options })}`
   const PLACED = { allocations: ['self'] }
 
   it('pins the root, after its row', async () => {
@@ -99,7 +99,7 @@ describe('adding and pinning in one step', () => {
 
   it('tells how the copies come where it waits, after all is agreed on', async () => {
     const waits = (name: string) =>
-      `pins.addAndWait "bafk${name}" {"expiresInSeconds":"never","allocations":["self"]} {"copies":2}`
+      `pins.addAndWait "bafk${name}" {"mode":"recursive","expiresInSeconds":"never","allocations":["self"]} {"copies":2}`
     expect(await add({ pin: {}, wait: { copies: 2 } })).to.deep.equal({
       keys: ['path', 'path', 'status', 'status', 'status', 'status'],
       calls: [added('a', PLACED), added('b', PLACED), waits('a'), waits('b'), 'release'],

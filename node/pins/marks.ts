@@ -1,0 +1,37 @@
+// Two facts about claims are kept in a pin's metadata, because the commands of every release can store that.
+
+type Metadata = Readonly<Record<string, string>>
+
+/** A half-upgraded cell cannot store claims. There, this key says that the owner claims a glyph too. */
+const OWNER_MARK = 'claimed-by-owner'
+
+/** The value is the pin's CID, because an earlier release copies all metadata to the next version of a glyph. */
+export function withOwnerMark(cid: string, metadata: Metadata): Metadata {
+  return { ...metadata, [OWNER_MARK]: cid }
+}
+
+export function hasOwnerMark({ cid, metadata }: { cid: string; metadata: Metadata }): boolean {
+  return metadata[OWNER_MARK] === cid
+}
+
+/** Returns the metadata that people gave to a pin. */
+export function givenMetadata(pin: { cid: string; metadata: Metadata }): Metadata {
+  return hasOwnerMark(pin) ? withoutKey(pin.metadata, OWNER_MARK) : pin.metadata
+}
+
+export const EPOCH_MARK = { key: 'kind', value: 'epochs' } as const
+export const EPOCH_PIN_NAME = /^epochs (\d+)-(\d+)$/
+
+/** Tells whether a node made this pin for its epochs, and may therefore remove it when they are old. */
+export function isEpochPin(pin: { name: string; metadata: Metadata } | undefined): boolean {
+  return pin !== undefined && pin.metadata[EPOCH_MARK.key] === EPOCH_MARK.value && EPOCH_PIN_NAME.test(pin.name)
+}
+
+/** Returns the metadata that a pin has once a person has asked for it. No node removes such a pin by itself. */
+export function withoutEpochMark(pin: { name: string; metadata: Metadata }): Metadata {
+  return isEpochPin(pin) ? withoutKey(pin.metadata, EPOCH_MARK.key) : pin.metadata
+}
+
+function withoutKey(metadata: Metadata, key: string): Metadata {
+  return Object.fromEntries(Object.entries(metadata).filter(([other]) => other !== key))
+}
