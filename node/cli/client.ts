@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { resolvePaths } from '../config/paths.ts'
 import { FRAMES_HEADER } from '../http/frames.ts'
+import { fillPath } from '../http/path-template.ts'
 import { queryOf } from '../http/query-of.ts'
 import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
 import { readApiFiles } from '../storage/api-file.ts'
@@ -38,12 +39,13 @@ export function createClient(io: Io): Client {
   let known: Promise<Access> | undefined
   const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
     const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
-    known ??= findNode(io)
     const takesJson = route.accepts.includes(JSON_TYPE)
-    const target = takesJson ? route.path : targetOf(route, params)
+    const { path, remaining } = fillPath(route.path, params)
+    const target = takesJson ? path : `${path}${queryOf(remaining, route.repeatsLists)}`
+    known ??= findNode(io)
     const type = takesJson ? JSON_TYPE : undefined
     const sent = openRequest(await known, io.signal, { method: route.method, target, type })
-    return answerOf(sent, takesJson ? JSON.stringify(params) : undefined)
+    return answerOf(sent, takesJson ? JSON.stringify(remaining) : undefined)
   }
   return {
     ask: async (route, params) => documentOf(await open(route, params)),
@@ -55,7 +57,8 @@ export function createClient(io: Io): Client {
     },
     async *upload(route, params, { type, chunks }) {
       known ??= findNode(io)
-      const target = `${route.path}${queryOf(params)}`
+      const { path, remaining } = fillPath(route.path, params)
+      const target = `${path}${queryOf(remaining, route.repeatsLists)}`
       const sent = openRequest(await known, io.signal, { method: route.method, target, type })
       // The node asks for the body once it has accepted the request, and may refuse the rest of it while it comes.
       sent.setHeader('expect', '100-continue')
@@ -113,13 +116,6 @@ function tokenNeeded(url: string): CodedError {
 function checkedUrl(url: string): string {
   if (/^https?:\/\//.test(url) && URL.canParse(url)) return url.replace(/\/+$/, '')
   throw new CodedError('E_USAGE', `${url} is no URL of an API`, { hint: 'give one such as http://127.0.0.1:3333' })
-}
-
-/** Of a route that ends with `/*` the parameter `rest` stands there. */
-function targetOf({ path }: Endpoint, params: { rest?: string }): string {
-  if (!path.endsWith('/*')) return `${path}${queryOf(params)}`
-  const { rest = '', ...query } = params
-  return `${path.slice(0, -1)}${rest.split('/').map(encodeURIComponent).join('/')}${queryOf(query)}`
 }
 
 interface Target {

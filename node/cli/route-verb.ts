@@ -1,6 +1,7 @@
 import { Argument, Option, type Command } from 'commander'
 import type { z } from 'zod'
 import { EXIT, type ExitCode } from '../host/error-kinds.ts'
+import { pathParameters } from '../http/path-template.ts'
 import { kindOfParam } from '../http/query-text.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../http/route.ts'
 import { createClient, type Client } from './client.ts'
@@ -10,7 +11,7 @@ import { staleFlag } from './stale.ts'
 
 /** How parameters are typed; those that are not named here are flags by their own name. */
 interface Typed<R extends Route> {
-  /** Given by their place, in this order. */
+  /** The positional arguments, in their order. The default is the parameters in the route's path. */
   arguments?: readonly (keyof R['params']['shape'] & string)[]
   /** What stands for the value in the help (`<n>`), and a short form (`-n`). */
   flags?: { [K in keyof R['params']['shape']]?: { value?: string; short?: string } }
@@ -61,8 +62,8 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
  */
 export function routeFlags<R extends Route>(
   command: Command,
-  { params }: R,
-  { arguments: places = [], flags = {} }: Typed<R> = {},
+  { params, path }: R,
+  { arguments: places = pathParameters(path), flags = {} }: Typed<R> = {},
 ): (given: unknown[]) => GivenParams<R> {
   const shape = params.shape as Record<string, z.ZodType>
   for (const name of places) {

@@ -63,6 +63,10 @@ export const api = z
       .array(z.string().min(1))
       .default([])
       .describe('Names, besides the address itself, that Host and Origin may carry.'),
+    cors_origins: z
+      .array(z.string().regex(/^(\*|https?:\/\/[a-z0-9.:[\]-]+)$/, 'give an origin such as https://app.example, or *'))
+      .default([])
+      .describe('Origins of web pages that may call the API with a token (CORS); * allows all.'),
     tls: z
       .strictObject({
         cert: z.string().min(1).describe('File with the certificate chain, PEM.'),

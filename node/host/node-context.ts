@@ -7,8 +7,9 @@ import type { Reporting } from '../coherence/reporting.ts'
 import type { Paths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
 import type { Content } from '../content/index.ts'
-import type { ApiCall } from '../http/app.ts'
-import type { Admit } from '../http/guard.ts'
+import type { Admit } from '../http/caller.ts'
+import type { ApiCall } from '../http/dispatcher.ts'
+import type { FeatureApi } from '../http/server.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Refusals } from '../network/refusals.ts'
 import type { Network } from '../network/types.ts'
@@ -70,6 +71,8 @@ export interface Parts extends EarlyContext, Reporting {
 export interface NodeContext extends Parts {
   /** The interface for programs that embed a node. It returns the same documents as the API. */
   operations: Operations
+  /** Calls routes within the process, authorises calls, and creates further listeners. */
+  api: FeatureApi
   /** Registers a listener for every API call that may change something. */
   onCall(listener: (call: ApiCall) => void): void
   /** Registers another authenticator, for callers that do not present the node's token. */

@@ -1,6 +1,6 @@
 import { errorBody, kindOf } from '../host/errors.ts'
 import { dataHead, endFrame, FRAMES_HEADER } from './frames.ts'
-import { withSignsOfLife } from './keep-alive.ts'
+import { withKeepAlives } from './keep-alive.ts'
 import { Reply } from './reply.ts'
 import { JSON_TYPE, NDJSON_TYPE } from './route.ts'
 import type { Call } from './serve.ts'
@@ -13,7 +13,7 @@ const SECURITY_HEADERS = {
 const DOCUMENT_HEADERS = headers(JSON_TYPE)
 /** Without this, nginx holds a stream back until its buffer is full. */
 const UNBUFFERED = { 'x-accel-buffering': 'no' }
-/** Trailer with the error document of an answer of bytes that ends early. */
+/** The trailer that holds the error document when a stream of bytes fails. */
 export const ERROR_TRAILER = 'kairos-error'
 
 export function json(value: unknown, status = 200): Reply {
@@ -24,23 +24,23 @@ export function text(body: string, type: string, status = 200): Reply {
   return new Reply(status, headers(type), body)
 }
 
-/** The error's document with its status; see `node/host/errors.ts`. */
-export function failure(error: unknown, extra: Record<string, string> = {}): Reply {
+/** Answers with the error's document and its HTTP status. */
+export function failure(error: unknown): Reply {
   const { status } = kindOf(error)
   const challenge = status === 401 ? { 'www-authenticate': 'Bearer realm="kairos"' } : {}
   const body = `${JSON.stringify(errorBody(error))}\n`
-  return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge, ...extra }, body)
+  return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge }, body)
 }
 
-type Answered = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'>
+type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'>
 
 /**
- * Bytes as they come. An error before the first chunk becomes an error document with its status; a
- * later one the last frame for a client that asked for frames, a trailer for a client that reads trailers (`TE: trailers`, RFC 9110 §6.5.1), and for
- * any other a cut connection, so that nobody takes a part for the whole.
+ * Streams bytes. An error before the first chunk is answered with its status. A later error is reported in the last frame
+ * or in a trailer (RFC 9110 §6.5.1) if the client asked for one. Otherwise the connection is cut, so that the client
+ * cannot mistake a part for the whole.
  */
-export async function bytes(call: Answered, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
-  const source = await started(chunks)
+export async function bytes(call: StreamingCall, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
+  const source = await afterFirstItem(chunks)
   if (wantsFrames(call)) return new Reply(200, { ...headers(type), [FRAMES_HEADER]: '1' }, inFrames(source, call))
   if (!/\btrailers\b/i.test(call.header('te') ?? '')) return new Reply(200, headers(type), endingInCut(source, call))
   // Trailers exist in the chunked coding only.
@@ -49,27 +49,27 @@ export async function bytes(call: Answered, chunks: AsyncIterable<Uint8Array>, t
 }
 
 /**
- * One JSON document per line. An error before the first row becomes an error document with its
- * status; a later one is the last line, an object with `error` as its only key.
+ * Streams one JSON document per line. An error before the first row is answered with its status. A later error becomes the
+ * last line, an object whose only key is `error`.
  *
  * @param options.live - answer at once, without waiting for a first row
  */
 export async function ndjson(
-  call: Answered,
+  call: StreamingCall,
   rows: AsyncIterable<unknown>,
   options: { live?: boolean } = {},
 ): Promise<Reply> {
-  const source = options.live === true ? rows : await started(rows)
+  const source = options.live === true ? rows : await afterFirstItem(rows)
   const lines = linesEndingInError(source, call)
   const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
   if (!wantsFrames(call)) return new Reply(200, plain, lines)
-  // Only the streams that wait for news pay for a timer with each row.
-  const items = options.live === true ? withSignsOfLife(lines) : lines
+  // Keep-alives cost a timer for each row, so only live streams get them.
+  const items = options.live === true ? withKeepAlives(lines) : lines
   return new Reply(200, { ...plain, [FRAMES_HEADER]: '1' }, inFrames(items, call))
 }
 
-/** Server-sent events, already formatted. */
-export function eventStream(call: Answered, events: AsyncIterable<string>): Reply {
+/** Streams server-sent events that are already formatted. */
+export function eventStream(call: StreamingCall, events: AsyncIterable<string>): Reply {
   return new Reply(200, { ...headers('text/event-stream'), ...UNBUFFERED }, endingInCut(events, call))
 }
 
@@ -78,7 +78,7 @@ function headers(type: string): Record<string, string> {
 }
 
 /** Waits for the first item, so that an early error can still choose the status. */
-async function started<T>(source: AsyncIterable<T>): Promise<AsyncIterable<T>> {
+async function afterFirstItem<T>(source: AsyncIterable<T>): Promise<AsyncIterable<T>> {
   const iterator = source[Symbol.asyncIterator]()
   const first = await iterator.next()
   return (async function* () {
@@ -92,7 +92,7 @@ async function started<T>(source: AsyncIterable<T>): Promise<AsyncIterable<T>> {
 
 async function* linesEndingInError(
   rows: AsyncIterable<unknown>,
-  { answered, brokenOff }: Answered,
+  { answered, brokenOff, outgoing }: StreamingCall,
 ): AsyncIterable<string> {
   try {
     for await (const row of rows) {
@@ -100,46 +100,48 @@ async function* linesEndingInError(
       yield `${JSON.stringify(row)}\n`
     }
   } catch (error) {
+    if (outgoing === undefined) throw error
     brokenOff(error)
     yield `${JSON.stringify(errorBody(error))}\n`
   }
 }
 
-async function* endingInTrailer<T>(items: AsyncIterable<T>, { outgoing, brokenOff }: Answered): AsyncIterable<T> {
+async function* endingInTrailer<T>(items: AsyncIterable<T>, { outgoing, brokenOff }: StreamingCall): AsyncIterable<T> {
   try {
     yield* items
   } catch (error) {
     brokenOff(error)
-    outgoing.addTrailers({ [ERROR_TRAILER]: asciiJson(errorBody(error)) })
+    outgoing?.addTrailers({ [ERROR_TRAILER]: asciiJson(errorBody(error)) })
   }
 }
 
-async function* endingInCut<T>(items: AsyncIterable<T>, { outgoing, brokenOff }: Answered): AsyncIterable<T> {
+async function* endingInCut<T>(items: AsyncIterable<T>, { outgoing, brokenOff }: StreamingCall): AsyncIterable<T> {
   try {
     yield* items
   } catch (error) {
+    if (outgoing === undefined) throw error
     brokenOff(error)
     cut(outgoing)
   }
 }
 
 /** In HTTP/1.0 an orderly close ends the body, so only a reset tells the client, usually a proxy, that it was cut. */
-function cut(outgoing: Answered['outgoing']): void {
+function cut(outgoing: NonNullable<Call['outgoing']>): void {
   const { socket, req } = outgoing
-  // Node cannot reset a connection with TLS. There the missing end of the TLS session shows the cut.
+  // Node cannot reset a TLS connection, but there the missing close_notify reveals the cut.
   if (req.httpVersion === '1.0' && socket !== null && !socket.destroyed && !('encrypted' in socket))
     socket.resetAndDestroy()
   outgoing.destroy()
 }
 
-function wantsFrames(call: Answered): boolean {
+function wantsFrames(call: StreamingCall): boolean {
   return call.header(FRAMES_HEADER) === '1'
 }
 
-/** @param items - undefined stands for a sign of life */
+/** @param items - undefined stands for a keep-alive */
 async function* inFrames(
   items: AsyncIterable<Uint8Array | string | undefined>,
-  { brokenOff }: Answered,
+  { brokenOff }: StreamingCall,
 ): AsyncIterable<Uint8Array | string> {
   try {
     for await (const item of items) {

@@ -1,187 +1,124 @@
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
-import { failure } from './answer.ts'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { kindOf } from '../host/errors.ts'
-import type { Config } from '../config/schema.ts'
-import type { Log } from '../telemetry/log.ts'
-import type { Metrics } from '../telemetry/metrics.ts'
-import { checkNames, checkRight, type Admit, type Right } from './guard.ts'
+import { failure } from './answer.ts'
+import { ANONYMOUS } from './caller.ts'
+import { allowOrigin, isPreflight, preflight } from './cors.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import { checkHost, checkOrigin } from './guard.ts'
+import { HttpCall, type CallContext } from './http-call.ts'
 import { send, type Reply } from './reply.ts'
-import { checkContentType, readParams, readUpload } from './request.ts'
 import type { Route } from './route.ts'
-import { noRoute, queryOf, Router, type Target } from './router.ts'
-import type { Call, Handler } from './serve.ts'
-import { cidIn, subjectOf } from './subject.ts'
+import { noRoute, Router, type Target } from './router.ts'
+import { Upgrade, type Handler } from './serve.ts'
 
-/** A call that was to change something: without secrets and content. */
-export interface ApiCall {
-  path: string
-  /** what it was about, where a parameter names it */
-  subject: string | null
-  /** `ok`, or the code of the refusal */
-  outcome: string
-}
-
-export interface AppInit {
-  config: Config
-  metrics: Metrics
-  /** All that there are; who calls one without a handler is told that this node does not run it. */
-  routes: readonly Route[]
+/** What a listener serves, and to whom. */
+export interface AppOptions {
   handlers: readonly Handler[]
-  token: string
-  /** Who else may call. */
-  admit?: readonly Admit[] | undefined
-  log: Log
-  /** Aborts when the API stops. */
-  signal: AbortSignal
-  /** Told of each call that was to change something. */
-  onCall?: ((call: ApiCall) => void) | undefined
-  /** Tells the server that this request's body may take its time. */
-  expectUpload(request: IncomingMessage): void
+  /** The default is the routes of the handlers. A route without a handler answers `E_NOT_IN_ROLE`. */
+  routes?: readonly Route[]
+  /**
+   * The names that `Host` and `Origin` may carry besides loopback and the listener's own address. `any` turns both
+   * checks off, which is safe only if every website may read what the listener serves without a token.
+   */
+  hosts?: readonly string[] | 'any'
+  /** The origins whose pages may read the answers (CORS); `*` allows all. */
+  corsOrigins?: readonly string[]
+  /** Replaces the usual error document. */
+  formatError?(error: unknown): Reply
+  /** Called for every answer, with the declared path of its route and the time to its first byte. */
+  onAnswer?(path: string, status: number, seconds: number): void
 }
 
-/**
- * Puts the route table behind its checks, in this order: names, route, method, token, content
- * type, parameters. What fails is refused before a handler runs.
- */
-export function createApp(init: AppInit): RequestListener {
-  const { config, log } = init
-  const router = new Router(init.routes)
-  const handlers = new Map(init.handlers.map((handler) => [handler.route, handler]))
-  const allowed = [config.api.host, ...config.api.allow_hosts]
-  const count = requestMetrics(init.metrics)
-  return async ({ method = '', url = '', headers, socket }, outgoing) => {
-    const began = performance.now()
-    // A declared one, so that nobody can make logs and labels grow with paths of their own.
-    let path = 'other'
-    let reply: Reply
+/** Gives the connection of an upgrade request to its handler. */
+type HandOver = (upgrade: Upgrade) => void
+
+/** Turns HTTP requests into calls. It checks the host, the origin, the route, the method and the credentials, in this order. */
+export class App {
+  readonly #options: AppOptions
+  readonly #dispatcher: Dispatcher
+  readonly #context: CallContext
+  readonly #handlers: Map<Route, Handler>
+
+  constructor(options: AppOptions, dispatcher: Dispatcher, context: Omit<CallContext, 'router'>) {
+    this.#options = options
+    this.#dispatcher = dispatcher
+    this.#handlers = new Map(options.handlers.map((handler) => [handler.route, handler]))
+    this.#context = { ...context, router: new Router(options.routes ?? [...this.#handlers.keys()]) }
+  }
+
+  /** Other requests with an `Upgrade` header, such as offers of HTTP/2, are answered as if they had none. */
+  isUpgrade({ method, url = '', headers }: IncomingMessage): boolean {
     try {
+      const route = this.#context.router.find(url).routes.find((route) => route.method === method)
+      return route?.answers.upgrade !== undefined && route.answers.upgrade === headers.upgrade?.toLowerCase()
+    } catch {
+      return false
+    }
+  }
+
+  /** Never rejects. @param handOver - given only for an upgrade request */
+  async handle(outgoing: ServerResponse, handOver?: HandOver): Promise<void> {
+    const began = performance.now()
+    const { log, router } = this.#context
+    const { method, url = '' } = outgoing.req
+    let route: Route | undefined
+    // Only declared paths appear in logs and labels, so that clients cannot make them grow.
+    let path = 'other'
+    let reply: Reply | Upgrade
+    try {
+      const isCors = allowOrigin(outgoing, this.#options.corsOrigins ?? [])
       const target = router.find(url)
-      path = target.routes[0]?.path ?? path
-      checkNames(headers.host, headers.origin, { allowed, localAddress: socket.localAddress })
-      const route = target.routes.find((route) => route.method === (method === 'HEAD' ? 'GET' : method))
-      if (route === undefined) reply = refuseUnknown(method, target)
-      else reply = await answer(handlers.get(route) ?? notHere(route), target, outgoing, init)
+      route = target.routes.find((route) => route.method === (method === 'HEAD' ? 'GET' : method))
+      path = (route ?? target.routes[0])?.path ?? path
+      this.#checkNames(outgoing.req, isCors)
+      if (target.routes.length === 0) throw noRoute()
+      if (isCors && isPreflight(outgoing.req)) reply = preflight(outgoing.req, methodsOf(target))
+      else if (route === undefined) throw wrongMethod(outgoing, target)
+      else reply = await this.#call(route, target, outgoing, handOver !== undefined)
+      if (reply instanceof Upgrade) handOver!(reply)
     } catch (error) {
       if (kindOf(error).status === 500) log.error('request failed', { path, error })
-      reply = failure(error)
+      const format = (route && this.#handlers.get(route)?.formatError) ?? this.#options.formatError ?? failure
+      reply = format(error)
     }
     const seconds = (performance.now() - began) / 1000
+    if (reply instanceof Upgrade) return this.#options.onAnswer?.(path, 101, seconds)
     send(reply, outgoing).catch((error: unknown) => {
       log.error('request failed', { path, error })
       outgoing.destroy()
     })
-    count(path, reply.status, seconds)
+    this.#options.onAnswer?.(path, reply.status, seconds)
+  }
+
+  #checkNames({ headers, socket }: IncomingMessage, isCors: boolean): void {
+    const { hosts = [] } = this.#options
+    if (hosts === 'any') return
+    checkHost(headers.host, hosts, socket.localAddress)
+    if (!isCors) checkOrigin(headers.origin, headers.host, hosts)
+  }
+
+  async #call(route: Route, target: Target, outgoing: ServerResponse, isUpgrade: boolean): Promise<Reply | Upgrade> {
+    const { upgrade } = route.answers
+    if (upgrade !== undefined) {
+      if (!isUpgrade)
+        throw new CodedError('E_PARAMETER', `${route.path} only upgrades a connection`, {
+          hint: `send the headers "Connection: Upgrade" and "Upgrade: ${upgrade}"`,
+        })
+      // Browsers apply no same-origin policy to WebSockets, and send a host's cookies from all of its ports.
+      delete outgoing.req.headers.cookie
+    }
+    const caller = route.policy === 'none' ? ANONYMOUS : await this.#dispatcher.authenticate(outgoing.req)
+    const call = new HttpCall(route, { caller, target }, outgoing, this.#context)
+    return this.#dispatcher.dispatch(this.#handlers.get(route), call)
   }
 }
 
-async function answer(handler: Handler, target: Target, outgoing: ServerResponse, init: AppInit): Promise<Reply> {
-  const { route } = handler
-  const incoming = outgoing.req
-  const { token, admit = [] } = init
-  const right = route.policy === 'none' ? 'read' : checkRight(incoming, route.policy, { token, admit })
-  checkContentType(route, incoming.headers['content-type'])
-  const params = await readParams(route, queryOf(route, target), incoming)
-  const call = new HttpCall(route, { params, right }, outgoing, init)
-  if (route.policy !== 'admin' || route.isUnnoted) return handler.answer(call)
-  // The caller need not wait for those who are told.
-  const tell = (outcome: string) =>
-    void setImmediate(() => init.onCall?.({ path: route.path, subject: subjectOf(route, params, call.made), outcome }))
-  try {
-    const reply = await handler.answer(call)
-    // A change that answers with a stream may still fail, so its outcome is known only at the end.
-    if (route.method === 'POST' && reply.isStream && !outgoing.closed)
-      outgoing.once('close', () => tell(call.failure ?? (outgoing.writableEnded ? 'ok' : 'E_CLIENT_GONE')))
-    else tell(reply.isStream && outgoing.closed ? 'E_CLIENT_GONE' : 'ok')
-    return reply
-  } catch (error) {
-    tell(codeOf(error))
-    throw error
-  }
+function methodsOf({ routes }: Target): string {
+  return [...new Set(routes.map(({ method }) => method))].join(', ')
 }
 
-/** A class for its getter (docs/dependencies.md, "Node"). Handlers take it apart, so its functions are bound. */
-class HttpCall implements Call {
-  readonly params: Call['params']
-  readonly right: Right
-  readonly outgoing: ServerResponse
-  /** The CID that the answer named last. */
-  made: string | undefined
-  /** The code of the error that broke the answer off. */
-  failure: string | undefined
-  readonly #route: Route
-  readonly #init: AppInit
-  #signal: AbortSignal | undefined
-
-  constructor(
-    route: Route,
-    { params, right }: Pick<Call, 'params' | 'right'>,
-    outgoing: ServerResponse,
-    init: AppInit,
-  ) {
-    this.params = params
-    this.right = right
-    this.outgoing = outgoing
-    this.#route = route
-    this.#init = init
-  }
-
-  /** Made when it is first asked for: most calls do not. */
-  get signal(): AbortSignal {
-    return (this.#signal ??= signalOf(this.outgoing, this.#init.signal))
-  }
-
-  readonly header = (name: string): string | undefined => this.outgoing.req.headers[name]?.toString()
-
-  readonly upload = (): AsyncIterable<Uint8Array> => {
-    const incoming = this.outgoing.req
-    return readUpload(incoming, () => {
-      this.#init.expectUpload(incoming)
-      if (incoming.headers.expect !== undefined) this.outgoing.writeContinue()
-    })
-  }
-
-  readonly answered = (document: unknown): void => {
-    this.made = cidIn(document) ?? this.made
-  }
-
-  readonly brokenOff = (error: unknown): void => {
-    this.failure = codeOf(error)
-    if (!this.signal.aborted) this.#init.log.warn('answer broken off', { path: this.#route.path, error })
-  }
-}
-
-function signalOf(outgoing: ServerResponse, stopping: AbortSignal): AbortSignal {
-  const gone = new AbortController()
-  // It closes after every answer, too. After HEAD nobody reads the body.
-  const onClose = () => {
-    if (!outgoing.writableFinished || outgoing.req.method === 'HEAD')
-      gone.abort(new CodedError('E_CLIENT_GONE', 'the client has hung up'))
-  }
-  if (outgoing.closed) onClose()
-  else outgoing.once('close', onClose)
-  return AbortSignal.any([gone.signal, stopping])
-}
-
-function notHere(route: Route): Handler {
-  const error = new CodedError('E_NOT_IN_ROLE', `the role of this node has nothing at ${route.path}`, {
-    hint: 'ask a full node of the mesh: kairos --path DIR, or --api URL',
-  })
-  return { route, answer: () => Promise.reject(error) }
-}
-
-function refuseUnknown(method: string, { routes, path }: Target): Reply {
-  if (routes.length === 0) return failure(noRoute())
-  const allow = routes.map((route) => route.method).join(', ')
-  return failure(new CodedError('E_METHOD', `${path} takes ${allow}, not ${method}`), { allow })
-}
-
-function requestMetrics({ counter, histogram }: Metrics) {
-  const requests = counter('kairos_api_requests_total', 'Answered HTTP requests', ['path', 'status'])
-  const buckets = [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10]
-  const duration = histogram({ name: 'kairos_api_request_seconds', help: 'Time to the first byte', buckets })
-  return (path: string, status: number, seconds: number): void => {
-    duration.observe(seconds)
-    requests.inc({ path, status: String(status) })
-  }
+function wrongMethod(outgoing: ServerResponse, target: Target): CodedError {
+  outgoing.setHeader('allow', methodsOf(target))
+  return new CodedError('E_METHOD', `${target.path} takes ${methodsOf(target)}, not ${outgoing.req.method}`)
 }

@@ -1,30 +1,52 @@
-import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 
 /**
- * Keeps the number of connections bounded without letting those who hold them idle lock the others
- * out: when all are taken, the one that has waited longest without ever sending a request goes.
- *
- * @param event - `secureConnection` for TLS
+ * Bounds the connections of a listener. When the limit is reached, the oldest connection that has never sent a request is
+ * closed, so that idle connections cannot lock other clients out.
  */
-export function limitConnections(server: Server, event: 'connection' | 'secureConnection', limit: number): void {
-  const open = new Set<Socket>()
-  const silent = new Set<Socket>()
-  const served = ({ socket }: IncomingMessage) => void silent.delete(socket)
-  server.on(event, (socket: Socket) => {
-    if (open.size >= limit) {
-      const [oldest = socket] = silent
-      forget(oldest)
+export class Connections {
+  readonly #open = new Set<Socket>()
+  readonly #silent = new Set<Socket>()
+  readonly #upgraded = new Set<Socket>()
+  readonly #maxOpen: number
+  readonly #maxUpgraded: number
+
+  constructor(maxOpen: number, maxUpgraded: number) {
+    this.#maxOpen = maxOpen
+    this.#maxUpgraded = maxUpgraded
+  }
+
+  add(socket: Socket): void {
+    if (this.#open.size >= this.#maxOpen) {
+      const [oldest = socket] = this.#silent
+      this.#remove(oldest)
       oldest.destroy()
       if (oldest === socket) return
     }
-    open.add(socket)
-    silent.add(socket)
-    socket.once('close', () => forget(socket))
-  })
-  server.on('request', served).on('checkContinue', served)
-  function forget(socket: Socket): void {
-    open.delete(socket)
-    silent.delete(socket)
+    this.#open.add(socket)
+    this.#silent.add(socket)
+    socket.once('close', () => this.#remove(socket))
+  }
+
+  markActive(socket: Socket): void {
+    this.#silent.delete(socket)
+  }
+
+  /** Moves a connection to the pool of upgraded connections. @returns false if that pool is full */
+  markUpgraded(socket: Socket): boolean {
+    if (this.#upgraded.size >= this.#maxUpgraded) return false
+    this.#remove(socket)
+    this.#upgraded.add(socket)
+    return true
+  }
+
+  destroyAll(): void {
+    for (const socket of [...this.#open, ...this.#upgraded]) socket.destroy()
+  }
+
+  #remove(socket: Socket): void {
+    this.#open.delete(socket)
+    this.#silent.delete(socket)
+    this.#upgraded.delete(socket)
   }
 }

@@ -3,7 +3,7 @@ import { unlessSilent } from './keep-alive.ts'
 
 type Subscribe = (cursor: number | undefined, signal: AbortSignal) => AsyncIterable<NodeEvent>
 
-/** Events in the text/event-stream format, with a comment while nothing happens. */
+/** Formats events as text/event-stream, and sends comments as keep-alives. */
 export async function* formatEvents(
   subscribe: Subscribe,
   cursor: number | undefined,
@@ -23,7 +23,7 @@ export async function* formatEvents(
       }
     }
   } catch (error) {
-    // A watcher that has gone is no error, and a stream that breaks is resumed by its cursor.
+    // It is not an error when the watcher disconnects.
     if (!signal.aborted) throw error
   } finally {
     ended.abort()

@@ -1,9 +1,9 @@
-// Runs in browsers too, so it uses nothing of Node.
+// This file also runs in browsers, so it must not use Node's modules.
 
 /**
  * A proxy may pass on a stream that was cut as if it were complete: nginx speaks HTTP/1.0 to the node unless told
  * otherwise, and there a closed connection ends the body. A client that sends this header with the value `1` gets
- * streamed answers in frames, with the same header, and so can tell for itself. docs/proxies.md describes the format.
+ * streamed answers in frames, with the same header, and can then detect a cut itself. docs/proxies.md describes the format.
  */
 export const FRAMES_HEADER = 'kairos-frames'
 
@@ -33,7 +33,7 @@ function headOf(kind: number, length: number): Uint8Array {
   return head
 }
 
-/** Takes the frames of an answer apart, in whatever pieces they arrive. */
+/** Decodes the frames of an answer from chunks of any size. */
 export class FrameReader {
   #head: number[] = []
   #kind = DATA
@@ -59,7 +59,7 @@ export class FrameReader {
     return data
   }
 
-  /** What the last frame holds; undefined if the answer was cut before its end, or is not made of frames. */
+  /** The content of the last frame. It is undefined if the answer was cut or is not framed. */
   get end(): string | undefined {
     const isComplete = this.#kind === END && this.#left === 0 && !this.#isBroken
     return isComplete ? new TextDecoder().decode(Uint8Array.from(this.#end)) : undefined

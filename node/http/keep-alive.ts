@@ -1,7 +1,7 @@
-/** Proxies and browsers give up on a stream that is silent for long: nginx does after a minute. */
+/** Proxies and browsers close a stream that stays silent. nginx does so after a minute. */
 const KEEP_ALIVE_MS = 15_000
 
-/** @returns what the promise resolves to, or undefined when it is time to send a sign of life */
+/** @returns what the promise resolves to, or undefined when it is time to send a keep-alive */
 export async function unlessSilent<T>(promise: Promise<T>): Promise<T | undefined> {
   const { promise: silence, resolve } = Promise.withResolvers<undefined>()
   const timer = setTimeout(resolve, KEEP_ALIVE_MS, undefined)
@@ -12,8 +12,8 @@ export async function unlessSilent<T>(promise: Promise<T>): Promise<T | undefine
   }
 }
 
-/** The items of a source, and undefined whenever it has been silent for long. */
-export async function* withSignsOfLife<T>(source: AsyncIterable<T>): AsyncIterable<T | undefined> {
+/** Yields the items of a source, and undefined whenever a keep-alive is due. */
+export async function* withKeepAlives<T>(source: AsyncIterable<T>): AsyncIterable<T | undefined> {
   const iterator = source[Symbol.asyncIterator]()
   let next = iterator.next()
   try {
@@ -24,7 +24,7 @@ export async function* withSignsOfLife<T>(source: AsyncIterable<T>): AsyncIterab
       if (step !== undefined) next = iterator.next()
     }
   } finally {
-    // The reader has gone, so nobody is left to tell of a failure.
+    // The reader has gone, so a failure of the pending read cannot be reported.
     next.catch(() => undefined)
     await iterator.return?.()
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { pathParameters } from './path-template.ts'
 import { kindOfParam } from './query-text.ts'
 import { BYTES_TYPE, JSON_TYPE, NDJSON_TYPE, type Route } from './route.ts'
 
@@ -14,7 +15,7 @@ const ERROR_SCHEMA = z
   })
   .meta({ id: 'Error' })
 
-/** @returns the OpenAPI 3.1 document of the routes; what it says is what routing, checks and handlers are held to */
+/** Returns the OpenAPI 3.1 document of the routes. */
 export function describeApi(routes: readonly Route[], version: string): Json {
   const schemas = new Schemas()
   const paths: Record<string, Json> = {}
@@ -31,16 +32,16 @@ export function describeApi(routes: readonly Route[], version: string): Json {
   }
 }
 
-/** JSON Schemas of the document; a schema with an id stands once, under `components`. */
+/** Converts schemas to JSON Schema. A schema with an id appears once, under `components`. */
 class Schemas {
   readonly named: Record<string, unknown> = {}
 
-  /** What a caller sends; a key that is not there is refused. */
+  /** Requests are strict: unknown keys are refused. */
   ofInput(schema: z.ZodType): Json {
     return this.#describe(z.toJSONSchema(schema, { io: 'input' }))
   }
 
-  /** What a node answers; a later release may add keys. */
+  /** Answers are open, because a later release may add keys. */
   ofAnswer(schema: z.ZodType): Json {
     return this.#describe(
       z.toJSONSchema(schema, {
@@ -61,7 +62,7 @@ class Schemas {
   }
 }
 
-/** Most generators of clients do not know tuples; ours are pairs of numbers. */
+/** Most client generators do not support tuples. All of ours are pairs of numbers, so a list describes them. */
 function asList(schema: z.core.JSONSchema.BaseSchema): void {
   const items = schema.prefixItems ?? []
   delete schema.prefixItems
@@ -71,15 +72,19 @@ function asList(schema: z.core.JSONSchema.BaseSchema): void {
 function describeRoute(route: Route, schemas: Schemas): Json {
   const { method, path, policy, summary, accepts } = route
   const takesJson = accepts.includes(JSON_TYPE)
+  const parameters = takesJson && pathParameters(path).length === 0 ? undefined : parametersOf(route, schemas)
+  const words = path.replace('/*', '').replace(/\{(\w+)\}/g, 'by/$1')
   return {
-    operationId: `${method.toLowerCase()}${path.replace('/*', '').replace(/[/.]+(\w)/g, (_, first: string) => first.toUpperCase())}`,
+    operationId: `${method.toLowerCase()}${words.replace(/[/.]+(\w)/g, (_, first: string) => first.toUpperCase())}`,
     summary,
     'x-kairos-policy': policy,
     security: policy === 'none' ? [] : [{ token: [] }],
-    ...(takesJson ? {} : { parameters: parametersOf(route, schemas) }),
+    ...(parameters && { parameters: takesJson ? parameters.filter((one) => one['in'] === 'path') : parameters }),
     ...(accepts.length === 0 ? {} : { requestBody: { required: true, content: bodyOf(route, schemas) } }),
     responses: {
-      200: { description: summary, content: answersOf(route, schemas) },
+      ...(route.answers.upgrade === undefined
+        ? { 200: { description: summary, content: answersOf(route, schemas) } }
+        : { 101: { description: `The connection switches to ${route.answers.upgrade}.` } }),
       default: {
         description: 'Refused or failed.',
         content: { [JSON_TYPE]: { schema: schemas.ofAnswer(ERROR_SCHEMA) } },
@@ -88,10 +93,20 @@ function describeRoute(route: Route, schemas: Schemas): Json {
   }
 }
 
-function bodyOf({ accepts, params }: Route, schemas: Schemas): Json {
+function bodyOf(route: Route, schemas: Schemas): Json {
   return Object.fromEntries(
-    accepts.map((type) => [type, { schema: type === JSON_TYPE ? schemas.ofInput(params) : BYTES }]),
+    route.accepts.map((type) => [type, { schema: type === JSON_TYPE ? jsonBodyOf(route, schemas) : BYTES }]),
   )
+}
+
+/** The body holds all parameters but those in the path. */
+function jsonBodyOf({ params, path }: Route, schemas: Schemas): Json {
+  const schema = schemas.ofInput(params) as { properties: Json; required?: string[] }
+  for (const name of pathParameters(path)) {
+    delete schema.properties[name]
+    schema.required = (schema.required ?? []).filter((other) => other !== name)
+  }
+  return schema
 }
 
 const BYTES = { type: 'string', contentMediaType: BYTES_TYPE }
@@ -106,7 +121,7 @@ function answersOf({ answers: { document, rows, bytes = [] } }: Route, schemas: 
   }
 }
 
-/** OpenAPI 3.1 has no word for a stream of documents: it is text, each line of which is one of these. */
+/** OpenAPI 3.1 cannot describe a stream of documents, so it is described as text with a schema for each line. */
 function linesOf(rows: z.ZodType, schemas: Schemas): Json {
   return {
     type: 'string',
@@ -116,20 +131,21 @@ function linesOf(rows: z.ZodType, schemas: Schemas): Json {
   }
 }
 
-/** As `queryOf` writes and `readQuery` reads them. */
-function parametersOf({ params, path }: Route, schemas: Schemas): Json[] {
+/** Describes parameters as `queryOf` writes them and `readQuery` reads them. */
+function parametersOf({ params, path, repeatsLists }: Route, schemas: Schemas): Json[] {
   const { properties = {}, required = [] } = schemas.ofInput(params) as {
     properties?: Record<string, Json>
     required?: string[]
   }
   return Object.entries(properties).map(([name, { description, ...schema }]) => {
     const kind = kindOfParam(params.shape[name])
+    const isInPath = pathParameters(path).includes(name)
     return {
       name,
-      in: name === 'rest' && path.endsWith('/*') ? 'path' : 'query',
-      required: required.includes(name),
+      in: isInPath ? 'path' : 'query',
+      required: isInPath || required.includes(name),
       ...(description === undefined ? {} : { description }),
-      ...(kind === 'list' ? { style: 'form', explode: false } : {}),
+      ...(kind === 'list' && !isInPath ? { style: 'form', explode: repeatsLists === true } : {}),
       ...(kind === 'object' ? { content: { [JSON_TYPE]: { schema } } } : { schema }),
     }
   })

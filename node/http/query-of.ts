@@ -1,12 +1,14 @@
 /**
- * Parameters as text, as the OpenAPI document declares them: a list between commas, an object as JSON.
+ * Writes parameters as the OpenAPI document declares them: a list with commas, and an object as JSON.
  *
- * @returns `?…`, or nothing where there is none
+ * @param repeatsLists - write a list by repeating its parameter instead
+ * @returns the query with its `?`, or an empty string if there are no parameters
  */
-export function queryOf(params: object): string {
-  const given = Object.entries(params).flatMap(([name, value]): [string, string][] =>
-    value === undefined ? [] : [[name, textOf(value)]],
-  )
+export function queryOf(params: object, repeatsLists = false): string {
+  const given = Object.entries(params).flatMap(([name, value]): [string, string][] => {
+    if (repeatsLists && Array.isArray(value)) return value.map((item) => [name, String(item)])
+    return value === undefined ? [] : [[name, textOf(value)]]
+  })
   const query = new URLSearchParams(given).toString()
   return query === '' ? '' : `?${query}`
 }

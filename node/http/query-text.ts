@@ -1,18 +1,27 @@
 import { z } from 'zod'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import type { Route } from './route.ts'
 
-/** What a parameter is, under its defaults and the like. */
+/** The type of a parameter, ignoring wrappers such as defaults. */
 type Kind = 'number' | 'boolean' | 'list' | 'object' | 'text'
 
 const TRUE_OR_FALSE = z.stringbool()
 
 /**
- * The reverse of `queryOf`; text that is no number or the like stays text, so that the schema refuses it.
+ * The inverse of `queryOf`. Text that cannot be converted stays text, so that the schema refuses it.
  *
- * @throws {CodedError} E_PARAMETER for what should be JSON and is not
+ * @throws {CodedError} E_PARAMETER for a repeated parameter or invalid JSON
  */
-export function readQuery(params: z.ZodObject, query: URLSearchParams): Record<string, unknown> {
-  return Object.fromEntries([...query].map(([name, text]) => [name, valueOf(params.shape[name], name, text)]))
+export function readQuery({ params, repeatsLists }: Route, pairs: [string, string][]): Record<string, unknown> {
+  const values = new Map<string, unknown>()
+  for (const [name, text] of pairs) {
+    const schema = Object.hasOwn(params.shape, name) ? params.shape[name] : undefined
+    if (repeatsLists && schema !== undefined && kindOfParam(schema) === 'list')
+      values.set(name, [...((values.get(name) ?? []) as string[]), text])
+    else if (schema !== undefined && values.has(name)) throw new CodedError('E_PARAMETER', `${name}: give it only once`)
+    else values.set(name, valueOf(schema, name, text))
+  }
+  return Object.fromEntries(values)
 }
 
 function valueOf(schema: z.core.$ZodType | undefined, name: string, text: string): unknown {
@@ -36,7 +45,7 @@ export function kindOfParam(schema: z.core.$ZodType): Kind {
   if (innerType !== undefined) return kindOfParam(innerType)
   if (type === 'array') return 'list'
   if (type === 'object' || type === 'record') return 'object'
-  // Such as a height or `latest`.
+  // For example, a height may be a number or `latest`.
   if (type === 'union') return options!.some((option) => kindOfParam(option) === 'number') ? 'number' : 'text'
   return type === 'number' || type === 'boolean' ? type : 'text'
 }

@@ -1,6 +1,6 @@
 const SECRET = /(^|_)(key|token|secret|password|ticket)$/
 
-/** A copy in which whatever is named like a secret is hidden. */
+/** Returns a copy that hides every string whose key looks like the name of a secret. */
 export function redact(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(redact)
   if (value === null || typeof value !== 'object') return value

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
-/** How long a client may still send after its answer, so that it can read why it was refused. */
+/** How long a client may keep sending after a refusal, so that it has time to read the error. */
 const LINGER_MS = 500
 
 type Chunk = string | Uint8Array
@@ -22,7 +22,7 @@ export class Reply {
   }
 }
 
-/** Resolves when all is handed to the connection, or the client has gone. A stream is read no faster than the client reads. */
+/** Sends a reply with backpressure. Resolves when all of it is written or the client has disconnected. */
 export async function send({ status, headers, body }: Reply, outgoing: ServerResponse): Promise<void> {
   if (!outgoing.req.readableEnded) outgoing.once('finish', () => discardRest(outgoing.req))
   if (body === undefined) outgoing.writeHead(status, headers).end()
@@ -33,11 +33,11 @@ export async function send({ status, headers, body }: Reply, outgoing: ServerRes
 
 async function sendStream(chunks: AsyncIterable<Chunk>, outgoing: ServerResponse): Promise<void> {
   if (outgoing.req.method === 'HEAD') outgoing.end()
-  // With the first chunk, where that is there.
+  // The headers leave together with the first chunk if that is ready in time.
   else setImmediate(() => outgoing.destroyed || outgoing.writableEnded || outgoing.flushHeaders())
-  // Also for HEAD: a generator that was never started closes nothing.
+  // The loop also runs for HEAD, because a generator that never started does not release its resources.
   for await (const chunk of chunks) {
-    // Not after the write: the next chunk is made while this one leaves.
+    // Waiting before the write lets the source produce the next chunk while this one is being sent.
     if (outgoing.writableNeedDrain) await drainedOrClosed(outgoing)
     if (outgoing.destroyed || outgoing.writableEnded) return
     outgoing.write(chunk)
@@ -55,7 +55,7 @@ function drainedOrClosed(outgoing: ServerResponse): Promise<void> {
   })
 }
 
-/** Reads on for a moment, then hangs up on a client that still sends. */
+/** Discards the rest of a request, and disconnects a client that is still sending after `LINGER_MS`. */
 function discardRest(incoming: IncomingMessage): void {
   const { socket } = incoming.resume()
   if (!incoming.complete) setTimeout(() => incoming.complete || socket?.destroySoon(), LINGER_MS).unref()

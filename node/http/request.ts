@@ -1,19 +1,21 @@
 import type { IncomingMessage } from 'node:http'
-import type { z } from 'zod'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
-import { parserOf } from '../../protocols/shared/schema-parser.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { readQuery } from './query-text.ts'
-import { API_DOCUMENT, JSON_TYPE, type Route } from './route.ts'
+import { JSON_TYPE, type Route } from './route.ts'
 
 export const MAX_BODY_BYTES = 1_048_576
-/** An upload that sends nothing for this long is given up. */
+/** An upload that sends nothing for this long is cancelled. */
 export const UPLOAD_IDLE_MS = 30_000
 
-/** @throws {CodedError} E_CONTENT_TYPE: a form that another site's page can post has none of these types */
+/**
+ * A form on another site cannot send any of the accepted types, which guards against cross-site request forgery.
+ *
+ * @throws {CodedError} E_CONTENT_TYPE
+ */
 export function checkContentType(route: Route, header: string | undefined): void {
-  // Where anybody may call, there is nobody in whose name such a page could speak.
-  if (route.method === 'GET' || route.policy === 'none') return
+  // A route that anybody may call has no credentials to abuse.
+  if (route.accepts.length === 0 || route.policy === 'none') return
   const type = mediaTypeOf(header)
   if (type !== undefined && route.accepts.includes(type)) return
   throw new CodedError(
@@ -26,33 +28,39 @@ export function checkContentType(route: Route, header: string | undefined): void
 }
 
 /**
- * @param query - of the request's URL
+ * Collects the parameters from the path and from either the JSON body or the query, without validating them.
+ *
  * @throws {CodedError} E_PARAMETER, E_JSON, E_BODY_TOO_LARGE
  */
-export async function readParams(
+export async function readInput(
   route: Route,
-  query: URLSearchParams,
+  inPath: [name: string, value: string][],
+  search: string,
   incoming: IncomingMessage,
-): Promise<Record<string, unknown>> {
-  if (route.accepts.includes(JSON_TYPE)) {
-    checkParams(route.path, { success: query.size === 0, names: [...query.keys()] })
-    return check(route.params, parseJson(await readBody(incoming)))
-  }
-  const repeated = [...query.keys()].filter((key, index, keys) => keys.indexOf(key) !== index)
-  checkParams(route.path, { success: repeated.length === 0, names: repeated })
-  return check(route.params, readQuery(route.params, query))
+): Promise<unknown> {
+  const query = new URLSearchParams(search)
+  if (!route.accepts.includes(JSON_TYPE)) return readQuery(route, [...query, ...inPath])
+  if (query.size > 0)
+    throw new CodedError('E_PARAMETER', `${route.path} takes its parameters in the body, not in the query`, {
+      hint: `move ${[...query.keys()].join(', ')} into the JSON body`,
+    })
+  const body = parseJson(await readBody(incoming))
+  if (inPath.length === 0 || body === null || typeof body !== 'object' || Array.isArray(body)) return body
+  const [repeated] = inPath.find(([name]) => Object.hasOwn(body, name)) ?? []
+  if (repeated !== undefined) throw new CodedError('E_PARAMETER', `${repeated}: belongs in the path, not in the body`)
+  return { ...body, ...readQuery(route, inPath) }
 }
 
-/** The bytes of an upload, as fast as they are taken. */
+/** Yields the bytes of an upload, with backpressure. */
 export async function* readUpload(incoming: IncomingMessage, proceed: () => void): AsyncIterable<Uint8Array> {
   proceed()
-  // A node that is slow to take them is not the sender's fault: only time counts in which it waits.
+  // The timeout applies only while the node is waiting, because a slow node is not the sender's fault.
   let isWaiting = true
   const idle = setTimeout(() => {
     if (isWaiting) incoming.destroy(new CodedError('E_TIMEOUT', 'the upload has stalled'))
   }, UPLOAD_IDLE_MS)
   try {
-    // Not destroyed where it is refused: who still sends must be able to read why. The server takes the rest for a moment.
+    // The connection stays open after a refusal, so that a client that is still sending can read the error.
     for await (const chunk of incoming.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>) {
       isWaiting = false
       yield chunk
@@ -69,7 +77,7 @@ async function readBody(incoming: IncomingMessage): Promise<string> {
   if (Number(incoming.headers['content-length'] ?? 0) > MAX_BODY_BYTES) throw tooLarge()
   const chunks: Buffer[] = []
   let length = 0
-  // By events: an iterator of the stream takes longer to set up than a small request takes to read.
+  // Events are used because setting up an iterator takes longer than reading a small request.
   await new Promise<void>((resolve, reject) => {
     incoming.on('data', (chunk: Buffer) => {
       length += chunk.length
@@ -85,24 +93,6 @@ function parseJson(text: string): unknown {
   try {
     return text === '' ? {} : JSON.parse(text)
   } catch (cause) {
-    throw new CodedError('E_JSON', `the body is no JSON: ${messageOf(cause)}`, { cause })
+    throw new CodedError('E_JSON', `the body is not valid JSON: ${messageOf(cause)}`, { cause })
   }
-}
-
-const parsers = new WeakMap<z.ZodObject, ReturnType<typeof parserOf<Record<string, unknown>>>>()
-
-function check(schema: z.ZodObject, input: unknown): Record<string, unknown> {
-  if (!parsers.has(schema)) parsers.set(schema, parserOf(schema))
-  const parsed = parsers.get(schema)!(input)
-  if (parsed.success) return parsed.data
-  const [issue] = parsed.error.issues
-  const where = issue?.path.join('.')
-  throw new CodedError('E_PARAMETER', `${where === '' ? '' : `${where}: `}${issue?.message ?? 'not valid'}`, {
-    hint: `parameters: ${Object.keys(schema.shape).join(', ') || 'none'}; see ${API_DOCUMENT}`,
-  })
-}
-
-function checkParams(path: string, { success, names }: { success: boolean; names: string[] }): void {
-  if (success) return
-  throw new CodedError('E_PARAMETER', `${path} does not take ${names.join(', ')} in the query, or only once`)
 }

@@ -1,9 +1,13 @@
 import type { z } from 'zod'
 
-/** Describes every parameter; the hint of a refusal ends with it. */
+/** The path of the OpenAPI document. */
 export const API_DOCUMENT = '/api/v1/openapi.json'
 
-/** Who may call a route: anybody, or whoever has a token that reads, or one that changes things. */
+/** HEAD is answered by the GET route. */
+export const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const
+const METHODS_WITH_BODY: readonly string[] = ['POST', 'PUT', 'PATCH']
+
+/** Who may call a route: anybody, callers that may read, or callers that may also change things. */
 export type Policy = 'none' | 'read' | 'admin'
 
 export const JSON_TYPE = 'application/json'
@@ -13,47 +17,48 @@ export const TAR_TYPE = 'application/x-tar'
 export const CAR_TYPE = 'application/vnd.ipld.car'
 export const EVENTS_TYPE = 'text/event-stream'
 
-/** What a route answers with; one that has several kinds chooses by its parameters. */
+/** The kinds of answer of a route. If it declares several, its parameters decide. */
 export interface Answers {
   /** One JSON document. */
   document?: z.ZodType
   /** A stream of JSON documents, one per line. */
   rows?: z.ZodType
-  /** Anything else, by its content types. */
+  /** The content types of any other answer. */
   bytes?: readonly string[]
+  /** The protocol to which a GET route upgrades the connection, in lower case, such as `websocket`. */
+  upgrade?: string
 }
 
 /**
- * Something that a running node can be asked, said once: routing, authorisation, the checks of parameters, the OpenAPI
- * document, the client of the command line and the flags of a verb are made from it. What answers it is a `Handler`.
+ * The single definition of an operation. Routing, authorisation, validation, the OpenAPI document, the command line's client
+ * and the flags of a verb are all derived from it. A `Handler` answers it.
  */
 export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = Answers> {
-  method: 'GET' | 'POST'
-  /**
-   * Without parameters: what a caller chooses stands in the query or the body. Only where other programs want it otherwise
-   * it ends with `/*`; what stands there is the parameter `rest`.
-   */
+  method: (typeof METHODS)[number]
+  /** A segment `{name}` holds the parameter `name`. A final `/*` holds the parameter `rest`, which may contain slashes. */
   path: string
   policy: Policy
-  /** The journal of the node says nothing of its calls: for what is to leave no trace. */
+  /** The journal records calls to `admin` routes unless this is set. */
   isUnnoted?: true
   /**
-   * The parameters that the journal notes as the subject of a call, where they have other names than the usual ones
-   * (`subject.ts`). An empty list says that the call is about the node itself. Never name a secret here.
+   * The parameters that the journal records as the subject of a call. The default is those in the path, or those with
+   * a usual name (`subject.ts`). An empty list means that the call is about the node itself. Never name a secret here.
    */
   subject?: readonly string[]
   summary: string
-  /** Strict: a parameter that is not here is refused. In the query of a GET and of an upload, else in a JSON body. */
+  /** Parameters that are not in the path travel in the body if the route accepts JSON, and otherwise in the query. */
   params: P
-  /** Content types that a POST takes; JSON carries the parameters, the others the bytes of an upload. */
+  /** In the query, a list is written as `arg=a&arg=b` instead of `arg=a,b`. */
+  repeatsLists?: true
+  /** The content types of the body. Any type but JSON is an upload. The default is JSON for POST, PUT and PATCH. */
   accepts: readonly string[]
   answers: A
-  /** Content types of the answer. */
+  /** The content types of the answer. */
   produces: readonly string[]
 }
 
-/** What a client must know of a route. */
-export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts'>
+/** The part of a route that a client needs. */
+export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts' | 'repeatsLists'>
 
 type RouteInit<P extends z.ZodObject, A extends Answers> = Omit<Route<P, A>, 'accepts' | 'produces'> & {
   accepts?: readonly string[]
@@ -66,12 +71,12 @@ export function defineRoute<P extends z.ZodObject, A extends Answers>(init: Rout
     ...(rows === undefined ? [] : [NDJSON_TYPE]),
     ...bytes,
   ]
-  return { accepts: init.method === 'POST' ? [JSON_TYPE] : [], ...init, produces }
+  return { accepts: METHODS_WITH_BODY.includes(init.method) ? [JSON_TYPE] : [], ...init, produces }
 }
 
-/** The parameters of a route as its handler gets them: checked, with every default filled in. */
+/** The parameters as a handler gets them: validated, and with defaults filled in. */
 export type ParamsOf<R extends Route> = z.output<R['params']>
-/** The same as a caller gives them; what is undefined is not sent. */
+/** The parameters as a caller gives them. Undefined values are not sent. */
 export type GivenParams<R extends Route> = Loose<z.input<R['params']>>
 export type DocumentOf<R extends Route> = R['answers'] extends { document: infer D extends z.ZodType }
   ? z.output<D>

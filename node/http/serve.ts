@@ -1,67 +1,77 @@
-import type { ServerResponse } from 'node:http'
-import { bytes, json, ndjson } from './answer.ts'
-import type { Right } from './guard.ts'
-import { Reply } from './reply.ts'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Caller } from './caller.ts'
+import type { Reply } from './reply.ts'
 import type { DocumentOf, ParamsOf, Route, RowOf } from './route.ts'
 
-/** One request, checked. */
+/** One call that has been validated and authorised. */
 export interface Call<P = Record<string, unknown>> {
   params: P
-  /** Of the caller; to look, where anybody may call. */
-  right: Right
+  caller: Caller
   /** @param name - in lower case */
   header(name: string): string | undefined
-  /** The bytes of an upload; ends with an error when the sender stalls. */
+  /** The bytes of an upload. The iterator throws if the sender stalls. */
   upload(): AsyncIterable<Uint8Array>
-  /** Aborts when the client has gone or the API stops. */
+  /** Aborts when the caller has gone or the listener stops. */
   signal: AbortSignal
-  /** For an answer that cannot be finished: to say so in a trailer, or to cut the connection. */
-  outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket' | 'req'>
-  /** Told of the document of an answer, and of each of its rows: the journal notes which CID a call has made. */
+  /** The HTTP response, for adding a trailer or cutting the connection. A call within the process has none. */
+  outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket' | 'req'> | undefined
+  /** Reports the answer's document or one of its rows, so that the journal can record the CID that a call created. */
   answered(document: unknown): void
-  /** Told why an answer that had begun could not be finished. */
+  /** Reports the error that ended an answer after its first byte. */
   brokenOff(error: unknown): void
 }
 
-/** A route with what answers it on this node. */
+/** A route and the function that answers it on this node. */
 export interface Handler {
   route: Route
-  answer(call: Call): Promise<Reply>
+  answer(call: Call): Promise<unknown>
+  /** Replaces the usual error document over HTTP, for routes that imitate another program's API. */
+  formatError?(error: unknown): Reply
 }
-
-/**
- * A document, or rows, or bytes, as the route declares them; bytes of a route with several types come with theirs. A
- * `Reply` is sent as it is.
- */
-type Answer<R extends Route> =
-  | DocumentOf<R>
-  | AsyncIterable<RowOf<R>>
-  | (R['answers'] extends { bytes: readonly string[] } ? AsyncIterable<Uint8Array> | TypedBytes : never)
-  | Reply
 
 export interface TypedBytes {
   type: string
   chunks: AsyncIterable<Uint8Array>
 }
 
-/** Ties what answers a route to the types of its parameters and its answer. */
+/** The answer of a route that declares `upgrade`. */
+export class Upgrade {
+  /** Takes over the connection and writes the 101 response. The arguments are those of `handleUpgrade` in `ws`. */
+  readonly accept: (request: IncomingMessage, socket: Socket, head: Buffer) => void
+
+  constructor(accept: Upgrade['accept']) {
+    this.accept = accept
+  }
+}
+
+/** What the route declares: a document, rows, bytes or an upgrade. A `Reply` chooses its own status and headers. */
+type Answer<R extends Route> =
+  | DocumentOf<R>
+  | AsyncIterable<RowOf<R>>
+  | (R['answers'] extends { bytes: readonly string[] } ? AsyncIterable<Uint8Array> | TypedBytes : never)
+  | (R['answers'] extends { upgrade: string } ? Upgrade : never)
+  | Reply
+
+/** Makes a handler whose parameters and answer are typed by the route. */
 export function serve<R extends Route>(
   route: R,
   handle: (call: Call<ParamsOf<R>>) => Answer<R> | Promise<Answer<R>>,
 ): Handler {
-  return {
-    route,
-    answer: async (call) => replyOf(route, call, await handle(call as unknown as Call<ParamsOf<R>>)),
-  }
+  return { route, answer: async (call) => handle(call as unknown as Call<ParamsOf<R>>) }
 }
 
-function replyOf({ answers }: Route, call: Call, answer: unknown): Reply | Promise<Reply> {
-  if (answer instanceof Reply) return answer
-  if (isTypedBytes(answer)) return bytes(call, answer.chunks, answer.type)
+/** An answer whose kind is explicit. */
+export type Content = { document: unknown } | { rows: AsyncIterable<unknown> } | TypedBytes
+
+/** Classifies a handler's answer. The document of a stale read gets `stale: true`. */
+export function contentOf({ answers }: Route, call: Call, answer: unknown): Content {
+  if (isTypedBytes(answer)) return answer
   call.answered(answer)
-  if (!isIterable(answer)) return json(call.params['stale'] === true ? { ...(answer as object), stale: true } : answer)
+  if (!isIterable(answer))
+    return { document: call.params['stale'] === true ? { ...(answer as object), stale: true } : answer }
   const [type] = answers.bytes ?? []
-  return type === undefined ? ndjson(call, answer) : bytes(call, answer as AsyncIterable<Uint8Array>, type)
+  return type === undefined ? { rows: answer } : { type, chunks: answer as AsyncIterable<Uint8Array> }
 }
 
 function isIterable(answer: unknown): answer is AsyncIterable<unknown> {

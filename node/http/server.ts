@@ -1,109 +1,124 @@
-import { readFile } from 'node:fs/promises'
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
-import { isIPv6, type AddressInfo, type Socket } from 'node:net'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
 import type { Service } from '../host/service.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
-import { createApp, type AppInit } from './app.ts'
-import { listen } from './listen.ts'
-import { limitConnections } from './connections.ts'
-import type { Route } from './route.ts'
-import type { Handler } from './serve.ts'
+import type { Admit, Caller } from './caller.ts'
+import { Dispatcher, type ApiCall, type Authorizer } from './dispatcher.ts'
+import { Listener, type ListenerOptions } from './listener.ts'
+import { LocalCall, type CallOptions } from './local-call.ts'
+import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
+import type { Content, Handler, TypedBytes } from './serve.ts'
 
-// Slow or idle clients must not hold sockets or memory.
-const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
-const TLS_HANDSHAKE_MS = 10_000
-const TIMEOUT_CHECK_MS = 1000
-const MAX_CONNECTIONS = 512
-/** What running answers may still take when the API stops. */
-const STOP_GRACE_MS = 1000
+/** The kinds of content that the route declares. */
+type ContentOf<R extends Route> = Route extends R
+  ? Content
+  : | (R['answers'] extends { document: object } ? { document: DocumentOf<R> } : never)
+    | (R['answers'] extends { rows: object } ? { rows: AsyncIterable<RowOf<R>> } : never)
+    | (R['answers'] extends { bytes: object } ? TypedBytes : never)
 
-export interface ApiInit {
-  routes: readonly Route[]
-  handlers: readonly Handler[]
-  config: Config
-  token: string
-  metrics: Metrics
-  log: Pick<NodeLog, 'forComponent'>
-  admit?: AppInit['admit']
-  onCall?: AppInit['onCall']
+/** What a feature gets as `node.api`. */
+export interface FeatureApi {
+  /** All routes of the API. */
+  readonly routes: readonly Route[]
+  /**
+   * Calls a route within the process, with the same validation, authorisation and journal as over HTTP. It works once all
+   * features have started. The caller must read a stream to its end, leave its loop, or abort the signal.
+   */
+  call<R extends Route>(route: R, params: GivenParams<R>, options: CallOptions): Promise<ContentOf<R>>
+  /** Finds the caller of a token that arrived by another transport. @throws {CodedError} E_UNAUTHORIZED */
+  authenticate(token: string): Promise<Caller>
+  /** Registers a check for every call of every transport. */
+  authorize(authorizer: Authorizer): void
+  /** Creates a server on another port. The feature must start and stop it. */
+  createListener(options: ListenerOptions): Listener
 }
 
 export interface Api extends Service {
-  /** Where clients of this machine reach it; known once started. */
+  /** The address for clients on this machine. It is known after `start`. */
   readonly url: string
 }
 
-/**
- * The HTTP face: health, metrics and `/api/v1` on one port. Whether it may listen to other machines,
- * `checkConfig` has said.
- *
- * @throws {CodedError} on start: E_PORT_TAKEN, E_LISTEN
- */
-export function createApi(init: ApiInit): Api {
-  const { api } = init.config
-  const log = init.log.forComponent('kairos:api')
-  const stopping = new AbortController()
-  const uploads = new WeakSet<Socket>()
-  const expectUpload = ({ socket }: IncomingMessage) => void uploads.add(socket)
-  const listener = createApp({ ...init, log, signal: stopping.signal, expectUpload })
-  let server: Server | undefined
-  let url = ''
-  return {
-    name: 'api',
-    get url() {
-      return url
-    },
-    async start() {
-      const started = await createHttpServer(api, listener)
-      limitConnections(started, api.tls === undefined ? 'connection' : 'secureConnection', MAX_CONNECTIONS)
-      harden(started, listener, uploads)
-      const taken = 'choose another one with api.port (0 takes a free one)'
-      await listen(started, api, 'change api.host or api.port', taken)
-      server = started
-      url = urlOf(api, started.address() as AddressInfo)
-      log.info('API listening', { url })
-    },
-    async stop() {
-      const running = server
-      server = undefined
-      stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
-      if (running !== undefined) await close(running)
-    },
+export interface ApiInit {
+  routes: readonly Route[]
+  token: string
+  config: Pick<Config, 'api'>
+  metrics: Metrics
+  log: Pick<NodeLog, 'forComponent'>
+}
+
+/** The node's API. Features register through `hooks`, and `serve` then makes the server for their handlers. */
+export class ApiHost {
+  readonly hooks: {
+    api: FeatureApi
+    admit(authenticator: Admit): void
+    onCall(listener: (call: ApiCall) => void): void
+  }
+  readonly #init: ApiInit
+  readonly #dispatcher: Dispatcher
+  readonly #stopping = new AbortController()
+  #handlers: Map<Route, Handler> | undefined
+
+  constructor(init: ApiInit) {
+    const dispatcher = new Dispatcher(init.token)
+    this.#init = init
+    this.#dispatcher = dispatcher
+    this.hooks = {
+      admit: (authenticator) => void dispatcher.authenticators.push(authenticator),
+      onCall: (listener) => void dispatcher.callListeners.push(listener),
+      api: {
+        routes: init.routes,
+        call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
+        authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
+        authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
+        createListener: (options) => new Listener(options, dispatcher, init.log.forComponent(`kairos:${options.name}`)),
+      },
+    }
+  }
+
+  /** `checkConfig` has already decided whether the configured address may be exposed to other machines. */
+  serve(handlers: readonly Handler[]): Api {
+    const { routes, config, metrics, log } = this.#init
+    const { host, allow_hosts, cors_origins } = config.api
+    this.#handlers = new Map(handlers.map((handler) => [handler.route, handler]))
+    const listener = this.hooks.api.createListener({
+      ...config.api,
+      name: 'api',
+      routes,
+      handlers,
+      hosts: [host, ...allow_hosts],
+      corsOrigins: cors_origins,
+      onAnswer: requestMetrics(metrics),
+    })
+    return {
+      name: listener.name,
+      get url() {
+        return listener.url
+      },
+      start: async () => {
+        await listener.start()
+        log.forComponent('kairos:api').info('API listening', { url: listener.url })
+      },
+      stop: () => {
+        this.#stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+        return listener.stop()
+      },
+    }
+  }
+
+  async #call(route: Route, params: unknown, options: CallOptions): Promise<Content> {
+    if (this.#handlers === undefined) throw new CodedError('E_STOPPING', 'the node is still starting')
+    const call = new LocalCall(route, params, options, this.#stopping.signal)
+    return this.#dispatcher.dispatch(this.#handlers.get(route), call)
   }
 }
 
-async function createHttpServer({ tls }: Config['api'], listener: RequestListener): Promise<Server> {
-  const options: ServerOptions = { ...LIMITS, connectionsCheckingInterval: TIMEOUT_CHECK_MS }
-  if (tls === undefined) return createServer(options, listener)
-  const [cert, key] = await Promise.all([readFile(tls.cert), readFile(tls.key)])
-  return createTlsServer({ ...options, cert, key, minVersion: 'TLSv1.2', handshakeTimeout: TLS_HANDSHAKE_MS }, listener)
-}
-
-function harden(server: Server, listener: RequestListener, uploads: WeakSet<Socket>): void {
-  // The body is asked for when the request is accepted, so that a refused upload is never sent.
-  server.on('checkContinue', listener)
-  server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-    // An upload has its own, idle, limit: it may take longer than a request in all.
-    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && uploads.has(socket)) return
-    const status = error.code === 'ERR_HTTP_REQUEST_TIMEOUT' ? '408 Request Timeout' : '400 Bad Request'
-    if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
-    else socket.destroy()
-  })
-}
-
-async function close(server: Server): Promise<void> {
-  const closed = new Promise<void>((resolve) => server.close(() => resolve()))
-  server.closeIdleConnections()
-  const force = setTimeout(() => server.closeAllConnections(), STOP_GRACE_MS)
-  await closed
-  clearTimeout(force)
-}
-
-function urlOf({ host, tls }: Config['api'], { port }: AddressInfo): string {
-  const reachable = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host
-  return `${tls === undefined ? 'http' : 'https'}://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`
+function requestMetrics({ counter, histogram }: Metrics) {
+  const requests = counter('kairos_api_requests_total', 'Answered HTTP requests', ['path', 'status'])
+  const buckets = [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10]
+  const duration = histogram({ name: 'kairos_api_request_seconds', help: 'Time to the first byte', buckets })
+  return (path: string, status: number, seconds: number): void => {
+    duration.observe(seconds)
+    requests.inc({ path, status: String(status) })
+  }
 }

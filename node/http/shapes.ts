@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import type { ErrorDocument } from '../host/errors.ts'
 
-/** Parts that the documents and parameters of several features share. */
+/** Schemas that several features share. */
 
 export const nothing = z.strictObject({})
 export const peer = z.string().min(1).max(128).describe('Peer id or name')
 
-/** One line of text, as a cell can agree on it; what is not allowed is named, since a tab cannot be seen. */
+/** One line of text that a cell can store. The error names a forbidden character, because it may be invisible. */
 export const lineOfText = (max: number) =>
   z
     .string()
@@ -40,7 +40,7 @@ export const stale = z
   .boolean()
   .exactOptional()
   .describe('Read this node’s own copy, which works without a quorum but may be out of date')
-/** The field that `serve` adds to the document of such a read. */
+/** The field that the API adds to the document of a stale read. */
 export const staleMark = z.literal(true).exactOptional().describe('Present if the answer was read without a quorum')
 
 export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')

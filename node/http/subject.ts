@@ -1,9 +1,7 @@
+import { pathParameters } from './path-template.ts'
 import type { Route } from './route.ts'
 
-/**
- * The parameters that name what a call changes. The first group of which a route has a parameter counts. None of them is
- * a secret.
- */
+/** The usual names of parameters that say what a call changes. The first group that a route uses applies. */
 const GROUPS = [
   ['path'],
   ['name', 'cid'],
@@ -21,24 +19,26 @@ const GROUPS = [
 ]
 const MAX_CHARS = 256
 
-/** The parameters that the journal notes as the subject of a call to this route. */
-export function subjectParameters({ subject, params }: Route): readonly string[] {
+/** The parameters that the journal records as the subject of a call to this route. */
+export function subjectParameters({ subject, params, path }: Route): readonly string[] {
+  const inPath = pathParameters(path)
   return (
     subject ??
+    (inPath.length > 0 ? inPath : undefined) ??
     GROUPS.map((group) => group.filter((name) => name in params.shape)).find(({ length }) => length > 0) ??
     []
   )
 }
 
 /**
- * What a call was about: what its parameters name, and the CID that it made, if it made one.
+ * Returns what a call was about: the values of its subject parameters, or the CID that it created.
  *
- * @param made - the `cid` of the answer, or of its last row that has one
+ * @param created - the `cid` of the answer, or of its last row that has one
  */
-export function subjectOf(route: Route, params: Record<string, unknown>, made: string | undefined): string | null {
+export function subjectOf(route: Route, params: Record<string, unknown>, created: string | undefined): string | null {
   const names = subjectParameters(route)
-  const isMade = made !== undefined && (names.length === 0 || !route.accepts.includes('application/json'))
-  const values = isMade ? [made] : names.map((name) => params[name]).filter((value) => value !== undefined)
+  const isCreation = created !== undefined && (names.length === 0 || !route.accepts.includes('application/json'))
+  const values = isCreation ? [created] : names.map((name) => params[name]).filter((value) => value !== undefined)
   const text = values.map((value) => (typeof value === 'string' ? value : JSON.stringify(value))).join(' ')
   return text === '' ? null : text.slice(0, MAX_CHARS).toWellFormed()
 }

@@ -1,4 +1,5 @@
 import { toBase64 } from '../../consensus/tlog/note.ts'
+import { splitSubject } from './call-entry.ts'
 import type { Entry, PhaseEntry } from './entries.ts'
 import type { JournalRow, MemoryDocument } from './schemas.ts'
 
@@ -11,7 +12,7 @@ export function rowOf(index: number, entry: Entry): JournalRow {
   if (entry.kind === 'phase') return { index, time, kind, type: kind, data: { ...valuesOf(entry) } }
   if (entry.kind === 'event') return { index, time, kind, type: entry.type, data: recordOf(entry.data) }
   if (entry.kind === 'call')
-    return { index, time, kind, type: entry.path, data: { subject: entry.subject, outcome: entry.outcome } }
+    return { index, time, kind, type: entry.path, data: { ...splitSubject(entry.subject), outcome: entry.outcome } }
   return { index, time, kind, type: kind, data: { ...said, root: toBase64(entry.root) } }
 }
 

@@ -1,5 +1,6 @@
 import { quantise } from '../coherence/global/quantise.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { callEntry } from './call-entry.ts'
 import { LAYERS, type EntryKind, type Said } from './entries.ts'
 
 /** Between two values of coherence: a day is 8640. */
@@ -40,7 +41,7 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
     if (type === 'collapse') notePhase()
     note({ kind: 'event', type, data })
   })
-  node.onCall(({ path, subject, outcome }) => note({ kind: 'call', path, subject, outcome }))
+  node.onCall((call) => note(callEntry(call)))
   notePhase()
   const task = node.scheduler.schedule([{ name: 'journal phase', everyMs: PHASE_MS, delayMs: PHASE_MS, run: onTimer }])
   const stop = (): void => {

@@ -1,67 +1,45 @@
-import { createServer, type Server } from 'node:http'
-import { messageOf } from '../../protocols/shared/errors.ts'
+import { z } from 'zod'
+import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { kindOf } from '../host/errors.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { limitConnections } from '../http/connections.ts'
-import { listen } from '../http/listen.ts'
+import { json, text } from '../http/answer.ts'
+import type { Reply } from '../http/reply.ts'
+import { defineRoute, METHODS } from '../http/route.ts'
+import { serve, type Handler } from '../http/serve.ts'
 import type { MonitoringConfig } from './config.ts'
 
-// Slow or idle clients must not hold sockets or memory.
-const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 10_000 }
 const MAX_CONNECTIONS = 64
 
-interface Answer {
-  status: number
-  type: string
-  body: string
-}
-
-/**
- * A scraper or probe gets no token of the API, which could stop the node. It gets a port where there is nothing but what it
- * may see.
- */
-export function create(node: NodeContext, { host, port }: MonitoringConfig): RunningFeature {
+/** The API's token could stop the node, so scrapers and probes get a port of their own that needs no token. */
+export function create({ api, operations, metrics }: NodeContext, { host, port }: MonitoringConfig): RunningFeature {
   if (port === undefined) return {}
-  const answers = answersOf(node)
-  const server = createServer(LIMITS, (request, response) => {
-    const path = request.url?.split('?')[0] ?? ''
-    const answer = Object.hasOwn(answers, path) ? answers[path]! : nothingHere
-    void Promise.resolve()
-      .then(answer)
-      .catch((error: unknown) => ({ status: 500, type: 'text/plain', body: `${messageOf(error)}\n` }))
-      .then(({ status, type, body }) => response.writeHead(status, { 'content-type': type }).end(body))
+  const listener = api.createListener({
+    name: 'monitoring',
+    host,
+    port,
+    hosts: 'any',
+    maxConnections: MAX_CONNECTIONS,
+    formatError,
+    handlers: [
+      ...probe('/healthz', () => json({ alive: true })),
+      ...probe('/readyz', () => {
+        const readiness = operations.readiness()
+        return json(readiness, readiness.ready ? 200 : 503)
+      }),
+      ...probe('/metrics', async () => text(await metrics.scrape(), metrics.registry.contentType)),
+    ],
   })
-  limitConnections(server, 'connection', MAX_CONNECTIONS)
-  return {
-    start: () => listen(server, { host, port }, 'change monitoring.host or monitoring.port'),
-    stop: () => close(server),
-  }
+  return { start: () => listener.start(), stop: () => listener.stop() }
 }
 
-function answersOf({ operations, metrics }: NodeContext): Record<string, () => Answer | Promise<Answer>> {
-  const json = (status: number, document: object): Answer => ({
-    status,
-    type: 'application/json',
-    body: `${JSON.stringify(document)}\n`,
-  })
-  return {
-    '/healthz': () => json(200, { alive: true }),
-    '/readyz': () => {
-      const readiness = operations.readiness()
-      return json(readiness.ready ? 200 : 503, readiness)
-    },
-    '/metrics': async () => ({ status: 200, type: metrics.registry.contentType, body: await metrics.scrape() }),
-  }
+/** Accepts every method and ignores the query: HAProxy probes with OPTIONS, and other programs add `?verbose`. */
+function probe(path: string, answer: () => Reply | Promise<Reply>): Handler[] {
+  const common = { path, summary: path, params: z.object({}), accepts: [], answers: {} }
+  return METHODS.map((method) => serve(defineRoute({ ...common, method, policy: 'none' }), answer))
 }
 
-const nothingHere = (): Answer => ({
-  status: 404,
-  type: 'text/plain',
-  body: 'there are /metrics, /readyz and /healthz\n',
-})
-
-async function close(server: Server): Promise<void> {
-  const closed = new Promise((resolve) => server.close(resolve))
-  server.closeAllConnections()
-  await closed
+function formatError(error: unknown): Reply {
+  const message = codeOf(error) === 'E_NO_ROUTE' ? 'there are /metrics, /readyz and /healthz' : messageOf(error)
+  return text(`${message}\n`, 'text/plain', kindOf(error).status)
 }

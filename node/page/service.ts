@@ -3,13 +3,13 @@ import type { NodeContext } from '../host/node-context.ts'
 import { Reply } from '../http/reply.ts'
 import { noRoute } from '../http/router.ts'
 import { json } from '../http/answer.ts'
-import { bearerOf, type Admit } from '../http/guard.ts'
+import { bearerOf, type Admit, type Caller } from '../http/caller.ts'
 import { isAccepted } from '../http/media-type.ts'
 import { serve } from '../http/serve.ts'
 import { pageFile } from './files.ts'
 import { preview } from './preview.ts'
 import * as route from './routes.ts'
-import { Sessions } from './sessions.ts'
+import { Sessions, type Right } from './sessions.ts'
 
 export function create({ membership, config, store, admit, operations }: NodeContext): RunningFeature {
   const sessions = new Sessions(store('page'), membership.self.peerId)
@@ -29,15 +29,16 @@ export function create({ membership, config, store, admit, operations }: NodeCon
         const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),
-      serve(route.signIn, ({ right, header }) => {
+      serve(route.signIn, ({ caller, header }) => {
+        const right = rightOf(caller)
         // Behind a proxy that ends TLS, only the page's origin tells of it.
         const isOverTls = isSecure || header('origin')?.startsWith('https:') === true
         const { headers, body } = json({ right })
         return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isOverTls) }, body)
       }),
-      serve(route.showSession, ({ right }) => ({ right })),
+      serve(route.showSession, ({ caller }) => ({ right: rightOf(caller) })),
       serve(route.endSessions, async ({ outgoing }) => {
-        await sessions.endAll(outgoing.socket)
+        await sessions.endAll(outgoing?.socket)
         return { revoked: true }
       }),
     ],
@@ -49,6 +50,11 @@ function admitTo(sessions: Sessions): Admit {
   return (request) => {
     const bearer = bearerOf(request.headers.authorization)
     if (bearer === undefined || request.url !== route.signIn.path) return sessions.admit(request)
-    return sessions.redeem(bearer)
+    const right = sessions.redeem(bearer)
+    return right && { name: 'page', right }
   }
+}
+
+function rightOf({ right }: Caller): Right {
+  return right === 'admin' ? 'admin' : 'read'
 }

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
-import type { Admit, Right } from '../http/guard.ts'
+import type { Caller, Credentials } from '../http/caller.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 
 /** A browser that was signed in stays so, also over restarts of the node. */
@@ -8,6 +8,8 @@ const SESSION_MS = 30 * 86_400_000
 /** The oldest codes go first. */
 const MAX_CODES = 64
 const KEY = 'key'
+
+export type Right = 'read' | 'admin'
 
 /**
  * Browsers that are signed in. A cookie says what its owner may do and until when, under a secret of this node: nothing
@@ -65,8 +67,8 @@ export class Sessions {
     return `${this.#cookie}=${claim}.${this.#sign(claim)}; ${flags}`
   }
 
-  /** By the cookie; only for requests that the page itself makes, or that open it. */
-  readonly admit: Admit = ({ method, headers, socket }) => {
+  /** Authenticates by the cookie, but only requests that open the page or that the page itself makes. */
+  admit({ method, headers, socket }: Credentials): Caller | undefined {
     const { cookie = '', host, origin, 'sec-fetch-site': site } = headers
     if (site !== undefined && site !== 'same-origin' && site !== 'none') return undefined
     // Every browser names the origin of a POST, which may be another port of this host: the guard lets that pass. By
@@ -78,8 +80,8 @@ export class Sessions {
     if (right === undefined || Number(until) < Date.now()) return undefined
     const expected = this.#sign(`${right}.${until}`)
     if (!timingSafeEqual(Buffer.from(signature), Buffer.from(expected))) return undefined
-    this.#remember(socket)
-    return right as Right
+    if (socket !== undefined) this.#remember(socket)
+    return { name: 'page', right: right as Right }
   }
 
   #remember(connection: Socket): void {

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { formatVerifierKey } from '../../consensus/tlog/index.ts'
 import { Scheduler } from '../../node/host/scheduler.ts'
-import { createApi, type Api } from '../../node/http/server.ts'
+import { ApiHost, type Api } from '../../node/http/server.ts'
 import { SILENT } from '../../node/coherence/engine.ts'
 import { FEATURES } from '../../node/features.ts'
 import { EventLog } from '../../node/host/events.ts'
@@ -15,7 +15,6 @@ import { describeOwnApi, ROUTES } from '../../node/routes.ts'
 import { NodeClock } from '../../node/clock/node-clock.ts'
 import { configSchema } from '../../node/configuration.ts'
 import type { ConfigInput } from '../../node/config/schema.ts'
-import type { Admit } from '../../node/http/guard.ts'
 import type { Operations } from '../../node/operations.ts'
 import { createLog, type NodeLog } from '../../node/telemetry/log.ts'
 import { createMetrics } from '../../node/telemetry/metrics.ts'
@@ -49,13 +48,12 @@ export async function startApi(
   })
   const metrics = createMetrics()
   const directory = await mkdtemp(join(tmpdir(), 'k-api-'))
-  const admitted: Admit[] = []
-  const admit = (knows: Admit) => void admitted.push(knows)
-  const features = await featuresOf({ operations, config, metrics, log, admit }, directory)
+  const host = new ApiHost({ routes: ROUTES, config, token: TOKEN, metrics, log })
+  const features = await featuresOf({ operations, config, metrics, log, ...host.hooks }, directory)
   for (const feature of features) await feature.start?.()
   const tasks = new Scheduler(log.forComponent('test')).schedule(features.flatMap((feature) => feature.tasks ?? []))
   const handlers = [...features.flatMap((feature) => feature.handlers ?? []), describeOwnApi]
-  const service = createApi({ routes: ROUTES, handlers, config, token: TOKEN, admit: admitted, metrics, log })
+  const service = host.serve(handlers)
   const stop = async (): Promise<void> => {
     await service.stop()
     await tasks.stop()
@@ -71,7 +69,7 @@ export async function startApi(
 
 /** Every feature, on a node that is nothing but its operations and an empty journal. */
 async function featuresOf(
-  node: Pick<NodeContext, 'operations' | 'config' | 'metrics' | 'log' | 'admit'>,
+  node: Pick<NodeContext, 'operations' | 'config' | 'metrics' | 'log' | 'admit' | 'api'>,
   directory: string,
 ): Promise<RunningFeature[]> {
   const libp2p = { handle: async () => undefined, unhandle: async () => undefined, getPeers: () => [] }

@@ -32,7 +32,10 @@ describe('journals of a mesh', () => {
   it('hold who changed what, what a node was at a time, and the word of a witness on that', async () => {
     await mesh.stage.did('one', ['members', 'label', 'one', 'rack=r1'])
     const call = (await rowsOf<JournalRow>('one', ['journal', 'ls', '--kind', 'call'])).at(-1)
-    expect(call).to.deep.include({ type: '/api/v1/members/label', data: { subject: 'one', outcome: 'ok' } })
+    expect(call).to.deep.include({
+      type: '/api/v1/members/label',
+      data: { subject: 'one', caller: 'owner', outcome: 'ok' },
+    })
     const memory = await mesh.stage.json<MemoryDocument>('one', ['memory', new Date().toISOString()])
     expect(memory.height).to.be.at.least(0)
     const { witnesses } = await checked(call!.index + 1)

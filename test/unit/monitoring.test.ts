@@ -2,8 +2,11 @@ import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeContext } from '../../node/host/node-context.ts'
+import { ApiHost } from '../../node/http/server.ts'
 import { create } from '../../node/monitoring/service.ts'
+import { createLog } from '../../node/telemetry/log.ts'
 import { createMetrics } from '../../node/telemetry/metrics.ts'
+import { ask as askWith } from '../helpers/start-api.ts'
 import { readSurface, RELEASES } from '../helpers/releases.ts'
 import { ROOT } from '../helpers/kairos.ts'
 import { freePort, holdPort } from '../helpers/ports.ts'
@@ -12,7 +15,9 @@ describe('monitoring', () => {
   const metrics = createMetrics()
   metrics.gauge('kairos_node_ready_ratio', '1 when ready, else 0').set(1)
   const reasons = ['no peer is connected']
-  const node = { metrics, operations: { readiness: () => ({ ready: reasons.length === 0, reasons }) } }
+  const { api } = new ApiHost({ routes: [], token: '', log: createLog({ level: 'silent', format: 'structured' }) })
+    .hooks
+  const node = { api, metrics, operations: { readiness: () => ({ ready: reasons.length === 0, reasons }) } }
   const open = (port?: number) =>
     create(node as unknown as NodeContext, { host: '127.0.0.1', ...(port === undefined ? {} : { port }) })
 
@@ -30,6 +35,8 @@ describe('monitoring', () => {
       reasons.pop()
       expect(await ask('/readyz?verbose')).to.deep.equal([200, '{"ready":true,"reasons":[]}\n'])
       expect((await ask('/metrics'))[1]).to.contain('\nkairos_node_ready_ratio 1\n')
+      const probe = { method: 'OPTIONS', headers: { host: 'any.example' } }
+      expect((await askWith({ url: `http://127.0.0.1:${port}` }, '/healthz', probe)).status).to.equal(200)
       for (const path of ['/api/v1/status', '/constructor', '/']) expect((await ask(path))[0], path).to.equal(404)
     } finally {
       await running.stop?.()

@@ -41,7 +41,10 @@ const WORDS: Readonly<Record<string, (data: Data) => string>> = {
 
 /** @param named - puts names in the place of peer ids */
 export function wordsFor({ kind, type, data }: JournalRow, named: (text: string) => string): string {
-  if (kind === 'call') return named(`${type} ${data['subject'] ?? ''}: ${data['outcome']}`)
+  if (kind === 'call') {
+    const caller = data['caller'] === undefined ? '' : ` (${data['caller']})`
+    return named(`${type} ${data['subject'] ?? ''}: ${data['outcome']}${caller}`)
+  }
   if (kind === 'seen')
     return named(t('Checked the journal of {0}: {1} entries', String(data['origin']).split('/').at(-1), data['size']))
   const own = kind === 'event' ? (WORDS[type] ?? CHANGES[`${type} ${data['change']}`])?.(data) : undefined

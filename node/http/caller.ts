@@ -1,0 +1,61 @@
+import { timingSafeEqual } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import type { Socket } from 'node:net'
+import { CodedError } from '../../protocols/shared/errors.ts'
+import type { Policy } from './route.ts'
+
+/** Who makes a call. An authenticator may add fields of its own, which its authoriser can then read. */
+export interface Caller {
+  /** The journal records this name, so it must not be a secret. */
+  name: string
+  /** The strictest policy that the caller satisfies. */
+  right: Policy
+}
+
+/** The holder of `api.token`. */
+export const OWNER: Caller = Object.freeze({ name: 'owner', right: 'admin' })
+/** The caller of a route that needs no token. */
+export const ANONYMOUS: Caller = Object.freeze({ name: 'anonymous', right: 'none' })
+
+/** What an authenticator sees of a request. Transports other than HTTP give only the `authorization` header. */
+export interface Credentials {
+  headers: IncomingHttpHeaders
+  method?: string | undefined
+  url?: string | undefined
+  socket?: Socket
+}
+
+/** An authenticator. It returns undefined for credentials that are not its own, and may throw to refuse them. */
+export type Admit = (credentials: Credentials) => Caller | undefined | Promise<Caller | undefined>
+
+/** @throws {CodedError} E_UNAUTHORIZED, E_READ_ONLY */
+export function checkRight({ right }: Caller, policy: Policy): void {
+  if (policy === 'none' || right === 'admin' || right === policy) return
+  if (right !== 'read') throw unauthorized('the request has no token')
+  throw new CodedError('E_READ_ONLY', 'this session is read-only', {
+    hint: 'run `kairos ui` to open a page that may change things',
+  })
+}
+
+export function bearerOf(authorization: string | undefined): string | undefined {
+  return /^Bearer ([\w.~+/=-]+)$/i.exec(authorization ?? '')?.[1]
+}
+
+/** @throws {CodedError} E_UNAUTHORIZED unless the Authorization header holds the node's token */
+export function authenticateOwner(authorization: string | undefined, token: string): Caller {
+  const given = bearerOf(authorization)
+  if (given !== undefined && equalInConstantTime(given, token)) return OWNER
+  throw unauthorized(authorization === undefined ? 'the request has no token' : 'the token is not valid for this node')
+}
+
+function unauthorized(message: string): CodedError {
+  return new CodedError('E_UNAUTHORIZED', message, {
+    hint: 'send "Authorization: Bearer TOKEN" with the content of api.token in the node’s directory',
+  })
+}
+
+/** The time reveals only the token's length, which is not a secret. */
+function equalInConstantTime(a: string, b: string): boolean {
+  const [one, other] = [Buffer.from(a), Buffer.from(b)]
+  return one.byteLength === other.byteLength && timingSafeEqual(one, other)
+}
