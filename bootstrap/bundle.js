@@ -6,12 +6,14 @@ import { folder, freshBundle, madeOf, root } from '../node/fresh-bundle.js'
 import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
 import { bundleScript } from './bundle-script.js'
+import { withDirectImports } from './direct-imports.js'
 
 /** They change with whatever npm installs, and with how the bundle is built. */
 const TOOLS = [
   'node_modules/.package-lock.json',
-  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script'].map((name) => `bootstrap/${name}.js`),
+  ...['builtins', 'bundle', 'bundle-commands', 'bundle-script', 'direct-imports'].map((name) => `bootstrap/${name}.js`),
 ]
+const COMPILED = join(root, 'dist/node')
 const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
 /** They load files of their own, by where they lie. */
@@ -41,6 +43,11 @@ export async function bundle() {
 /** For a package that is installed elsewhere, of what the compiler has made. */
 async function bundlePackage() {
   const { build } = await import('esbuild')
+  // Programs that embed a node load these files one by one.
+  for (const name of readdirSync(COMPILED, { recursive: true }).filter((name) => name.endsWith('.js'))) {
+    const file = join(COMPILED, name)
+    writeFileSync(file, withDirectImports(readFileSync(file, 'utf8'), file))
+  }
   await buildBoth(build, program('dist/node/main.js', PACKAGED))
 }
 
@@ -84,12 +91,13 @@ function removeOld() {
 const sources = (outdir, times) => ({
   name: 'sources',
   setup(build) {
+    const note = (path) => (times[relative(root, path)] ??= statSync(path).mtimeMs)
     build.onLoad({ filter: /\.[jt]s$/, namespace: 'file' }, ({ path }) => {
       if (path.includes('node_modules')) return undefined
-      times[relative(root, path)] ??= statSync(path).mtimeMs
+      note(path)
       const here = `new URL(${JSON.stringify(relative(outdir, path))}, import.meta.url).href`
       const loader = extname(path).slice(1)
-      const text = readFileSync(path, 'utf8').replaceAll('import.meta.url', here)
+      const text = withDirectImports(readFileSync(path, 'utf8'), path, note).replaceAll('import.meta.url', here)
       // A script cannot import by itself.
       return { loader, contents: text.replace(UNBUNDLED_IMPORT, 'importUnbundled') }
     })

@@ -4,10 +4,16 @@ import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { isFresh, root } from '../node/fresh-bundle.js'
+import { withDirectImports } from './direct-imports.js'
 
 const LIGHT = join(root, 'node/page/browser/light')
 /** They change with whatever npm installs, and with how this is built. */
-const TOOLS = ['node_modules/.package-lock.json', 'package.json', relative(root, fileURLToPath(import.meta.url))]
+const TOOLS = [
+  'node_modules/.package-lock.json',
+  'package.json',
+  'bootstrap/direct-imports.js',
+  relative(root, fileURLToPath(import.meta.url)),
+]
 /** In `platform/`. */
 const IN_PLACE_OF = {
   'node:async_hooks': 'async-hooks.ts',
@@ -95,7 +101,10 @@ const inBrowser = {
     // Of a module that is imported as a whole, only what is used is kept.
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: 'ts',
-      contents: readFileSync(path, 'utf8').replace(`import { z } from 'zod'`, `import * as z from 'zod'`),
+      contents: withDirectImports(readFileSync(path, 'utf8'), path).replace(
+        `import { z } from 'zod'`,
+        `import * as z from 'zod'`,
+      ),
     }))
   },
 }

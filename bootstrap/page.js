@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
+import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
 
 const SOURCE = fileURLToPath(new URL('../node/page/browser/', import.meta.url))
@@ -31,7 +32,7 @@ export async function buildPage() {
     legalComments: 'none',
     write: false,
     metafile: true,
-    plugins: [withoutNode],
+    plugins: [withoutNode, directImports],
   })
   await buildLight(build, BUILT)
   const made = [
@@ -73,6 +74,15 @@ const withoutNode = {
   name: 'without Node',
   setup: (build) =>
     build.onResolve({ filter: /^node:crypto$|\/shared\/signature\.ts$/ }, () => ({ path: join(SOURCE, 'crypto.ts') })),
+}
+
+const directImports = {
+  name: 'direct imports',
+  setup: (build) =>
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: withDirectImports(readFileSync(path, 'utf8'), path),
+    })),
 }
 
 /** A browser else learns of each module only when it has read the one that imports it. */
