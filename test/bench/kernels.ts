@@ -9,7 +9,8 @@ import { timeNumpy, type NumpyTimes } from './kernels-numpy.ts'
 import type { Timed } from './kernels-worker.ts'
 
 const LOADS = 7
-const TENFOLD = 10
+const METHOD =
+  'WebAssembly, with its input already in place, is compared with two TypeScript versions. The plain version uses typed arrays with Math.cos and Math.sin, and is the fallback where WebAssembly does not run. The tuned version is written for V8, with a table of 1024 sines and with folded or blocked sums, for the kernels that gain from it.'
 
 /** The coherence kernels from wasm against TypeScript, and against NumPy when it is asked for. */
 export async function benchKernels(peers: ReadonlySet<Peer>): Promise<Report> {
@@ -17,7 +18,7 @@ export async function benchKernels(peers: ReadonlySet<Peer>): Promise<Report> {
   for (const index of CASES.keys()) timed.push(await timeCase(index))
   const numpy = peers.has('numpy') ? await timeNumpy() : undefined
   const figures = [...(await modules()), ...timed.map(againstTypeScript)]
-  const remarks = [...tenTimes(timed)]
+  const remarks = [METHOD]
   if (numpy === undefined) return { figures, remarks }
   if ('missing' in numpy) return { figures, remarks: [...remarks, numpy.missing] }
   return { figures: [...figures, ...againstNumpy(timed, numpy)], remarks: [...remarks, numpy.versions] }
@@ -55,32 +56,6 @@ function againstTypeScript(timed: Timed): Figure {
 
 function bestOf({ ns }: Timed): number {
   return Math.min(ns.twin, ns.tuned)
-}
-
-/** What the source document promises, kernel by kernel and against either TypeScript. */
-function tenTimes(timed: Timed[]): string[] {
-  const kind = (one: Timed) => {
-    if (bestOf(one) >= TENFOLD * one.ns.wasm) return 'both'
-    if (one.ns.twin >= TENFOLD * one.ns.wasm) return 'math'
-    return bestOf(one) >= one.ns.wasm ? 'less' : 'slower'
-  }
-  const { both = [], math = [], less = [], slower = [] } = Object.groupBy(timed, kind)
-  const list = (those: Timed[]) => those.map(timesOf).join('; ') || 'none'
-  return [
-    'Wasm, its input already in place, is held against two TypeScripts. Plain: typed arrays with Math.cos and Math.sin, the twin that takes over where wasm does not run. Tuned: written for V8 alone, for those kernels that gain by it, with a table of 1024 sines, and sums that are folded or taken in blocks. In brackets: times faster than plain, and than tuned.',
-    `“10 times faster than JavaScript” holds, whichever JavaScript is meant, for: ${list(both)}.`,
-    `It holds against plain TypeScript but not against tuned for: ${list(math)}.`,
-    `It holds against neither, though wasm is faster than both, for: ${list(less)}.`,
-    `TypeScript is the faster, plain or tuned, for: ${list(slower)}.`,
-  ]
-}
-
-function timesOf({ id, size, ns }: Timed): string {
-  // Where nobody tuned it, the worker gives the twin's own time.
-  const others = ns.tuned === ns.twin ? [ns.twin] : [ns.twin, ns.tuned]
-  // Rounded down: 9.96 must not read as a 10 that holds.
-  const times = others.map((other) => (Math.floor((10 * other) / ns.wasm) / 10).toFixed(1))
-  return `${id}, ${size} (${times.join(' and ')})`
 }
 
 function againstNumpy(timed: Timed[], { times }: NumpyTimes): Figure[] {

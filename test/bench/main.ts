@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { cpus, totalmem } from 'node:os'
 import { parseArgs, promisify } from 'node:util'
 import { bundle } from '../../bootstrap/bundle.js'
-import { withGroupsOf } from './results-page.ts'
+import { withGroupsOf, withSummary } from './results-page.ts'
 import { isMet, PEERS, type Bench, type Figure, type Peer, type Report } from './figure.ts'
 
 /** Each is loaded and measured in a process of its own, so that none warms or burdens another. */
@@ -53,7 +53,7 @@ if (unknown !== undefined) {
   const page = resultsPage(measured)
   process.stdout.write(values.json === true ? `${JSON.stringify({ machine: machine(), measured }, null, 2)}\n` : page)
   if (values.write === true)
-    await writeFile(RESULTS, withGroupsOf(page, await readFile(RESULTS, 'utf8').catch(() => '')))
+    await writeFile(RESULTS, withSummary(withGroupsOf(page, await readFile(RESULTS, 'utf8').catch(() => ''))))
   if (Object.values(measured).some((report) => 'error' in report)) process.exitCode = 1
 }
 
