@@ -13,14 +13,62 @@ const FETCH = '64 MiB fetched and pinned'
 const PINS = '100 of 1 KiB by 16 clients, three copies seen pinned'
 const ADD = 'add a file of 256 MiB, the whole command'
 const HEADLINES: Headline[] = [
-  { label: 'writes to three nodes by one client', group: 'cell', ours: 'cell, one client: writes of 256 B', peer: 'etcd over HTTP', theirs: 'etcd, one client: writes of 256 B' },
-  { label: 'writes to three nodes by 64 clients', group: 'cell', ours: 'cell, 64 clients: writes of 256 B', peer: 'etcd over HTTP', theirs: 'etcd, 64 clients: writes of 256 B' },
-  { label: 'writes to three nodes by 64 clients', group: 'cell', ours: 'cell, 64 clients: writes of 256 B', peer: 'etcd over gRPC', theirs: 'etcd over gRPC, 64 clients: writes of 256 B' },
-  { label: '100 pins with three copies', group: 'pins', ours: `pins: ${PINS}`, peer: 'IPFS Cluster', theirs: `IPFS Cluster: ${PINS}` },
-  { label: 'adding a file of 256 MiB', group: 'content', ours: `content: ${ADD}`, peer: 'Kubo', theirs: `Kubo: ${ADD}` },
-  ...['Kubo', 'iroh'].map((peer) => ({ label: 'fetching 64 MiB on loopback', group: 'content', ours: `two running nodes, Kairos: ${FETCH}`, peer, theirs: `two running nodes, ${peer}: ${FETCH}` })),
-  { label: 'fetching 64 MiB at a round trip of 80 ms', group: 'internet', ours: '64 MiB fetched at 80 ms', peer: 'Kubo', theirs: 'Kubo: 64 MiB fetched at 80 ms' },
-  { label: 'time per block with four validators', group: 'mesh', ours: 'four validators: a block every, p50', peer: 'CometBFT', theirs: 'at its best setting: a block every, p50' },
+  {
+    label: 'writes to three nodes by one client',
+    group: 'cell',
+    ours: 'cell, one client: writes of 256 B',
+    peer: 'etcd over HTTP',
+    theirs: 'etcd, one client: writes of 256 B',
+  },
+  {
+    label: 'writes to three nodes by 64 clients',
+    group: 'cell',
+    ours: 'cell, 64 clients: writes of 256 B',
+    peer: 'etcd over HTTP',
+    theirs: 'etcd, 64 clients: writes of 256 B',
+  },
+  {
+    label: 'writes to three nodes by 64 clients',
+    group: 'cell',
+    ours: 'cell, 64 clients: writes of 256 B',
+    peer: 'etcd over gRPC',
+    theirs: 'etcd over gRPC, 64 clients: writes of 256 B',
+  },
+  {
+    label: '100 pins with three copies',
+    group: 'pins',
+    ours: `pins: ${PINS}`,
+    peer: 'IPFS Cluster',
+    theirs: `IPFS Cluster: ${PINS}`,
+  },
+  {
+    label: 'adding a file of 256 MiB',
+    group: 'content',
+    ours: `content: ${ADD}`,
+    peer: 'Kubo',
+    theirs: `Kubo: ${ADD}`,
+  },
+  ...['Kubo', 'iroh'].map((peer) => ({
+    label: 'fetching 64 MiB on loopback',
+    group: 'content',
+    ours: `two running nodes, Kairos: ${FETCH}`,
+    peer,
+    theirs: `two running nodes, ${peer}: ${FETCH}`,
+  })),
+  {
+    label: 'fetching 64 MiB at a round trip of 80 ms',
+    group: 'internet',
+    ours: '64 MiB fetched at 80 ms',
+    peer: 'Kubo',
+    theirs: 'Kubo: 64 MiB fetched at 80 ms',
+  },
+  {
+    label: 'time per block with four validators',
+    group: 'mesh',
+    ours: 'four validators: a block every, p50',
+    peer: 'CometBFT',
+    theirs: 'at its best setting: a block every, p50',
+  },
 ]
 
 /**
