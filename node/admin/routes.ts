@@ -15,7 +15,7 @@ export const explainConfig = defineRoute({
   method: 'GET',
   path: '/api/v1/config/keys',
   policy: 'read',
-  summary: 'Every key of the configuration with the value in effect, without secrets, and what it means.',
+  summary: 'Lists every configuration key with its effective value and description, without secrets.',
   params: nothing,
   answers: {
     rows: z
@@ -34,7 +34,7 @@ export const stopNode = defineRoute({
   method: 'POST',
   path: '/api/v1/stop',
   policy: 'admin',
-  summary: 'Stops the node; answers when the stop has begun.',
+  summary: 'Stops the node. The response is sent when shutdown has begun.',
   params: nothing,
   answers: { document: z.object({ stopping: z.boolean() }) },
 })
@@ -67,7 +67,7 @@ export const tailLog = defineRoute({
   method: 'GET',
   path: '/api/v1/log/tail',
   policy: 'admin',
-  summary: 'The last log lines, then each as it is written.',
+  summary: 'Streams the last log lines, then each new line.',
   params: nothing,
   answers: { rows: logLine },
 })

@@ -15,7 +15,7 @@ export function backupText({ header, summary, files }: Contents): string {
     ['mesh', printable(header.meshId)],
     ['state', `log entry ${index}, ${pins} ${pins === 1 ? 'pin' : 'pins'}${stale ? ', read without a quorum' : ''}`],
     ['chain', `epoch ${header.height}`],
-    ['secrets', files.key === undefined ? 'not included' : 'included: whoever reads the file is this node'],
+    ['secrets', files.key === undefined ? 'not included' : 'included: anyone who reads the file can act as this node'],
     ['content', header.content ? `${summary.blocks} blocks, ${humanSize(summary.blockBytes)}` : 'not included'],
   ])
 }

@@ -17,7 +17,7 @@ export const makeBackup = defineRoute({
   params: z.strictObject({
     content: z.boolean().default(false).describe('Include the content of all pins'),
     stores: z.boolean().default(false).describe('Include what features keep on this node, which may be secret'),
-    stale: z.boolean().default(false).describe('Take the state of this node without asking a quorum'),
+    stale: z.boolean().default(false).describe('Use this node’s own copy of the state, without a quorum'),
   }),
   answers: { bytes: ['application/octet-stream'] },
 })

@@ -168,13 +168,13 @@ async function until(holds: () => boolean, otherwise: string): Promise<void> {
   const deadline = performance.now() + READ_TIMEOUT_MS
   while (!holds()) {
     if (performance.now() > deadline)
-      throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows who answers' })
+      throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
     await new Promise<void>((resolve) => void clock.after(50, resolve))
   }
 }
 
 function nobodyElse(): CodedError {
-  return new CodedError('E_INVALID_INPUT', 'this node leads, and nobody else is to take the leadership over', {
+  return new CodedError('E_INVALID_INPUT', 'this node is the leader, and no other member can take over', {
     hint: 'name another voter; `kairos members` lists them',
   })
 }

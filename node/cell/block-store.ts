@@ -62,7 +62,7 @@ export class SnapshotBlocks {
     if (bound === undefined) return this.#meta.put(LOG_KEY, incarnation)
     if (Buffer.from(incarnation).equals(bound)) return
     throw new CodedError('E_CELL_BLOCK_CORRUPT', 'the snapshots are those of another log', {
-      hint: 'nothing agreed is lost: the node makes a new snapshot',
+      hint: 'no agreed data is lost: the node takes a new snapshot',
     })
   }
 
@@ -193,7 +193,7 @@ export class SnapshotBlocks {
   #damaged(cid: CID, cause?: unknown): CodedError {
     this.#reached = new Set()
     return new CodedError('E_CELL_BLOCK_CORRUPT', `block ${cid.toString()} of a snapshot does not match its hash`, {
-      hint: 'the disk may be failing; the cell gives the block again, or the node makes a new snapshot',
+      hint: 'the disk may be failing; the node fetches the block from the cell, or takes a new snapshot',
       cause,
     })
   }
@@ -230,6 +230,6 @@ function unlessBroken(error: unknown): Set<string> {
 
 function missing(cid: CID): CodedError {
   return new CodedError('E_CELL_BLOCK_MISSING', `block ${cid.toString()} of a kept snapshot is not here`, {
-    hint: 'the cell gives the block again, or the node makes a new snapshot',
+    hint: 'the node fetches the block from the cell, or takes a new snapshot',
   })
 }

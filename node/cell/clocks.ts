@@ -63,7 +63,7 @@ export function refuseAhead(ownAheadMs: number): void {
     'E_CELL_CLOCK',
     `the clock of this node is ${minutes} min ahead of its cell; nothing was changed`,
     {
-      hint: 'set it by NTP (chronyc tracking, timedatectl)',
+      hint: 'synchronise the clock with NTP (chronyc tracking, timedatectl)',
     },
   )
 }

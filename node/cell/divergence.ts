@@ -16,7 +16,7 @@ export function haltOf(halt: Halt, entry: CommittedEntry, marks: readonly Mark[]
   const hint =
     halt === 'E_COMMAND_VERSION'
       ? 'install the release that the other members run'
-      : 'a defect: keep the store for a report, and let the node rejoin with an empty one'
+      : 'this is a bug: keep the store for a report, and let the node rejoin with an empty one'
   return new CodedError(halt, what, { hint })
 }
 
@@ -54,7 +54,7 @@ function diverged(directory: string, message: string): CodedError {
   return new CodedError('E_STATE_DIVERGED', message, {
     hint:
       `move ${directory} away (keep it for a report) and start again: the node joins its cell under a new id and gets its ` +
-      `state. Did most members stop like this, then the leader was wrong: stop it, remove ${join(directory, FILE)} on the ` +
+      `state. If most members stopped like this, the leader was wrong: stop it, remove ${join(directory, FILE)} on the ` +
       'others, start them, and take it out with kairos members rm',
   })
 }

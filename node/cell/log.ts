@@ -279,6 +279,6 @@ function checkOwner(found: LogIdentity, owner: LogOwner): void {
 
 function outOfOrder(what: string): CodedError {
   return new CodedError('E_CELL_LOG_ORDER', `the Raft log was handed what does not follow on it: ${what}`, {
-    hint: 'this is a defect of kairos; nothing was written',
+    hint: 'this is a bug in kairos; nothing was written',
   })
 }

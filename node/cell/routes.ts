@@ -23,9 +23,9 @@ export const listMembers = defineRoute({
   method: 'GET',
   path: '/api/v1/members',
   policy: 'read',
-  summary: 'Members of the cell, after all that was acknowledged before; with `stale` as this node has them.',
+  summary: 'Lists the members of the cell with a linearizable read, or from this node’s own copy with `stale`.',
   params: z.strictObject({
-    stale: z.boolean().default(false).describe('As this node has them, which also works without a quorum'),
+    stale: z.boolean().default(false).describe('Read this node’s own copy, which works without a quorum'),
   }),
   answers: { document: z.object({ members: z.array(cellMemberRow), stale: staleMark }) },
 })
@@ -34,7 +34,7 @@ export const removeMember = defineRoute({
   method: 'POST',
   path: '/api/v1/members/rm',
   policy: 'admin',
-  summary: 'Takes a member’s vote and revokes its certificate, for good.',
+  summary: 'Removes a member and permanently revokes its certificate.',
   params: removal,
   answers: { document: removalDocument },
 })
@@ -43,7 +43,7 @@ export const removePeer = defineRoute({
   method: 'POST',
   path: '/api/v1/peers/rm',
   policy: 'admin',
-  summary: 'Revokes the certificate of a node of the mesh, member of the cell or not, for good.',
+  summary: 'Permanently revokes the certificate of any node of the mesh.',
   params: removal,
   answers: { document: removalDocument },
 })
@@ -74,7 +74,7 @@ export const drainMember = defineRoute({
   method: 'POST',
   path: '/api/v1/members/drain',
   policy: 'admin',
-  summary: 'Gives a member no more copies, and has repair move elsewhere those that it has.',
+  summary: 'Drains a member: its copies move elsewhere, and it gets no new ones.',
   params: z.strictObject({ peer }),
   answers: { document: drainDocument },
 })
@@ -101,7 +101,7 @@ export const transferLeadership = defineRoute({
   method: 'POST',
   path: '/api/v1/cell/transfer',
   policy: 'admin',
-  summary: 'Hands leadership over, to the fittest member unless told.',
+  summary: 'Transfers leadership, by default to the most suitable member.',
   params: z.strictObject({ peer: peer.exactOptional() }),
   answers: { document: leaderDocument },
 })
@@ -120,8 +120,8 @@ export const leaveCell = defineRoute({
   path: '/api/v1/leave',
   policy: 'admin',
   summary:
-    'Has the copies of this node moved elsewhere, hands leadership and vote over and stops the node: rows with the ' +
-    'copies that are left, the last one when the stop begins. To hang up before takes the draining back.',
+    'Moves this node’s copies elsewhere, gives up its leadership and vote, and stops the node. Streams rows with the ' +
+    'remaining copies; the last row is sent when shutdown begins. Disconnecting earlier cancels the drain.',
   params: leaveOptions,
   answers: { rows: leaveRow },
 })

@@ -3,7 +3,9 @@ import { count, errorDocument, isoTime, names } from '../http/shapes.ts'
 
 /** Of this node: `none` while it has no raft id yet. */
 const cellRole = z.enum(['leader', 'follower', 'candidate', 'learner', 'none'])
-const problem = errorDocument.nullable().describe('Why the cell does not work here, with what to do; null when it does')
+const problem = errorDocument
+  .nullable()
+  .describe('Why the cell is not working on this node, and what to do; null when it works')
 
 const member = z.object({ peerId: z.string(), name: z.string() })
 
@@ -13,15 +15,20 @@ export const cellMemberRow = z
     name: z.string(),
     raftId: z.number(),
     status: z.enum(['joining', 'voter']).describe('`joining` until it has caught up'),
-    counts: z.enum(['voter', 'learner', 'none']).describe('What Raft counts it as now'),
+    counts: z.enum(['voter', 'learner', 'none']).describe('The member’s current role in Raft'),
     isLeader: z.boolean(),
     isSelf: z.boolean(),
     behind: z.number().nullable().describe('Entries behind the leader’s log; null where this node does not lead'),
-    isActive: z.boolean().nullable().describe('Answers the leader; null where this node does not lead'),
+    isActive: z
+      .boolean()
+      .nullable()
+      .describe('Whether the member responds to the leader; null unless this node is the leader'),
     since: isoTime,
     mayInvite: z.boolean().describe('Has the right `issue`, as a founder, by its certificate or by a grant'),
-    draining: z.boolean().describe('Gets no more copies, and those that it has move elsewhere'),
-    copies: count.describe('That are allocated to it'),
+    draining: z
+      .boolean()
+      .describe('Whether the member is being drained: its copies move elsewhere and it gets no new ones'),
+    copies: count.describe('Number of copies allocated to the member'),
     labels: z.record(z.string(), z.string()).describe('In the order of their keys, at most 64'),
   })
   .meta({ id: 'CellMemberRow' })
@@ -38,7 +45,7 @@ const cellStatus = z.object({
   term: count,
   commitIndex: count,
   appliedIndex: count,
-  snapshotIndex: count.describe('Of the last durable snapshot'),
+  snapshotIndex: count.describe('Index of the last durable snapshot'),
   stateRoot: z.string().describe('CID of the agreed state as applied here'),
   voters: z.array(z.string()),
   learners: z.array(z.string()),
@@ -47,18 +54,16 @@ const cellStatus = z.object({
   problem,
   renewed: z
     .array(z.string())
-    .describe('What was damaged when this node started, and begun anew: the state or the snapshots, never the log'),
+    .describe('What was damaged at start and has been rebuilt: the state or the snapshots, never the log'),
   wasRestored: z
     .boolean()
-    .describe(
-      'The directory was put back from an older copy, as members found since the start; it catches up by itself',
-    ),
+    .describe('Members found that the directory was restored from an older copy; the node catches up automatically'),
   counters: z
     .object({
       leaderChanges: count,
       traps: count,
       refusedMessages: count,
-      slowFlushes: count.describe('Of the log, over half a second'),
+      slowFlushes: count.describe('Number of log flushes that took more than half a second'),
     })
     .describe('Since the start of this node'),
 })
@@ -87,7 +92,9 @@ export type CellSummary = z.output<typeof cellSummary>
 export const grantDocument = member
   .extend({
     right: z.literal('issue'),
-    needUpgrade: z.array(member).describe('Connected nodes of an earlier release, which refuse whom the member admits'),
+    needUpgrade: z
+      .array(member)
+      .describe('Connected nodes of an earlier release, which refuse the nodes that this member admits'),
   })
   .meta({ id: 'GrantDocument' })
 export type GrantDocument = z.output<typeof grantDocument>
@@ -98,7 +105,7 @@ export const labelDocument = member
   .meta({ id: 'LabelDocument' })
 export type LabelDocument = z.output<typeof labelDocument>
 export const drainDocument = member
-  .extend({ draining: z.boolean(), copies: count.describe('That are allocated to it now') })
+  .extend({ draining: z.boolean(), copies: count.describe('Number of copies allocated to the member') })
   .meta({ id: 'DrainDocument' })
 export type DrainDocument = z.output<typeof drainDocument>
 export const leaderDocument = z.object({ leader: z.string(), name: z.string() }).meta({ id: 'LeaderDocument' })
@@ -113,10 +120,13 @@ export const leaveOptions = z.strictObject({
     .min(1)
     .max(2_147_483_647)
     .exactOptional()
-    .describe('Without a copy that has moved; 10 minutes unless told'),
+    .describe('How long to wait without any copy moving; 10 minutes by default'),
 })
 export type LeaveOptions = z.output<typeof leaveOptions>
 export const leaveRow = z
-  .union([z.object({ copiesLeft: count }), z.object({ left: z.string().describe('The cell; the last row') })])
+  .union([
+    z.object({ copiesLeft: count }),
+    z.object({ left: z.string().describe('The cell; present in the last row') }),
+  ])
   .meta({ id: 'LeaveRow' })
 export type LeaveRow = z.output<typeof leaveRow>

@@ -231,7 +231,7 @@ function explained(error: unknown): unknown {
 
 function corrupt(what: string, cause?: unknown): CodedError {
   return new CodedError('E_CELL_STATE_CORRUPT', `the stored state of the cell is damaged: ${what}`, {
-    hint: 'nothing agreed is lost: the node builds it anew from its last snapshot and its log',
+    hint: 'no agreed data is lost: the node rebuilds the state from its last snapshot and its log',
     cause,
   })
 }

@@ -327,7 +327,7 @@ interface Gone {
 
 function outOfOrder(what: string): CodedError {
   return new CodedError('E_MESH_STORE_ORDER', `the store of epochs was handed what does not follow on it: ${what}`, {
-    hint: 'this is a defect of kairos; nothing was written',
+    hint: 'this is a bug in kairos; nothing was written',
   })
 }
 

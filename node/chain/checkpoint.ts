@@ -119,7 +119,7 @@ export async function checkAgainst(chain: ChainStore, { height, cid }: Checkpoin
     `epoch ${height} is ${cidText(epoch.value)} here, and mesh.checkpoint says ${cidText(cid)}`,
     {
       hint:
-        'one of the two is of another history, which somebody with old keys may have written: ask operators that you ' +
+        'one of the two belongs to a fork, which someone with old keys may have forged: ask operators that you ' +
         'trust which one is theirs; then correct mesh.checkpoint, or move the directory mesh of this node away',
     },
   )
@@ -127,14 +127,14 @@ export async function checkAgainst(chain: ChainStore, { height, cid }: Checkpoin
 
 function nobody({ height }: Checkpoint): CodedError {
   return new CodedError('E_SYNC_NOBODY', `nobody is connected who could bring epoch ${height}`, {
-    hint: 'see kairos peers: a full node or a witness of the mesh must be connected',
+    hint: 'check with kairos peers that a full node or a witness of the mesh is connected',
   })
 }
 
 function notThere({ height }: Checkpoint, error: unknown): CodedError {
   const code = error instanceof CodedError ? error.code : 'E_MESH_CHECKPOINT'
   return new CodedError(code, `the chain cannot begin at epoch ${height} yet: ${messageOf(error)}`, {
-    hint: 'states are kept of every 256th epoch: take one of those that a connected node still keeps, or unset mesh.checkpoint',
+    hint: 'states are stored for every 256th epoch: choose one that a connected node still has, or unset mesh.checkpoint',
     cause: error,
   })
 }

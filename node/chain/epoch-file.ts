@@ -82,6 +82,6 @@ function namesIn({ operators }: Genesis) {
 
 function wrong(height: number, code: string): CodedError {
   return new CodedError('E_LIGHT_CONTENT', `what epoch ${height} says does not follow from what is in it (${code})`, {
-    hint: 'more than two thirds of the power signed it all the same: tell the people of the mesh',
+    hint: 'more than two thirds of the voting power signed it anyway: tell the operators of the mesh',
   })
 }

@@ -115,7 +115,7 @@ export class EpochReader {
       )
     const what = last === 0 ? 'no epoch is final yet' : `epochs ${oldest} to ${last} are kept here`
     throw new CodedError('E_EPOCH_UNKNOWN', `epoch ${wanted} is not here: ${what}`, {
-      hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps all',
+      hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps all epochs',
     })
   }
 
@@ -141,7 +141,7 @@ export class EpochReader {
 
 function backwards(from: number, height: number): CodedError {
   return new CodedError('E_INVALID_INPUT', `the way to epoch ${height} cannot begin at epoch ${from}, after it`, {
-    hint: 'name the checkpoint that whoever verifies it has: one of that epoch, or before it',
+    hint: 'give the verifier’s checkpoint, which must be at or before that epoch',
   })
 }
 

@@ -129,12 +129,16 @@ function unknownMotion(id: string): CodedError {
 
 function decidedBefore(): CodedError {
   return new CodedError('E_MOTION_REFUSED', 'the motion was decided, or has lapsed, before this was in an epoch', {
-    hint: '`kairos validators` shows what holds now',
+    hint: '`kairos validators` shows the current validators and policy',
   })
 }
 
 function noQuorum(): CodedError {
-  return new CodedError('E_NO_QUORUM', 'it is in no epoch yet: validators of more than a third of the power are away', {
-    hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos chain recover` helps if they are gone for good',
-  })
+  return new CodedError(
+    'E_NO_QUORUM',
+    'it is in no epoch yet: validators with more than a third of the voting power are offline',
+    {
+      hint: 'nothing is lost: it goes into the next epoch; `kairos validators` shows who is connected, and `kairos chain recover` helps if they are gone for good',
+    },
+  )
 }

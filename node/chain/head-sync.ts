@@ -72,7 +72,10 @@ async function watch({ chain, peers, options }: SyncRun, source: Source, signal:
     await delay(options.checkMs, signal)
     if (signal.aborted) return
     if (chain.height < said) {
-      return peers.failed(source.peer, new CodedError('E_SYNC_BEHIND', `it is behind others, who have epoch ${said}`))
+      return peers.failed(
+        source.peer,
+        new CodedError('E_SYNC_BEHIND', `it is behind its peers, which have epoch ${said}`),
+      )
     }
     const others = await peers.ask(signal, ASKED_AT_CHECK)
     said = Math.max(0, ...others.filter(({ peer }) => !peer.equals(source.peer)).map(({ height }) => height))

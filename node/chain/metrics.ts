@@ -47,7 +47,7 @@ function gaugesOf({ gauge }: Metrics): [ReturnType<Metrics['gauge']>, Read][] {
     [gauge('kairos_mesh_behind_count', 'Epochs behind the highest that a peer told of'), (s) => s.behind],
     [gauge('kairos_mesh_validators_count', 'Validators of the next epoch'), (s) => s.validators],
     [gauge('kairos_mesh_operators_count', 'Operators'), (s) => s.operators],
-    [gauge('kairos_mesh_tolerated_count', 'Operators that may lie without harm'), (s) => s.toleratedFaults],
+    [gauge('kairos_mesh_tolerated_count', 'Byzantine operators that the chain tolerates'), (s) => s.toleratedFaults],
     [
       gauge('kairos_mesh_is_validator_ratio', '1 when this node votes on the next epoch, else 0'),
       (s) => Number(s.role === 'validator'),

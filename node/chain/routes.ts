@@ -10,7 +10,7 @@ export const listEpochs = defineRoute({
   method: 'GET',
   path: '/api/v1/epochs',
   policy: 'read',
-  summary: 'Final epochs, newest first; with `from` from there upward.',
+  summary: 'Lists final epochs, newest first, or in ascending order starting at `from`.',
   params: z.strictObject({ from: height.exactOptional(), limit: z.number().int().min(1).max(1000).default(20) }),
   answers: { rows: epochRow },
 })
@@ -19,7 +19,7 @@ export const showEpoch = defineRoute({
   method: 'GET',
   path: '/api/v1/epochs/show',
   policy: 'read',
-  summary: 'One epoch with all that it says, the newest unless told.',
+  summary: 'Returns one epoch in full, by default the latest.',
   params: oneEpoch,
   answers: { document: epochDocument },
 })
@@ -28,9 +28,9 @@ export const exportEpoch = defineRoute({
   method: 'GET',
   path: '/api/v1/epochs/export',
   policy: 'read',
-  summary: 'One epoch with all that a stranger needs to verify it, as `kairos epoch verify` takes it.',
+  summary: 'Exports an epoch with everything needed to verify it with `kairos epoch verify`.',
   params: oneEpoch.extend({
-    from: height.exactOptional().describe('Of a checkpoint that the way is to begin at'),
+    from: height.exactOptional().describe('Height of the checkpoint at which the proof starts'),
   }),
   answers: { bytes: [BYTES_TYPE] },
 })
@@ -39,7 +39,7 @@ export const showValidators = defineRoute({
   method: 'GET',
   path: '/api/v1/validators',
   policy: 'read',
-  summary: 'The operators with their weights, who of their nodes votes on epochs, and the policy.',
+  summary: 'Lists the operators with their weights and validators, and the policy.',
   params: nothing,
   answers: { document: validatorsDocument },
 })
@@ -48,14 +48,22 @@ export const listMotions = defineRoute({
   method: 'GET',
   path: '/api/v1/motions',
   policy: 'read',
-  summary: 'Changes of the operators or the policy that are voted on, or carried and not in effect yet.',
+  summary: 'Lists the motions that are open, or have passed and are not in effect yet.',
   params: nothing,
   answers: { document: z.object({ motions: z.array(motionDocument) }) },
 })
 
 const motionOptions = {
-  effectiveAt: height.exactOptional().describe('Height from which it is to hold; as soon as it may unless told'),
-  expiresIn: z.number().int().min(1).max(1_000_000).exactOptional().describe('Epochs in which it may be carried'),
+  effectiveAt: height
+    .exactOptional()
+    .describe('Height at which the change takes effect; by default the earliest possible'),
+  expiresIn: z
+    .number()
+    .int()
+    .min(1)
+    .max(1_000_000)
+    .exactOptional()
+    .describe('Number of epochs in which the motion can pass'),
 }
 const motionOptionsSchema = z.strictObject(motionOptions)
 export type MotionOptions = z.output<typeof motionOptionsSchema>
@@ -64,7 +72,7 @@ export const moveMotion = defineRoute({
   method: 'POST',
   path: '/api/v1/motions/move',
   policy: 'admin',
-  summary: 'Moves a change, and votes for it; answers when that is in an epoch.',
+  summary: 'Proposes a change and votes for it. The response is sent when the motion is in an epoch.',
   params: z.strictObject({ change: changeDocument, ...motionOptions }),
   answers: { document: motionDocument },
 })
@@ -78,7 +86,7 @@ export const voteOnMotion = defineRoute({
     motion: z
       .string()
       .regex(/^[0-9a-f]{1,64}$/, 'hexadecimal')
-      .describe('Its id, or how that begins'),
+      .describe('The motion’s id, or a prefix of it'),
     yes: z.boolean().default(true),
   }),
   answers: { document: motionDocument },

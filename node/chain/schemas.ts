@@ -7,7 +7,7 @@ export const chainSummary = z
   .object({
     height: count,
     cid: z.string().describe('Of the head'),
-    time: isoTime.nullable().describe('Of the head, ISO 8601; null at height 0'),
+    time: isoTime.nullable().describe('Time of the latest epoch, ISO 8601; null at height 0'),
     role: z.enum(['validator', 'follower']).describe('This node’s part in the next epoch'),
     finalizedMs: z
       .object({ p50: z.number(), p99: z.number() })
@@ -18,10 +18,10 @@ export const chainSummary = z
     collapsed: z.boolean().nullable(),
     validators: count,
     operators: count,
-    toleratedFaults: count.describe('Operators that may lie before nothing is agreed any more'),
-    trust: z.enum(['genesis', 'checkpoint']).describe('What the chain here rests on'),
-    behind: count.describe('Heights behind the highest that a peer told; 0 when it keeps up'),
-    problem: errorDocument.nullable().describe('Why nothing becomes final or is followed; null when it does'),
+    toleratedFaults: count.describe('Number of Byzantine operators that the chain tolerates'),
+    trust: z.enum(['genesis', 'checkpoint']).describe('The root of trust of this node’s chain'),
+    behind: count.describe('Number of epochs that this node is behind its most advanced peer; 0 when it is up to date'),
+    problem: errorDocument.nullable().describe('Why the chain is not advancing on this node; null when it is'),
     counters: z
       .object({
         rounds: count,
@@ -77,7 +77,7 @@ export const epochDocument = epochRow
         power,
         total: power,
       })
-      .describe('Who signed, with their part of the power'),
+      .describe('The signers, with their share of the voting power'),
     reportRows: z.array(
       z.object({ peerId: z.string(), name: z.string(), cell: z.string(), t: complex, counted: z.boolean() }),
     ),
@@ -90,9 +90,9 @@ export type EpochDocument = z.output<typeof epochDocument>
 
 const ms = z.number().int().min(1).max(Number.MAX_SAFE_INTEGER)
 const policy = z.strictObject({
-  epochMs: ms.describe('Least time between two epochs'),
-  idleEpochMs: ms.describe('The same while nothing changes'),
-  trustingMs: ms.describe('How long a former set’s word is trusted'),
+  epochMs: ms.describe('Minimum time between two epochs'),
+  idleEpochMs: ms.describe('Minimum time between two epochs while nothing changes'),
+  trustingMs: ms.describe('How long the signatures of a former validator set are trusted'),
   collapseThreshold: z
     .number()
     .int()
@@ -100,7 +100,7 @@ const policy = z.strictObject({
     .max(2 ** 30 - 1)
     .describe('I_c in units of 2⁻³⁰'),
   maxValidators: z.number().int().min(1).max(16).describe('Of one operator'),
-  doubleVote: z.enum(['remove', 'note']).describe('What becomes of the author of a double vote'),
+  doubleVote: z.enum(['remove', 'note']).describe('What happens to a validator that votes twice'),
 })
 
 export const validatorsDocument = z
@@ -128,7 +128,7 @@ export const validatorsDocument = z
     total: power,
     toleratedFaults: count,
     next: z.object({ height: count, validators: z.array(z.object({ peerId: z.string(), power })) }),
-    out: z.array(z.string()).describe('Peer ids that contradicted themselves and never vote again'),
+    out: z.array(z.string()).describe('Peer ids that voted twice and are permanently excluded'),
     revoked: z.array(z.object({ peerId: z.string(), cell: z.string(), height: count })),
   })
   .meta({ id: 'ValidatorsDocument' })
@@ -156,7 +156,11 @@ export const changeDocument = z
         .int()
         .min(1)
         .max(2 ** 33 - 1),
-      members: z.array(peer).max(64).readonly().describe('Of an operator that is new; peer ids, or names where known'),
+      members: z
+        .array(peer)
+        .max(64)
+        .readonly()
+        .describe('The first nodes of a new operator, as peer ids or known names'),
     }),
     z.strictObject({ type: z.literal('operator-remove'), cell }),
     z.strictObject({
@@ -181,8 +185,8 @@ export const motionDocument = z
     opened: count,
     expires: count,
     state: z.enum(['open', 'carried']),
-    holdsFrom: count.nullable().describe('Height from which it holds, when it is carried'),
-    yes: z.number().describe('Part of the power, 0 to 1'),
+    holdsFrom: count.nullable().describe('Height at which the change takes effect if it passes'),
+    yes: z.number().describe('Share of the voting power, 0 to 1'),
     no: z.number(),
   })
   .meta({ id: 'MotionDocument' })

@@ -303,12 +303,12 @@ export function syncClient(libp2p: Libp2p): SyncClient {
 export function followProblem({ problem, height }: FollowProgress): CodedError | undefined {
   if (problem === 'E_SYNC_NOBODY') {
     return new CodedError(problem, 'no connected node tells its epochs', {
-      hint: 'see kairos peers: a full node or a witness of the mesh must be connected',
+      hint: 'check with kairos peers that a full node or a witness of the mesh is connected',
     })
   }
   if (problem === 'E_SYNC_PRUNED') {
     return new CodedError(problem, `no connected node keeps epoch ${height + 1}, which is next here`, {
-      hint: 'connect to a witness, which keeps all; or let this node begin later, with mesh.checkpoint',
+      hint: 'connect to a witness, which keeps all epochs, or set mesh.checkpoint to start from a later epoch',
     })
   }
   return undefined

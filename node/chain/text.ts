@@ -146,7 +146,7 @@ const OPERATOR_HEADER = ['OPERATOR', 'CELL', 'WEIGHT', 'NODE', 'VOTES', 'POWER',
 
 export function validatorsText(document: ValidatorsDocument, width?: number): string {
   const { operators, total, toleratedFaults, height, policy, next, out, revoked } = document
-  const faults = toleratedFaults === 0 ? 'none of them may lie' : `${toleratedFaults} of them may lie`
+  const faults = toleratedFaults === 0 ? 'none of them may be Byzantine' : `${toleratedFaults} of them may be Byzantine`
   const voting = operators.flatMap(({ members }) => members.filter(({ isValidator }) => isValidator)).length
   const facts: [string, string][] = [
     ['epoch', String(height)],

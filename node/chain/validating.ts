@@ -216,7 +216,7 @@ export class Validating {
       onBehind,
       onTrap: (cause) => {
         tally.counters.traps += 1
-        log.error('the BFT engine trapped; it is made anew from the log', { reason: messageOf(cause) })
+        log.error('the BFT engine trapped and is being rebuilt from the log', { reason: messageOf(cause) })
       },
       onRefused: (code, from) => {
         tally.refused(code)

@@ -191,7 +191,7 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
     `this node may have voted at heights before ${own} or at it, and has only the epochs before ${height}`,
     {
       hint:
-        'its epochs were put back to an older copy, or the log of its votes was lost: it votes again when it has the ' +
+        'its epochs were restored from an older copy, or its write-ahead log was lost: it votes again when it has the ' +
         'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or move mesh away',
     },
   )

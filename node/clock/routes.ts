@@ -36,7 +36,7 @@ export const resetClock = defineRoute({
   method: 'POST',
   path: '/api/v1/clock/reset',
   policy: 'admin',
-  summary: 'Takes future times, which a wrong clock has left behind, out of the cell, the chain and the journal.',
+  summary: 'Removes future times, recorded by a wrong clock, from the cell, the chain and the journal.',
   params: nothing,
   answers: { document: clockDocument },
 })

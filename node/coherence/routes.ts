@@ -16,7 +16,7 @@ export const coherenceHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/coherence/history',
   policy: 'read',
-  summary: 'The past of this node’s coherence and of the mesh’s, oldest first.',
+  summary: 'Lists the past coherence of this node and of the mesh, oldest first.',
   params: z.strictObject({
     since: z.number().min(0).exactOptional().describe('Unix milliseconds'),
     limit: z.number().int().min(1).max(10_000).default(100),

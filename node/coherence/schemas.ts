@@ -27,7 +27,7 @@ export const globalCoherence = z
     weightReporting: share.describe('Share of the weight of all operators whose reports are fresh'),
     weightAgreeing: share.describe('Share of that weight that collapsed in the direction of the median'),
     falseAlarm,
-    dissenters: z.array(z.string()).describe('Names of nodes that are fresh and weighed, and do not agree'),
+    dissenters: z.array(z.string()).describe('Names of the nodes whose reports count and disagree with the mesh'),
   })
   .meta({ id: 'GlobalCoherence' })
 export type GlobalCoherence = z.output<typeof globalCoherence>
@@ -37,7 +37,7 @@ const signalDocument = z
     state: z.enum(['none', 'running', 'ended', 'failed']),
     samples: count,
     badSamples: count,
-    passes: count.describe('Times the recording was begun; 0 for other sources'),
+    passes: count.describe('Number of times the recording has started; 0 for other sources'),
     error: errorDocument.exactOptional(),
   })
   .meta({ id: 'SignalDocument' })

@@ -116,7 +116,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
 function kernelsOf({ log, onKernelFault }: CoherenceInit): ReturnType<typeof kernelSource> {
   return kernelSource((fault) => {
     const { kind, engine, cause } = fault
-    log.warn('the wasm kernels failed; TypeScript takes over', { kind, engine, reason: messageOf(cause) })
+    log.warn('the wasm kernels failed; falling back to TypeScript', { kind, engine, reason: messageOf(cause) })
     onKernelFault(fault)
   })
 }

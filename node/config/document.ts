@@ -165,6 +165,6 @@ function isEmptyScalar(node: unknown): boolean {
 
 function invalid(message: string): CodedError {
   return new CodedError('E_CONFIG_INVALID', message, {
-    hint: 'mend the line; kairos config validate checks the file again. If it is beyond repair, move the file away',
+    hint: 'correct the line, then check the file with kairos config validate. If it is beyond repair, move the file away',
   })
 }

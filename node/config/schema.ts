@@ -6,7 +6,7 @@ import { api, content, mesh, network, node, phase, pins, storage } from './secti
 import { emissary, kairos, logging, master, memory, security, sync, witnessing } from './sections-source.ts'
 
 const own = z.strictObject({
-  name: nameSchema.default('kairos').describe('Name of this node, for people.'),
+  name: nameSchema.default('kairos').describe('Human-readable name of this node.'),
   node,
   kairos,
   master,

@@ -13,7 +13,7 @@ const synthetic = z
     frequency_hz: positive('Frequency at time 0; by default that of the reference oscillator.'),
     chirp_hz_per_s: number('chirp: how fast the frequency rises, Hz per second.'),
     phase: number('Phase at time 0, rad.'),
-    duration_s: positive('The signal ends after so many seconds; by default never.'),
+    duration_s: positive('Length of the signal in seconds; unlimited by default.'),
   })
   .prefault({})
   .describe('The signal of source synthetic.')
@@ -29,24 +29,28 @@ export const signal = z
       .default('none')
       .describe('A file, a live stream on stdin, a generated signal, or nothing.'),
     path: text('recording: the file, CSV or NDJSON.'),
-    format: z.enum(['csv', 'ndjson']).exactOptional().describe('By default told by what the input looks like.'),
+    format: z.enum(['csv', 'ndjson']).exactOptional().describe('Format of the input; detected by default.'),
     column: text(
       'Column of real samples, by name or number, which become phases in blocks of `block` samples; by default value.',
     ),
     phase_column: text('Column of phases in rad, when there is no `block`; by default phase.'),
     reference_column: text('Column with the phase of a second signal, which takes the place of the oscillator.'),
-    time_column: text('Column of times: seconds, Unix times or dates; else rate_hz gives them.'),
+    time_column: text('Column of times: seconds, Unix times or dates. Without it, times are derived from rate_hz.'),
     rate_hz: positive('Samples per second of signal time.'),
     period_s: positive(
       'One cycle of the rhythm, seconds of signal time; takes the place of kairos.omega = 2π / period_s.',
     ),
     block: z.number().int().min(2).exactOptional().describe('Real samples in a block, at least one whole cycle.'),
-    noise_gate: z.number().min(0).default(0).describe('A block of this amplitude or less is noise: an invalid sample.'),
+    noise_gate: z
+      .number()
+      .min(0)
+      .default(0)
+      .describe('A block with at most this amplitude counts as noise and gives an invalid sample.'),
     speed: z
       .union([z.number().positive(), z.literal('max')])
       .default(1)
       .describe('recording, synthetic: seconds of signal time per second.'),
-    loop: z.boolean().default(false).describe('recording: start over at the end, saying so.'),
+    loop: z.boolean().default(false).describe('recording: start again at the end, and report that.'),
     noise: z
       .number()
       .min(0)
@@ -58,12 +62,12 @@ export const signal = z
       .enum(['stop', 'invalid'])
       .default('stop')
       .describe(
-        'A reading that cannot be read ends the signal, or is an invalid sample. The node runs on in both cases.',
+        'Whether an unreadable value ends the signal or counts as an invalid sample. The node keeps running in both cases.',
       ),
     missing: z
       .array(z.union([z.string(), z.number()]))
       .exactOptional()
-      .describe('Numbers or words that stand for no value, such as -999; NA, NaN, -- and the like always do.'),
+      .describe('Numbers or words that mark a missing value, such as -999. NA, NaN, -- and similar words always do.'),
     reference: z
       .enum(['own', 'keyed'])
       .default('own')
@@ -76,4 +80,4 @@ export const signal = z
     synthetic,
   })
   .prefault({})
-  .describe('What the transducers listen to.')
+  .describe('The input signal of the transducers.')

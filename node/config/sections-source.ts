@@ -14,7 +14,7 @@ const logLevel = z
   .toLowerCase()
   .pipe(z.enum(LOG_LEVELS))
   .default('info')
-  .meta({ description: 'Lowest level that is written; any case.', enum: [...LOG_LEVELS] })
+  .meta({ description: 'Lowest level that is logged; case-insensitive.', enum: [...LOG_LEVELS] })
 
 const flag = (initial: boolean, description: string) => z.boolean().default(initial).describe(description)
 const positive = (initial: number, description: string) => z.number().positive().default(initial).describe(description)
@@ -41,12 +41,12 @@ function transducer(tauMax: number, witnessInterval: number, description: string
     .strictObject({
       enabled: flag(
         true,
-        'Whether this transducer runs, where the role has it; only a node with both counts in the mesh.',
+        'Whether this transducer runs, if the role has it. A node counts in the mesh only if it runs both.',
       ),
       tau_max: positive(tauMax, 'A perfectly coherent input collapses after this long; tau = tau_max / 3.676138347.'),
       witness_interval: positive(
         witnessInterval,
-        'Time between two of its values in the journal, which notes values every 10 s.',
+        'Interval between this transducer’s values in the journal, which records values every 10 s.',
       ),
     })
     .prefault({})
@@ -68,7 +68,7 @@ export const sync = z
           .describe('Peers to dial at start by host and port, besides network.bootstrap.'),
       })
       .prefault({})
-      .describe('Where the mesh is first met.'),
+      .describe('How the node first finds the mesh.'),
   })
   .prefault({})
   .describe('The sync layer and the peers it starts from.')
@@ -76,32 +76,34 @@ export const sync = z
 export const memory = z
   .strictObject({
     temporal_signatures: flag(true, 'Sign the head of the journal with each phase report.'),
-    coherence_history: flag(true, 'Note coherence values in the journal.'),
-    witness_logs: flag(true, 'Note the heads of other journals.'),
+    coherence_history: flag(true, 'Record coherence values in the journal.'),
+    witness_logs: flag(true, 'Record the heads of other journals.'),
     storage: z
       .strictObject({
-        type: z.literal('temporal').default('temporal').describe('The kind of memory store; there is one.'),
+        type: z.literal('temporal').default('temporal').describe('The type of memory store; only one exists.'),
         path: z
           .string()
           .min(1)
           .exactOptional()
-          .describe('Directory of the memory; by default `memory` in the node’s own.'),
+          .describe('Directory of the journal; by default `memory` in the node’s directory.'),
       })
       .prefault({})
-      .describe('Where the memory lies.'),
+      .describe('Where the journal is stored.'),
   })
   .prefault({})
-  .describe('What the node remembers.')
+  .describe('What the node records in its journal.')
 
 export const WITNESS_LAYERS = ['micro', 'meso', 'macro', 'meta'] as const
 
 export const witnessing = z
   .strictObject({
-    enabled: flag(true, 'Whether the node notes what happens in its journal.'),
+    enabled: flag(true, 'Whether the node records events in its journal.'),
     layers: z
       .array(z.enum(WITNESS_LAYERS))
       .default([...WITNESS_LAYERS])
-      .describe('What is noted: micro calls that change something, meso coherence, macro events, meta other journals.'),
+      .describe(
+        'What is recorded: calls that change something (micro), coherence (meso), events (macro) and other journals (meta).',
+      ),
   })
   .prefault({})
   .describe('The witness log.')
@@ -109,11 +111,14 @@ export const witnessing = z
 export const security = z
   .strictObject({
     intrinsic: idle(flag(true, 'Collapse needs coherence; kept from the source document, which knows no other value.')),
-    transport: z.enum(['noise', 'tls']).default('noise').describe('Encryption under the admission exchange.'),
+    transport: z
+      .enum(['noise', 'tls'])
+      .default('noise')
+      .describe('The encryption protocol of connections between peers.'),
     node_auth: z
       .literal('mutual_tls')
       .default('mutual_tls')
-      .describe('Both sides prove their key, with noise as with tls.'),
+      .describe('Both sides authenticate with their keys, under both noise and tls.'),
   })
   .prefault({})
   .describe('Connections between nodes.')
@@ -122,7 +127,7 @@ export const logging = z
   .strictObject({
     level: logLevel,
     format: z.enum(['structured', 'text']).default('structured').describe('structured = JSON lines.'),
-    witness_logs: flag(true, 'Whether what the journal notes is logged too, at level debug.'),
+    witness_logs: flag(true, 'Whether journal entries are also logged, at level debug.'),
   })
   .prefault({})
   .describe('The log on stderr.')

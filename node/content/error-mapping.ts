@@ -15,7 +15,7 @@ export function inOurCodes(signal: AbortSignal, error: unknown): unknown {
   const isTimeout = signal.reason instanceof Error && signal.reason.name === 'TimeoutError'
   if (!isTimeout) return new CodedError('E_ABORTED', 'cancelled', { cause: error })
   return new CodedError('E_TIMEOUT', 'the content did not come in the time given', {
-    hint: 'give more time with --timeout, or see with `kairos peers` who is connected',
+    hint: 'allow more time with --timeout, or check with `kairos peers` which peers are connected',
     cause: error,
   })
 }

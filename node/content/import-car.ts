@@ -44,7 +44,7 @@ export async function* importCar(
     } catch (error) {
       if (error instanceof CodedError || signal.aborted) throw error
       throw new CodedError('E_CONTENT_MALFORMED', `the CAR archive cannot be read: ${messageOf(error)}`, {
-        hint: 'give what `kairos get --car` or `ipfs dag export` writes',
+        hint: 'give a file from `kairos get --car` or `ipfs dag export`',
         cause: error,
       })
     }

@@ -51,7 +51,7 @@ async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place>
     throw notUtf8(`a name in ${resolve(path)}`)
   const found = await stat(path)
   if (found.isDirectory() && !recursive)
-    throw new CodedError('E_PATH_KIND', `${path} is a directory`, { hint: 'add it with all that it holds: -r' })
+    throw new CodedError('E_PATH_KIND', `${path} is a directory`, { hint: 'add a directory with -r' })
   if (!found.isFile() && !found.isDirectory() && !found.isFIFO())
     throw new CodedError('E_PATH_KIND', `${path} is a ${kindOf(found)}, neither a file nor a directory`)
   return { path, name, found, above: [] }

@@ -63,7 +63,7 @@ function isDirectory(cid: CID, span: Span): CodedError {
 
 function isLink(cid: CID, target: string): CodedError {
   return new CodedError('E_PATH_KIND', `${cid} is a symbolic link to ${target}`, {
-    hint: 'name what it leads to; `kairos get` writes the link itself',
+    hint: 'give the link’s target; `kairos get` saves the link itself',
   })
 }
 

@@ -10,7 +10,7 @@ export const readContent = defineRoute({
   method: 'GET',
   path: '/api/v1/cat',
   policy: 'read',
-  summary: 'The bytes of a file.',
+  summary: 'Returns the contents of a file.',
   params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional() }),
   answers: { bytes: [BYTES_TYPE] },
 })
@@ -19,7 +19,7 @@ export const getContent = defineRoute({
   method: 'GET',
   path: '/api/v1/get',
   policy: 'read',
-  summary: 'A file or a directory with all that it holds, as a tar archive or, with `car`, as a CARv1.',
+  summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
   params: z.strictObject({ path, car: z.boolean().default(false) }),
   answers: { bytes: [TAR_TYPE, CAR_TYPE] },
 })
@@ -37,7 +37,7 @@ export const statContent = defineRoute({
   method: 'GET',
   path: '/api/v1/stat',
   policy: 'read',
-  summary: 'Size and kind of what a CID names.',
+  summary: 'Returns the size and type of a CID’s content.',
   params: onePath,
   answers: { document: statDocument },
 })
@@ -46,7 +46,7 @@ export const showRepo = defineRoute({
   method: 'GET',
   path: '/api/v1/repo',
   policy: 'read',
-  summary: 'What the block store of this node holds, and may hold.',
+  summary: 'Returns the usage and quota of this node’s block store.',
   params: nothing,
   answers: { document: repoStatDocument },
 })
@@ -55,7 +55,7 @@ export const collectGarbage = defineRoute({
   method: 'POST',
   path: '/api/v1/repo/gc',
   policy: 'admin',
-  summary: 'Removes the blocks that nothing holds, while reads and writes go on.',
+  summary: 'Removes unpinned blocks while reads and writes continue.',
   params: nothing,
   answers: { rows: gcRow },
 })
@@ -64,7 +64,7 @@ export const verifyRepo = defineRoute({
   method: 'POST',
   path: '/api/v1/repo/verify',
   policy: 'admin',
-  summary: 'Checks every block of this node against its hash; `repair` fetches from others what is damaged.',
+  summary: 'Checks every block of this node against its hash; `repair` fetches damaged blocks from other nodes.',
   params: z.strictObject({ repair: z.boolean().default(false) }),
   answers: { rows: verifyRow },
 })

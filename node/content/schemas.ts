@@ -16,7 +16,7 @@ export const statDocument = z
     cid: z.string(),
     type: z.enum(['file', 'directory', 'raw', 'symlink']),
     size: bytes,
-    dagSize: bytes.describe('With all blocks below'),
+    dagSize: bytes.describe('Includes all linked blocks'),
     blocks: count,
   })
   .meta({ id: 'StatDocument' })
@@ -27,9 +27,9 @@ export const verifyRow = z
     type: z.enum(['progress', 'damaged', 'missing', 'repaired', 'failed', 'end']),
     cid: z.string().exactOptional(),
     message: z.string().exactOptional(),
-    blocks: count.describe('Looked at so far'),
+    blocks: count.describe('Number checked so far'),
     bytes,
-    totalBlocks: count.exactOptional().describe('Of which `blocks` are looked at, as far as that is known'),
+    totalBlocks: count.exactOptional().describe('Total number of blocks to check, as far as it is known'),
   })
   .meta({ id: 'VerifyRow' })
 export type VerifyRow = z.output<typeof verifyRow>
@@ -40,17 +40,17 @@ export const repoStatDocument = z
     usedBytes: bytes,
     quotaBytes: bytes,
     pins: z.object({ pinned: count, pinning: count, failed: count }),
-    freeBytes: bytes.describe('Free for pins, with what gc would free'),
+    freeBytes: bytes.describe('Space available for pins, including what garbage collection would free'),
     path: z.string(),
     uses: z
       .object({
         pinBytes: bytes.describe('Held by pins other than those of epochs'),
-        epochBytes: bytes.describe('Epochs that the node keeps as content by itself'),
-        epochBudgetBytes: bytes.nullable().describe('The most that these may take; null without a limit'),
-        unpinnedBytes: bytes.describe('Held by no pin; removed when a writer needs the room'),
+        epochBytes: bytes.describe('Epochs that the node pins automatically'),
+        epochBudgetBytes: bytes.nullable().describe('The most space that these epochs may use; null without a limit'),
+        unpinnedBytes: bytes.describe('Unpinned blocks, which are removed when space is needed'),
       })
       .exactOptional()
-      .describe('Who uses `usedBytes`; earlier releases do not tell'),
+      .describe('Breakdown of `usedBytes`; earlier releases omit it'),
     beside: z
       .object({ chainBytes: bytes, cellBytes: bytes, journalBytes: bytes, databaseBytes: bytes })
       .exactOptional()
@@ -65,9 +65,11 @@ export const gcRow = z
     examined: count,
     removed: count,
     freedBytes: bytes,
-    spared: count.describe('Of no pin, yet in use: an `add` or a pin under way, epochs that are not pinned yet'),
+    spared: count.describe(
+      'Unpinned blocks that are in use: by an `add` or a pin in progress, or by epochs that are not pinned yet',
+    ),
     sparedBytes: bytes,
-    totalBlocks: count.exactOptional().describe('Of which `examined` are looked at, as far as that is known'),
+    totalBlocks: count.exactOptional().describe('Total number of blocks to examine, as far as it is known'),
   })
   .meta({ id: 'GcRow' })
 export type GcRow = z.output<typeof gcRow>

@@ -119,6 +119,6 @@ async function findInShard(cid: CID, name: string, { get, signal }: TreeOptions)
 
 function notFound(parent: string, name: string): CodedError {
   return new CodedError('E_PATH_NOT_FOUND', `there is no "${name}" in ${parent}`, {
-    hint: `see what is there with \`kairos ls ${parent}\``,
+    hint: `list the directory with \`kairos ls ${parent}\``,
   })
 }

@@ -1,7 +1,7 @@
 import { invalid, refused, type ErrorTable } from '../host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
-  E_GLYPH_INVALID: invalid('The content is no glyph.'),
-  E_GLYPH_FILE: invalid('The file of a glyph has a fault; its line is named.'),
-  E_GLYPH_SIGNATURE: refused('The glyph is not what its author has signed.'),
+  E_GLYPH_INVALID: invalid('The content is not a glyph.'),
+  E_GLYPH_FILE: invalid('The glyph file has an error; the message names the line.'),
+  E_GLYPH_SIGNATURE: refused('The glyph does not match its author’s signature.'),
 }

@@ -13,7 +13,7 @@ const glyphRow = z
     harmony: z.string(),
     breath: z.string().describe('Such as 4-7-8'),
     version: z.string(),
-    unread: z.string().exactOptional().describe('Why its text could not be searched; it may hold what was asked for'),
+    unread: z.string().exactOptional().describe('Why its text could not be searched; the glyph may still match'),
   })
   .meta({ id: 'GlyphRow' })
 export type GlyphRow = z.output<typeof glyphRow>
@@ -32,9 +32,9 @@ export const listGlyphs = defineRoute({
   method: 'GET',
   path: '/api/v1/glyphs',
   policy: 'read',
-  summary: 'The glyphs that are pinned, or those of them that are sought; upper case does not matter.',
+  summary: 'Lists the pinned glyphs, or those that match a case-insensitive search.',
   params: z.strictObject({
-    text: search.describe('Words that are all in it, in its guidance too'),
+    text: search.describe('Words that must all occur in the glyph, including its guidance'),
     name: search.describe('Part of its name'),
     harmony: search.describe('Its whole harmony'),
     stale,

@@ -5,10 +5,7 @@ export const finding = z
     check: z.string(),
     ok: z.boolean(),
     message: z.string(),
-    remedy: z
-      .string()
-      .exactOptional()
-      .describe('What to do where `ok` is false; what would be better where it is true'),
+    remedy: z.string().exactOptional().describe('The remedy if `ok` is false; otherwise a suggested improvement'),
     isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
   })
   .meta({ id: 'Finding' })

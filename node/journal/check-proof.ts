@@ -25,7 +25,7 @@ export interface Checked {
 export function checkProof(text: string, file: string): Checked {
   const fail = (what: string): never => {
     throw new CodedError('E_JOURNAL_PROOF', `${file}: ${what}`, {
-      hint: 'have the proof made again: `kairos journal prove INDEX -o FILE`',
+      hint: 'create the proof again: `kairos journal prove INDEX -o FILE`',
     })
   }
   const parsed = parseProof(text) ?? fail('this is no proof of an entry of a journal, or it was cut')

@@ -9,7 +9,7 @@ const witness = z.strictObject(
     url: z
       .string()
       .refine(isPlainUrl, { error: 'a URL such as https://witness.example/w' })
-      .describe('Where its operator says to send checkpoints; `/add-checkpoint` is added.'),
+      .describe('The URL that the witness’s operator gives for checkpoints; `/add-checkpoint` is appended.'),
     key: z
       .string()
       .refine((text) => parseVerifierKey(text)?.kind === 'timed', {
@@ -26,12 +26,14 @@ export const section = z
       .number()
       .min(0)
       .default(0)
-      .describe('Entries are kept for so long, 0 for ever. Hashes and sums of dropped ones stay.'),
+      .describe(
+        'How long entries are kept; 0 keeps them forever. Hashes and summaries of pruned entries are always kept.',
+      ),
     witnesses: z
       .array(witness)
       .max(MAX_WITNESSES)
       .default([])
-      .describe('Witnesses beyond the mesh that are asked to sign the journal.'),
+      .describe('External witnesses that are asked to sign the journal.'),
   })
   .prefault({})
   .describe('The journal.')

@@ -148,7 +148,7 @@ class Search {
   requireWhole(): void {
     if (this.#left > 0) return
     throw new CodedError('E_JOURNAL_LONG', `${MOST_READ} entries were read, and none of them decides it`, {
-      hint: 'compare entries that lie nearer to each other in time',
+      hint: 'compare entries that are closer in time',
     })
   }
 

@@ -163,7 +163,7 @@ export class OutsideWitnesses {
       return
     }
     throw new CodedError('E_JOURNAL_UNSIGNED', 'it names another size each time that it is asked', {
-      hint: 'ask its operator: another node may go on with this journal',
+      hint: 'ask its operator: another node may be continuing this journal',
     })
   }
 

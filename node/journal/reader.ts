@@ -116,7 +116,7 @@ function requireSoon(passed: number, at: number, signal: AbortSignal | undefined
   signal?.throwIfAborted()
   if (passed <= MOST_READ) return
   throw new CodedError('E_JOURNAL_LONG', `${MOST_READ} entries were read, up to entry ${at}, and that is not all`, {
-    hint: 'ask for less at once, with --from TIME and --to TIME',
+    hint: 'request a shorter range with --from TIME and --to TIME',
   })
 }
 

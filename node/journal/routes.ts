@@ -16,13 +16,13 @@ import {
 /** Up to the last time that a date can be of. */
 const time = z.number().int().min(0).max(8.64e15)
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
-const whose = peer.exactOptional().describe('Node whose journal is meant, by name or peer id; this one unless told')
+const whose = peer.exactOptional().describe('Name or peer id of the journal’s node; this node by default')
 
 export const listJournal = defineRoute({
   method: 'GET',
   path: '/api/v1/journal',
   policy: 'read',
-  summary: 'What this node noted, oldest first; the newest entries unless a beginning is given.',
+  summary: 'Lists journal entries, oldest first; the latest entries unless a start is given.',
   params: z.strictObject({
     after: index.exactOptional().describe('Entries after this one'),
     from: time.exactOptional().describe('From this time on, Unix ms'),
@@ -33,7 +33,7 @@ export const listJournal = defineRoute({
       .describe('Only these'),
     limit: z.number().int().min(1).max(10_000).default(100).describe('Most entries'),
     peer: whose,
-    follow: z.boolean().default(false).describe('After these also those to come, until the caller hangs up'),
+    follow: z.boolean().default(false).describe('Keep streaming new entries until the client disconnects'),
   }),
   answers: { rows: journalRow },
 })
@@ -44,7 +44,7 @@ export const orderEntries = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/order',
   policy: 'read',
-  summary: 'Which of two entries, also of different journals, was there first.',
+  summary: 'Determines which of two entries came first, even across journals.',
   params: z.strictObject({
     first: place.describe('An entry as NODE#INDEX, or as INDEX in the journal of this node'),
     second: place.describe('The other one'),
@@ -56,7 +56,7 @@ export const journalStatus = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/head',
   policy: 'read',
-  summary: 'How far the journal has grown, signed by this node and by its witnesses.',
+  summary: 'Returns the head of the journal, signed by this node and its witnesses.',
   params: nothing,
   answers: { document: journalHead },
 })
@@ -65,7 +65,7 @@ export const renewJournal = defineRoute({
   method: 'POST',
   path: '/api/v1/journal/renew',
   policy: 'admin',
-  summary: 'Leaves the journal for good and begins another one, with another key.',
+  summary: 'Abandons the journal and starts a new one with a new key.',
   params: nothing,
   answers: { document: journalHead },
 })
@@ -74,7 +74,7 @@ export const showMemory = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/memory',
   policy: 'read',
-  summary: 'What a node was at a time.',
+  summary: 'Returns the state of a node at a past time.',
   params: z.strictObject({ time: time.describe('Unix ms'), peer: whose }),
   answers: { document: memoryDocument },
 })
@@ -83,10 +83,10 @@ export const journalHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/history',
   policy: 'read',
-  summary: 'Coherence over a range of any length, in so many stretches.',
+  summary: 'Returns coherence over a range of any length, divided into the requested number of intervals.',
   params: z.strictObject({
     from: time.describe('Unix ms'),
-    to: time.exactOptional().describe('Unix ms; now unless told'),
+    to: time.exactOptional().describe('Unix ms; now by default'),
     points: z.number().int().min(1).max(10_000).default(100).describe('Most stretches'),
     peer: whose,
   }),
@@ -102,7 +102,7 @@ export const proveEntry = defineRoute({
     index: index.describe('Of the entry'),
     size: index
       .exactOptional()
-      .describe('Of the head that it is proved by; one that witnesses have signed unless told'),
+      .describe('Size of the head to prove against; by default a head that witnesses have signed'),
   }),
   answers: { bytes: ['text/plain; charset=utf-8'] },
 })
@@ -111,7 +111,7 @@ export const fixedBy = defineRoute({
   method: 'GET',
   path: '/api/v1/journal/fixed',
   policy: 'read',
-  summary: 'The first epoch with a report of this node that names a head with the entry.',
+  summary: 'Returns the first epoch that anchors the entry through a report of this node.',
   params: z.strictObject({ index: index.describe('Of the entry') }),
   answers: { document: fixedDocument },
 })
@@ -120,7 +120,7 @@ export const listWitnessed = defineRoute({
   method: 'GET',
   path: '/api/v1/witness',
   policy: 'read',
-  summary: 'Journals that this witness follows; those that were rewritten first.',
+  summary: 'Lists the journals that this witness follows; rewritten journals come first.',
   params: nothing,
   answers: { rows: witnessRow },
 })
@@ -130,7 +130,7 @@ export const readTlog = defineRoute({
   method: 'GET',
   path: '/tlog/*',
   policy: 'read',
-  summary: 'Checkpoint, tiles and entries of a journal, as C2SP tlog-tiles has them.',
+  summary: 'Serves the checkpoint, tiles and entries of a journal in the C2SP tlog-tiles layout.',
   params: z.strictObject({ rest: z.string().max(256).describe('PEER/checkpoint, PEER/tile/…') }),
   answers: { bytes: ['application/octet-stream', 'text/plain; charset=utf-8'] },
 })

@@ -6,7 +6,7 @@ export const journalRow = z
     index: count.describe('Place in the journal, from 0'),
     time: isoTime,
     kind: z.enum(['phase', 'event', 'call', 'seen']),
-    type: z.string().describe('Of an event its name, of a call its path; else the kind again'),
+    type: z.string().describe('The name of an event or the path of a call; otherwise the same as the kind'),
     data: z.record(z.string(), z.unknown()).describe('What the entry says'),
   })
   .meta({ id: 'JournalRow' })
@@ -22,9 +22,9 @@ export const journalHead = z
     to: isoTime.nullable(),
     witnesses: z
       .array(z.object({ name: z.string(), size: count, time: isoTime }))
-      .describe('Who has checked it and signed that, how far, and when'),
+      .describe('The witnesses that have signed the journal, up to which entry, and when'),
     checkpoint: z.string().describe('The same, signed (C2SP tlog-checkpoint)'),
-    key: z.string().describe('What its signature is checked with (C2SP signed-note)'),
+    key: z.string().describe('The key that verifies its signature (C2SP signed-note)'),
   })
   .meta({ id: 'JournalHead' })
 export type JournalHead = z.output<typeof journalHead>
@@ -33,7 +33,7 @@ export type JournalHead = z.output<typeof journalHead>
 export const memoryDocument = z
   .object({
     index: count,
-    time: isoTime.describe('Of the entry that says so: the last one before the time asked for'),
+    time: isoTime.describe('Refers to the last entry before the requested time'),
     t: complex.nullable().describe('T of this node; null without a signal'),
     magnitudeSquared: z.number().nullable(),
     collapsed: z.boolean(),
@@ -50,7 +50,7 @@ export const historyRow = z
   .object({
     from: isoTime,
     to: isoTime,
-    count: count.describe('Values in this stretch'),
+    count: count.describe('Number of values in this interval'),
     t: complex.describe('Their mean'),
     mean: z.number().describe('Mean |T|²'),
     min: z.number().describe('Least |T|²'),
@@ -72,11 +72,14 @@ export const witnessRow = z
     name: z.string(),
     size: count.describe('Entries that were checked and are kept here'),
     root: z.string().describe('Root hash of their tree, base64'),
-    checked: isoTime.describe('When it was last found whole'),
+    checked: isoTime.describe('When the journal was last verified'),
     state: z
       .enum(['whole', 'left', 'rewritten'])
-      .describe('left: its node was put back from an older copy, and goes on with another journal'),
-    conflict: z.string().nullable().describe('A head that its node signed and that does not fit the one before'),
+      .describe('left: the node was restored from an older copy and continues with a new journal'),
+    conflict: z
+      .string()
+      .nullable()
+      .describe('A head that the node signed and that is inconsistent with the previous one'),
   })
   .meta({ id: 'WitnessRow' })
 export type WitnessRow = z.output<typeof witnessRow>
@@ -87,7 +90,7 @@ export const orderDocument = z
     second: z.string(),
     order: z
       .enum(['before', 'after', 'same', 'concurrent'])
-      .describe('How the first entry lies to the second; concurrent: neither is proved to have been there first'),
+      .describe('The order of the first entry relative to the second; concurrent: neither provably came first'),
     steps: z
       .array(
         z.object({
@@ -118,7 +121,7 @@ export const fixedDocument = z
   .object({
     index: count,
     size: count.nullable().describe('Of the head that has the entry and that a report in the epoch names'),
-    height: count.nullable().describe('Of the epoch; null where none does, or none that is kept here'),
+    height: count.nullable().describe('Height of the anchoring epoch; null if this node stores none'),
   })
   .meta({ id: 'FixedDocument' })
 export type FixedDocument = z.output<typeof fixedDocument>

@@ -58,7 +58,7 @@ function isoOf(time: number | undefined): string | null {
 function requireSigned({ origin, note }: Checkpoint, what: string, fail: Fail): void {
   const key = keyOfOrigin(origin, 'plain') ?? fail(`the log ${origin} is no journal of Kairos`)
   const word = wordOf(note, key)
-  if (word === undefined) fail(`${what} is signed by somebody else than the journal’s node`)
+  if (word === undefined) fail(`${what} is not signed by the journal’s node`)
   if (word === false) fail(`${what} was changed: its signature is not valid`)
 }
 

@@ -24,7 +24,7 @@ export function readable(text: string): string {
     return text
   } catch (cause) {
     throw new CodedError('E_INVALID_INPUT', 'no ticket can carry this cell, these rights or these addresses', {
-      hint: 'a cell is named with up to 32 of a–z, 0–9 and -',
+      hint: 'a cell name has up to 32 characters from a–z, 0–9 and -',
       cause,
     })
   }

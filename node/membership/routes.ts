@@ -35,7 +35,7 @@ export const inviteMember = defineRoute({
   method: 'POST',
   path: '/api/v1/invite',
   policy: 'admin',
-  summary: 'Signs a ticket that lets others into the mesh.',
+  summary: 'Creates a ticket that lets other nodes join the mesh.',
   params: inviteRequest,
   answers: { document: inviteDocument },
 })

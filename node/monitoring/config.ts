@@ -2,18 +2,20 @@ import { z } from 'zod'
 
 export const section = z
   .strictObject({
-    host: z.string().min(1).default('127.0.0.1').describe('Address that it listens on; 0.0.0.0 for all.'),
+    host: z
+      .string()
+      .min(1)
+      .default('127.0.0.1')
+      .describe('Address of the monitoring listener; 0.0.0.0 for all interfaces.'),
     port: z
       .number()
       .int()
       .min(1)
       .max(65_535)
       .exactOptional()
-      .describe(
-        'Port where anybody may read /metrics, /readyz and /healthz, without a token; by default there is none.',
-      ),
+      .describe('Port that serves /metrics, /readyz and /healthz without a token; disabled by default.'),
   })
   .prefault({})
-  .describe('Health and metrics for programs that watch the node.')
+  .describe('Health checks and metrics for monitoring systems.')
 
 export type MonitoringConfig = z.output<typeof section>

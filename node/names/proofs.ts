@@ -177,7 +177,7 @@ export function refuseUnknown(cell: string, name: string): never {
 }
 
 function unproven(cell: string, why: string): CodedError {
-  return new CodedError('E_NAME_UNPROVEN', `nobody proves now what the names of ${cell} stand for: ${why}`, {
+  return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the names of ${cell}: ${why}`, {
     hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected`,
   })
 }

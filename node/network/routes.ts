@@ -16,7 +16,7 @@ export const pingPeer = defineRoute({
   method: 'GET',
   path: '/api/v1/peers/ping',
   policy: 'read',
-  summary: 'Round trips to a peer.',
+  summary: 'Measures the round-trip time to a peer.',
   params: z.strictObject({
     peer,
     count: z.number().int().min(1).max(1000).default(4),

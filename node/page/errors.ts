@@ -1,6 +1,6 @@
 import { failed, refused, type ErrorTable } from '../host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
-  E_PAGE_MISSING: failed('The files of the page are not there: they are made by `npm install`.'),
-  E_FILE_TOO_LARGE: refused('A browser that is a node holds no file of this size in its memory.', 413),
+  E_PAGE_MISSING: failed('The page’s files are missing; `npm install` builds them.'),
+  E_FILE_TOO_LARGE: refused('The file is too large for a browser node to hold in memory.', 413),
 }

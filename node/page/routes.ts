@@ -2,14 +2,14 @@ import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
 import { isoTime, nothing, cidPath } from '../http/shapes.ts'
 
-const right = z.enum(['read', 'admin']).describe('To look, or also to change things')
+const right = z.enum(['read', 'admin']).describe('Whether the caller has read-only or full access')
 
 /** A program that asks here is told, as before, that there is nothing. */
 export const showPage = defineRoute({
   method: 'GET',
   path: '/',
   policy: 'none',
-  summary: 'The page, for who takes text/html.',
+  summary: 'Serves the web page to clients that accept text/html.',
   params: nothing,
   answers: { bytes: ['text/html; charset=utf-8'] },
 })
@@ -18,7 +18,7 @@ export const showPageFile = defineRoute({
   method: 'GET',
   path: '/page/*',
   policy: 'none',
-  summary: 'What the page is made of.',
+  summary: 'Serves the assets of the web page.',
   params: z.strictObject({ rest: z.string().max(128) }),
   answers: {
     bytes: [
@@ -35,7 +35,7 @@ export const makeCode = defineRoute({
   method: 'POST',
   path: '/api/v1/page/code',
   policy: 'admin',
-  summary: 'A code that signs one browser in, once.',
+  summary: 'Creates a one-time code that signs in a browser.',
   params: z.strictObject({
     right: right.default('admin'),
     expiresInSeconds: z.number().int().min(1).max(86_400).default(300),
@@ -49,7 +49,7 @@ export const showPreview = defineRoute({
   method: 'GET',
   path: '/api/v1/page/preview',
   policy: 'read',
-  summary: 'A file with the type that a browser needs to show it; takes the headers Range and If-Range.',
+  summary: 'Serves a file with the content type that a browser needs; supports Range and If-Range.',
   params: z.strictObject({ path: cidPath }),
   answers: { bytes: [BYTES_TYPE, 'text/plain; charset=utf-8', 'image/*', 'audio/*', 'video/*'] },
 })
@@ -61,7 +61,7 @@ export const signIn = defineRoute({
   method: 'POST',
   path: '/api/v1/page/session',
   policy: 'read',
-  summary: 'Gives the browser that sends a code, or a token, as its bearer a cookie that stands for it.',
+  summary: 'Exchanges a sign-in code or a token, sent as the bearer token, for a session cookie.',
   params: nothing,
   answers: { document: session },
 })

@@ -48,12 +48,12 @@ function copies({ agreed, short: { count, looked, first }, away }: CellPinHealth
   return bad(
     'pin copies',
     `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}`,
-    'start the members that are away, add one (kairos invite --role full), or ask for fewer copies: kairos pin add CID --rmin N',
+    'start the members that are offline, add one (kairos invite --role full), or ask for fewer copies: kairos pin add CID --rmin N',
   )
 }
 
 function repair({ isRepairing, isLeader, away }: CellPinHealth): Finding {
-  const where = isLeader ? 'here, where the cell is led' : 'here, should this node lead'
+  const where = isLeader ? '(this node leads the cell)' : '(applies when this node leads the cell)'
   if (isRepairing) return good('pin repair', `on ${where}`)
   const remedy = 'kairos config set pins.repair true, and start the node again'
   if (away.length === 0) return warning('pin repair', `off ${where}`, remedy)
@@ -62,19 +62,19 @@ function repair({ isRepairing, isLeader, away }: CellPinHealth): Finding {
 }
 
 function proofs({ unproven }: CellPinHealth): Finding {
-  if (unproven === 0) return good('pin proofs', 'no copy has failed its last proof')
+  if (unproven === 0) return good('pin proofs', 'no copy has failed its last audit')
   return bad(
     'pin proofs',
-    `${counted(unproven)} with a copy that could not prove itself`,
+    `${counted(unproven)} with a copy that failed its audit`,
     'kairos pin status --filter pin_error names the nodes; there: kairos repo verify --repair, and look at the disk',
   )
 }
 
 function space({ isSpaceKnown }: CellPinHealth): Finding {
-  if (isSpaceKnown) return good('pin space', 'the cell knows how much room is here')
+  if (isSpaceKnown) return good('pin space', 'the cell knows this node’s capacity')
   return warning(
     'pin space',
-    'the cell does not know yet how much room is here',
-    'this node tells within half a minute of its start while the cell has a leader; see kairos cell status',
+    'the cell does not know this node’s capacity yet',
+    'the node reports it within 30 seconds of starting, if the cell has a leader; see kairos cell status',
   )
 }

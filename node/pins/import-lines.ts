@@ -32,7 +32,7 @@ export async function* readPinLines(
       begun.text += text
       if (begun.text.length > MAX_LINE_BYTES)
         throw new CodedError('E_INVALID_INPUT', 'a document of so many lines is too long', {
-          hint: 'give one pin a line',
+          hint: 'give one pin per line',
         })
       if (!/^[\]}]/.test(text)) continue
       yield* pinsOf(begun.line, begun.text, leftOut)

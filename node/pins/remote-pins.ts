@@ -169,6 +169,6 @@ function short(page: PinPage): PinPage {
 
 export function noHost(cell: string): CodedError {
   return new CodedError('E_PEER_UNREACHABLE', `no full node of cell ${cell} is connected: a light node asks one`, {
-    hint: '`kairos peers` shows who is there; to keep it on this node alone: --local',
+    hint: '`kairos peers` shows which peers are connected; to pin on this node only, use --local',
   })
 }

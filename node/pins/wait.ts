@@ -65,7 +65,7 @@ function refuseFailed({ cid, copies }: PinStatusDocument, wanted = copies.length
   throw new CodedError(
     code === 'too_large' ? 'E_DAG_TOO_LARGE' : 'E_CONTENT_MALFORMED',
     `${cid} cannot be pinned: ${first.name}: ${message}`,
-    { hint: 'trying again changes nothing about it; `kairos pin rm` takes the pin back' },
+    { hint: 'retrying will not help; `kairos pin rm` removes the pin' },
   )
 }
 
@@ -77,7 +77,7 @@ function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length
   const stuck = copies.filter(({ status }) => status !== 'pinned')
   const why = stuck.map(({ name, status, reason }) => `${name} is ${status}${reason ? ` (${reason.message})` : ''}`)
   return new CodedError('E_TIMEOUT', `${cid}: ${pinned} of ${wanted} copies are pinned; ${why.join('; ')}`, {
-    hint: 'the pin is agreed on and goes on: `kairos pin status` tells how far it is',
+    hint: 'the pin is agreed and pinning continues: `kairos pin status` shows its progress',
   })
 }
 

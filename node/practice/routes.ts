@@ -4,15 +4,20 @@ import { defineRoute } from '../http/route.ts'
 const id = z
   .string()
   .regex(/^[\w-]{16,64}$/)
-  .describe('Of the session, random')
+  .describe('Random id of the session')
 
 export const person = z
   .strictObject({
     id,
-    name: z.string().trim().min(1).max(40).describe('As the person wants to be called'),
+    name: z.string().trim().min(1).max(40).describe('The name that the person chose'),
     glyph: z.string().min(1).max(200).describe('What is practised'),
-    coherence: z.number().min(0).max(1).nullable().describe('|T|² with the pacer; null where nothing is listened to'),
-    breaths: z.number().int().min(0).max(100_000).describe('That were heard; under 18 the coherence means nothing yet'),
+    coherence: z.number().min(0).max(1).nullable().describe('|T|² with the pacer; null if there is no input'),
+    breaths: z
+      .number()
+      .int()
+      .min(0)
+      .max(100_000)
+      .describe('Number of detected breaths; the coherence is not meaningful below 18'),
   })
   .meta({ id: 'PractisingPerson' })
 export type Person = z.output<typeof person>
@@ -22,7 +27,7 @@ export const showPractice = defineRoute({
   path: '/api/v1/practice/show',
   policy: 'admin',
   isUnnoted: true,
-  summary: 'Lets the mesh see a person who practises, for 15 seconds; nothing of it is kept.',
+  summary: 'Announces a practising person to the mesh for 15 seconds; nothing is stored.',
   params: person,
   answers: { document: z.object({ until: z.number().describe('Unix ms') }) },
 })
@@ -32,7 +37,7 @@ export const hidePractice = defineRoute({
   path: '/api/v1/practice/hide',
   policy: 'admin',
   isUnnoted: true,
-  summary: 'Shows a person no more.',
+  summary: 'Withdraws the announcement of a person.',
   params: z.strictObject({ id }),
   answers: { document: z.object({ hidden: z.boolean() }) },
 })

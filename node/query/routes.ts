@@ -7,7 +7,7 @@ const queryRow = z
   .object({
     peerId: z.string(),
     name: z.string(),
-    data: z.unknown().optional().describe('Of the topic; this or `error` is there'),
+    data: z.unknown().optional().describe('The topic’s document; either this or `error` is present'),
     error: errorDocument.exactOptional(),
   })
   .meta({ id: 'QueryRow' })
@@ -15,28 +15,28 @@ export type QueryRow = z.output<typeof queryRow>
 
 /** What goes with a topic. */
 const topicParams = {
-  history: z.number().int().min(1).max(100).exactOptional().describe('With coherence: points of the past'),
-  cid: z.string().min(1).max(256).exactOptional().describe('With pins: this one'),
+  history: z.number().int().min(1).max(100).exactOptional().describe('For coherence: the number of past points'),
+  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin'),
   after: z
     .string()
     .min(1)
     .max(256)
     .exactOptional()
-    .describe('With pins: `next` of the answer before; with names: the last one'),
+    .describe('For pins: `next` of the previous response; for names: the last name received'),
   from: z
     .number()
     .int()
     .min(1)
     .max(Number.MAX_SAFE_INTEGER)
     .exactOptional()
-    .describe('With epochs: the first height, upward from there; the newest epochs unless told'),
+    .describe('For epochs: the first height, in ascending order; the latest epochs by default'),
   limit: z
     .number()
     .int()
     .min(1)
     .max(1000)
     .exactOptional()
-    .describe('With pins, names and epochs: rows of each node; 100, or 1 epoch, unless told, and at most 100 epochs'),
+    .describe('For pins, names and epochs: rows per node; by default 100, or 1 for epochs; at most 100 epochs'),
 }
 const topicSchema = z.strictObject(topicParams)
 export type QueryParams = z.output<typeof topicSchema>
@@ -51,7 +51,7 @@ export const queryMesh = defineRoute({
   summary: 'Asks this node, one peer, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({
     what: z.enum(Object.keys(QUERIES)),
-    peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node unless told'),
+    peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node by default'),
     all: z.boolean().default(false).describe('The whole mesh'),
     ...topicParams,
   }),

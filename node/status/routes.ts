@@ -9,7 +9,7 @@ export const showAlive = defineRoute({
   method: 'GET',
   path: '/healthz',
   policy: 'none',
-  summary: 'Alive: the process answers.',
+  summary: 'Liveness check: succeeds if the process responds.',
   params: nothing,
   answers: { document: z.object({ alive: z.boolean() }) },
 })
@@ -18,7 +18,7 @@ export const showReady = defineRoute({
   method: 'GET',
   path: '/readyz',
   policy: 'read',
-  summary: 'Ready, or 503 with the reasons why not.',
+  summary: 'Readiness check: returns 503 with the reasons if the node is not ready.',
   params: nothing,
   answers: { document: readinessDocument },
 })
@@ -36,7 +36,7 @@ export const showId = defineRoute({
   method: 'GET',
   path: '/api/v1/id',
   policy: 'read',
-  summary: 'Who this node is.',
+  summary: 'Returns the identity of this node.',
   params: nothing,
   answers: { document: nodeDocument },
 })
@@ -53,7 +53,7 @@ export const showVersion = defineRoute({
 export const showStatus = defineRoute({
   ...STATUS,
   policy: 'read',
-  summary: 'The mesh as this node sees it.',
+  summary: 'Returns the status of this node and the mesh.',
   params: nothing,
   answers: { document: statusDocument },
 })
@@ -71,7 +71,7 @@ export const watchEvents = defineRoute({
   method: 'GET',
   path: '/api/v1/events',
   policy: 'read',
-  summary: 'Server-sent events; goes on behind the header Last-Event-ID or the parameter `cursor`.',
+  summary: 'Streams server-sent events, resuming after the Last-Event-ID header or the `cursor` parameter.',
   params: z.strictObject({ cursor: z.number().int().min(0).exactOptional() }),
   answers: { bytes: [EVENTS_TYPE] },
 })

@@ -11,9 +11,9 @@ export const section = z
       .array(z.union([key, z.strictObject({ origin: z.string().min(1).max(255), key })], { error }))
       .max(1024)
       .default([])
-      .describe('Logs of others that a witness or full node signs, each by the verifier key that its operator gives.'),
+      .describe('External logs that a witness or full node signs, each identified by its verifier key.'),
   })
   .prefault({})
-  .describe('A witness of logs beyond the mesh.')
+  .describe('Witnessing of logs outside the mesh.')
 
 export type WitnessConfig = z.output<typeof section>

@@ -2,9 +2,9 @@ import { denied, invalid, refused, type ErrorTable } from '../host/error-kinds.t
 
 /** Their statuses are those that C2SP tlog-witness gives them. */
 export const ERRORS: ErrorTable = {
-  E_WITNESS_REQUEST: invalid('The body is no request to sign a checkpoint of a log.'),
-  E_WITNESS_LOG: refused('The log is none of those in `witness.logs`.', 404),
-  E_WITNESS_SIGNATURE: denied('The checkpoint is not signed by a key that is known of its log.'),
+  E_WITNESS_REQUEST: invalid('The body is not a request to sign a log’s checkpoint.'),
+  E_WITNESS_LOG: refused('The log is not listed in `witness.logs`.', 404),
+  E_WITNESS_SIGNATURE: denied('The checkpoint is not signed by a known key of its log.'),
   E_WITNESS_REWRITTEN: refused('The log has signed another head of the same size before.', 422),
-  E_WITNESS_PROOF: refused('The proof does not show that the log has only grown.', 422),
+  E_WITNESS_PROOF: refused('The consistency proof does not show that the log is append-only.', 422),
 }

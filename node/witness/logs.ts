@@ -82,7 +82,7 @@ export class WitnessedLogs {
    */
   async add(request: string): Promise<{ signature: string } | { known: number }> {
     const parsed =
-      parseAddCheckpoint(request) ?? raise('E_WITNESS_REQUEST', 'the body is no request of C2SP tlog-witness')
+      parseAddCheckpoint(request) ?? raise('E_WITNESS_REQUEST', 'the body is not a C2SP tlog-witness request')
     const { old, checkpoint } = parsed
     const known = this.#check(parsed)
     if (old !== known.head.size) return { known: known.head.size }

@@ -7,7 +7,7 @@ export const listLogs = defineRoute({
   method: 'GET',
   path: '/api/v1/witness/logs',
   policy: 'read',
-  summary: 'Logs of others that this witness signs; those that were rewritten first.',
+  summary: 'Lists the external logs that this witness signs; rewritten logs come first.',
   params: nothing,
   answers: { rows: logRow },
 })
@@ -16,7 +16,7 @@ export const showWitnessKey = defineRoute({
   method: 'GET',
   path: '/api/v1/witness/key',
   policy: 'read',
-  summary: 'What others check the signatures of this witness with.',
+  summary: 'Returns the key that verifies this witness’s signatures.',
   params: nothing,
   answers: { document: witnessKey },
 })
@@ -29,7 +29,7 @@ export const addCheckpoint = defineRoute({
   method: 'POST',
   path: '/witness/add-checkpoint',
   policy: 'none',
-  summary: 'Signs how far a log has grown (C2SP tlog-witness).',
+  summary: 'Cosigns a checkpoint of a log (C2SP tlog-witness).',
   params: nothing,
   accepts: ['text/plain'],
   answers: { bytes: ['text/plain; charset=utf-8'] },

@@ -86,7 +86,7 @@ function checks(logs: WitnessedLogs): Finding[] {
       bad(
         'witness of logs',
         `${rewritten.join(', ')}: the log has signed two heads that cannot both be true`,
-        'tell who relies on it, and take it out of witness.logs; kairos witness ls --json has both heads',
+        'tell those who rely on it, and remove it from witness.logs; kairos witness ls --json shows both heads',
       ),
     ]
   const signed = all.filter(({ checked }) => checked !== null).length

@@ -63,12 +63,8 @@ export const recoverChain = defineRoute({
   summary:
     'Stops this cell’s validators and signs a recovery of the halted chain together with the remaining operators.',
   params: z.strictObject({
-    without: z.array(cell).max(64).default([]).describe('The cells of the operators that are gone for good'),
-    accept: z
-      .array(peer)
-      .max(16)
-      .default([])
-      .describe('Nodes that may speak for a cell which was recovered or restored'),
+    without: z.array(cell).max(64).default([]).describe('The cells of the operators that are permanently gone'),
+    accept: z.array(peer).max(16).default([]).describe('Nodes that may represent a recovered or restored cell'),
   }),
   answers: { document: recoveryDocument },
 })

@@ -116,7 +116,7 @@ export class CsvCells implements Cells {
     throw new CodedError('E_INPUT_SYNTAX', `${fields.length} fields, but ${width} columns: ${excerpt(row)}`, {
       hint: isComma
         ? 'decimal commas need quotes, or semicolons between the columns'
-        : 'mend the line, or set on_bad_sample to invalid to go on without it',
+        : 'correct the line, or set on_bad_sample to invalid to skip it',
     })
   }
 }

@@ -97,7 +97,7 @@ export class NumberReader {
     if (told === undefined && this.decimal === undefined && text.includes(',') && UNCLEAR.test(text)) {
       const [point, none] = [text.replace(',', '.'), text.replace(',', '')]
       throw new CodedError('E_INPUT_NUMBER', `${name} ${excerpt(text)} can be ${point} or ${none}`, {
-        hint: 'write the numbers with a decimal point, or without marks between thousands',
+        hint: 'write the numbers with a decimal point, or without thousands separators',
       })
     }
     const decimal = this.decimal ?? told ?? '.'

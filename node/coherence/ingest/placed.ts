@@ -5,7 +5,7 @@ import { MAX_LINE_CHARS } from './lines.ts'
 export function placedAt(line: number, error: unknown): unknown {
   if (!(error instanceof CodedError)) return error
   return new CodedError(error.code, `line ${line}: ${error.message}`, {
-    hint: error.hint ?? 'mend the line, or set on_bad_sample to invalid to go on without it',
+    hint: error.hint ?? 'correct the line, or set on_bad_sample to invalid to skip it',
     cause: error,
   })
 }

@@ -325,7 +325,7 @@ export class TableReader {
       if (this.#told.has(value)) continue
       this.#told.add(value)
       this.#sink.warn(
-        `${value} is far from all other values; if it stands for no value, give it to --missing (signal.missing)`,
+        `${value} is far from all other values; if it marks a missing value, give it to --missing (signal.missing)`,
       )
     }
   }

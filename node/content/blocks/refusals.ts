@@ -22,7 +22,9 @@ export function damaged(cid: CID): CodedError {
 }
 
 function notFound(code: string, message: string): CodedError {
-  const error = new CodedError(code, message, { hint: 'it is fetched from a peer that holds it; else add it again' })
+  const error = new CodedError(code, message, {
+    hint: 'the block is fetched from a peer that has it; if no peer does, add it again',
+  })
   // What bitswap takes for "do not have"; any other error leaves the whole batch of a peer unsent.
   error.name = 'NotFoundError'
   return error

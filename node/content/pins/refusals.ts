@@ -6,5 +6,5 @@ export function stopping(): CodedError {
 }
 
 export function unknown(cid: CID): CodedError {
-  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: 'see what is with `kairos pin ls`' })
+  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists the pins' })
 }

@@ -194,6 +194,6 @@ function firstOf<T>(values: Iterable<T>): T | undefined {
 
 function tooDeep(maxDepth: number): CodedError {
   return new CodedError('E_DAG_TOO_LARGE', `the content is more than ${maxDepth} links deep`, {
-    hint: 'pin its parts, each by itself',
+    hint: 'pin its parts separately',
   })
 }

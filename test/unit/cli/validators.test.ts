@@ -12,7 +12,7 @@ describe('validators in text', () => {
       /^Alpha +alpha +3 +alpha-1 \(this\) +yes +100.0 % +yes +12D3KooW\w+ +epoch 1230, T_cell 0.6000/m,
     )
     expect(text).to.match(/^Alpha +alpha +3 +alpha-2 +no +- +yes/m)
-    expect(text).to.match(/^who: +1 validator of 1 operator; none of them may lie$/m)
+    expect(text).to.match(/^who: +1 validator of 1 operator; none of them may be Byzantine$/m)
     expect(text).to.match(/^next: +1 validator from epoch 1236 on$/m)
     expect(text).to.match(/^pace: +an epoch every 1.0s, every 10s while nothing changes$/m)
     const fast = { ...VALIDATORS.policy, epochMs: 5 }

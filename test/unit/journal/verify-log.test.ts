@@ -107,7 +107,7 @@ describe('a whole journal', () => {
 
   it('shows another signer, and time that goes back', async () => {
     const foreign = await filesOf(HONEST, await generateKeyPair('Ed25519'))
-    expect(await verified(foreign).catch(messageOf)).to.match(/signed by somebody else/)
+    expect(await verified(foreign).catch(messageOf)).to.match(/not signed by the journal’s node/)
     const back = await filesOf([...HONEST, ...HONEST.slice(0, 5)])
     expect(await verified(back, honest).catch(messageOf)).to.match(/time goes back at entry 700/)
   })

@@ -122,7 +122,7 @@ describe('doctor on pins', () => {
       {},
       { agreed: 50_000, short: { looked: 20_000, count: 7, first }, away: ['bob'] },
       /^7 of the first 20000 pins cannot have min copies \(away: bob\); films wants 3 and has 1$/,
-      /start the members that are away/,
+      /start the members that are offline/,
     ],
     [
       'repair off at the leader',
