@@ -72,9 +72,9 @@ function registerValidate(config: Command, io: Io): void {
       const [{ loadConfig }, { resolvePaths }] = await load()
       const { checkConfig } = await import('../coherence/check-config.ts')
       const path = file ?? resolvePaths({ path: io.flags.path, env: io.env }).config
-      const { readFile } = await import('node:fs/promises')
-      // A file that was named must be there; the node's own may be missing.
-      if (file !== undefined) await readFile(file)
+      const { readFile, stat } = await import('node:fs/promises')
+      // A file that was named must be there; the node's own may be missing. A pipe can be read only once.
+      if (file !== undefined && !(await stat(file)).isFIFO()) await readFile(file)
       checkConfig((await loadConfig({ path, env: io.env })).config)
       await io.document({ file: path, valid: true }, () => `${path}: valid`)
     })

@@ -1,11 +1,12 @@
 import type { Command } from 'commander'
-import { open } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { recoveryText } from '../../consensus/light/recovery.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from './routes.ts'
 import type { EpochRow } from './schemas.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { epochsText, epochText } from './text.ts'
+import { readInput } from '../cli/input.ts'
 import { STDOUT, writeOutput } from '../cli/output.ts'
 import { usualCid } from '../../protocols/shared/content-path.ts'
 import { widthOf, type Io } from '../cli/io.ts'
@@ -107,10 +108,13 @@ function registerVerify(epoch: Command, io: Io): void {
     .description('verify the signatures of an exported epoch; no node is needed')
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
-    const verified = verifyEpochFile(await readBounded(file, 'give a file that `kairos epoch export` wrote'), {
-      ...(await trustOf(io, flags)),
-      now: Date.now(),
-    })
+    const verified = verifyEpochFile(
+      await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal),
+      {
+        ...(await trustOf(io, flags)),
+        now: Date.now(),
+      },
+    )
     await io.document(verified, (width) => verifiedText(verified, width))
   })
   examples(
@@ -132,7 +136,8 @@ export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
   const { parseCheckpoint, parseCid } = await import('../../consensus/light/index.ts')
   const { meshIdOf, parseGenesis } = await import('../../protocols/admission/index.ts')
   if (genesis !== undefined) {
-    const text = async () => textOf(await readBounded(genesis, 'name the genesis of the mesh, or give its id'), genesis)
+    const text = async () =>
+      textOf(await readBounded(genesis, 'name the genesis of the mesh, or give its id', io.signal), genesis)
     const mesh = parseCid(usualCid(genesis)) ?? parseCid(meshIdOf(parseGenesis(await text())))
     return { mesh, checkpoint: checkpoint === undefined ? undefined : parseCheckpoint(usualPoint(checkpoint)) }
   }
@@ -151,20 +156,23 @@ function usualPoint(checkpoint: string): string {
   return cid === undefined ? checkpoint : `${height}:${usualCid(cid)}`
 }
 
-/** One byte more than a file may have is enough to refuse it. */
-export async function readBounded(file: string, hint: string): Promise<Uint8Array> {
+/** Reads a file or a pipe. It stops one byte past the limit, which is enough to refuse the input. */
+export async function readBounded(
+  file: string,
+  hint: string,
+  signal = new AbortController().signal,
+): Promise<Uint8Array> {
   const { MAX_EXPORT_BYTES } = await import('../../consensus/light/index.ts')
-  const handle = await open(file)
-  try {
-    if (!(await handle.stat()).isFile()) {
-      throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
-    }
-    const bytes = new Uint8Array(Math.min((await handle.stat()).size, MAX_EXPORT_BYTES + 1))
-    const { bytesRead } = await handle.read(bytes, 0, bytes.length, 0)
-    return bytes.subarray(0, bytesRead)
-  } finally {
-    await handle.close()
+  const found = await stat(file)
+  if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is no file`, { hint })
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const chunk of readInput(file, signal)) {
+    chunks.push(chunk)
+    size += chunk.byteLength
+    if (size > MAX_EXPORT_BYTES) break
   }
+  return new Uint8Array(Buffer.concat(chunks, Math.min(size, MAX_EXPORT_BYTES + 1)))
 }
 
 /** What was trusted, over which epochs, and what the epoch says. */

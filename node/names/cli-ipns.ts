@@ -25,7 +25,7 @@ export function registerIpns(name: Command, io: Io): void {
     examples: ['kairos name publish site'],
     meant: async ({ name, key }) => ({
       name: ownName(name),
-      ...(key !== undefined && { key: await base64Of(key, KEY_FILE) }),
+      ...(key !== undefined && { key: await base64Of(key, KEY_FILE, io.signal) }),
     }),
     text: ({ ipns, cid, holders }) => {
       const lonely = 'no other node has taken the record yet: it is offered again every 30 s'
@@ -50,7 +50,7 @@ export function registerIpns(name: Command, io: Io): void {
     meant: async ({ record, ...given }) => ({
       ...given,
       name: plainName(given.name),
-      ...(record !== undefined && { record: await base64Of(record, RECORD_FILE) }),
+      ...(record !== undefined && { record: await base64Of(record, RECORD_FILE, io.signal) }),
     }),
     text: ({ name, cid, was, follows }) =>
       `${name} is ${cid}, and follows ${follows.ipns}${was === null || was === cid ? '' : `\nbefore it was ${was}`}`,
@@ -101,9 +101,9 @@ const RECORD_FILE = {
 }
 const KEY_FILE = { what: 'ed25519 key', maxBytes: 128, from: '`kairos name key` or `ipfs key export`' }
 
-async function base64Of(file: string, { what, maxBytes, from }: Kind): Promise<string> {
+async function base64Of(file: string, { what, maxBytes, from }: Kind, signal: AbortSignal): Promise<string> {
   const hint = `name what ${from} wrote`
-  const bytes = await readBounded(file, hint)
+  const bytes = await readBounded(file, hint, signal)
   if (bytes.length <= maxBytes) return Buffer.from(bytes).toString('base64')
   throw new CodedError('E_INVALID_INPUT', `${file} is no ${what}: it is longer than ${maxBytes} bytes`, { hint })
 }

@@ -26,7 +26,7 @@ export function registerProofs(name: Command, io: Io): void {
     .command('verify <file>')
     .description('verify such a proof and print the name’s value; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
-    const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote')
+    const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote', io.signal)
     const document = await verified(bytes, await trustOf(io, flags))
     await io.document(document, (width) =>
       list(
