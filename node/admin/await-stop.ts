@@ -32,6 +32,6 @@ async function isRunning({ flags, env }: Io, client: Client): Promise<boolean> {
 
 function tooLate(): CodedError {
   return new CodedError('E_TIMEOUT', `the node has not stopped within ${LONGEST_STOP_S} s`, {
-    hint: 'see its log; a second signal to its process ends it at once',
+    hint: 'check its log; a second signal to its process stops it immediately',
   })
 }

@@ -128,9 +128,13 @@ function isPeerId(text: string): boolean {
 }
 
 function itself(): CodedError {
-  return new CodedError('E_INVALID_INPUT', 'a node does not remove itself: its key would be shut out for good', {
-    hint: 'to hand over and go: `kairos leave`',
-  })
+  return new CodedError(
+    'E_INVALID_INPUT',
+    'a node cannot remove itself, because that would permanently revoke its key',
+    {
+      hint: 'to hand over and leave the cell, run `kairos leave`',
+    },
+  )
 }
 
 /** For nodes whose role takes no part in a cell: which nodes to ask. */

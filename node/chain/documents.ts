@@ -271,6 +271,6 @@ export function missingQuorum(state: MeshState, naming: Naming): CodedError | un
   const names = absent.map(({ key }) => naming.named(key).name).join(', ')
   const are = absent.length === 1 ? 'is' : 'are'
   return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
-    hint: `start them, or see with kairos peers why not: more than two thirds of the power must be there; ${wayOut(state, naming)}`,
+    hint: `start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${wayOut(state, naming)}`,
   })
 }

@@ -49,7 +49,7 @@ export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array
   try {
     return strictKeyFrom(named ?? text)
   } catch (cause) {
-    throw new CodedError('E_PEER_ID_INVALID', `${text} is no peer id, and no name that is known here`, {
+    throw new CodedError('E_PEER_ID_INVALID', `${text} is neither a peer id nor a known name`, {
       hint: 'kairos peers lists the nodes that are known; one that is not says its own with kairos id',
       cause,
     })
@@ -61,10 +61,12 @@ async function find(mesh: MeshService, text: string): Promise<string> {
   const ids = (await mesh.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
   const [id] = ids
   if (ids.length > 1)
-    throw new CodedError('E_INVALID_INPUT', `${ids.length} motions begin with ${text}`, { hint: 'give more of the id' })
+    throw new CodedError('E_INVALID_INPUT', `${ids.length} motions begin with ${text}`, {
+      hint: 'give a longer prefix of the id',
+    })
   if (id === undefined)
     throw new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${text}`, {
-      hint: '`kairos validators motions` lists them; one that was carried or has lapsed takes no votes',
+      hint: '`kairos validators motions` lists them; a motion that has passed or expired accepts no votes',
     })
   return id
 }

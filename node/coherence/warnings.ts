@@ -13,7 +13,7 @@ export function warningsOf({ config, membership, mesh }: EarlyContext, coherence
   const shared = membership.genesis.omega
   const { state, error, badSamples } = coherence.signal
   if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && mesh.summary().operators > 1) {
-    warnings.push(`this node listens at ω = ${own} rad/s and the mesh at ${shared}: their directions do not compare`)
+    warnings.push(`this node uses ω = ${own} rad/s and the mesh uses ${shared}, so their phases cannot be compared`)
   }
   if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')
   if (state === 'running' && !coherence.isLive) warnings.push('the signal is silent: this node reports no coherence')

@@ -18,7 +18,7 @@ const addresses = z.array(z.string().refine(isAddress, { error: 'a multiaddr suc
 
 export const node = z
   .strictObject({
-    role: z.enum(ROLES).default('full').describe('What this node runs; its certificate must give the role.'),
+    role: z.enum(ROLES).default('full').describe('The role of this node; its certificate must grant the role.'),
     cell: cellSchema.default('home').describe('The cell (one operator’s nodes) that this node belongs to.'),
   })
   .prefault({})
@@ -28,8 +28,10 @@ export const network = z
   .strictObject({
     listen: addresses
       .default(['/ip4/127.0.0.1/tcp/18789', '/ip4/127.0.0.1/tcp/0/ws'])
-      .describe('Addresses to listen on, those that end in /ws for browsers; empty: dial only.'),
-    announce: addresses.default([]).describe('Addresses told to others in place of those listened on.'),
+      .describe(
+        'Addresses to listen on. Browsers need one that ends in /ws. If the list is empty, the node only dials out.',
+      ),
+    announce: addresses.default([]).describe('Addresses announced to peers instead of the listen addresses.'),
     bootstrap: addresses.default([]).describe('Members to dial at start.'),
     mdns: flag(false, 'Look for members on the local network.'),
     upnp: flag(false, 'Ask the home router by UPnP to forward a port to this node.'),
@@ -38,18 +40,23 @@ export const network = z
         enabled: z
           .boolean()
           .exactOptional()
-          .describe('False: relay for nobody, and reserve no place at a relay. On by default.'),
-        max_reservations: count(128, 1, 10_000, 'Members that may hold a reservation at once, when serving.'),
-        max_duration_s: count(3600, 1, 86_400, 'Longest relayed connection, seconds.'),
-        max_data_bytes: count(1_073_741_824, 1024, Number.MAX_SAFE_INTEGER, 'Most bytes over one relayed connection.'),
+          .describe('If false, the node neither acts as a relay nor makes relay reservations. On by default.'),
+        max_reservations: count(128, 1, 10_000, 'Maximum number of reservations when this node acts as a relay.'),
+        max_duration_s: count(3600, 1, 86_400, 'Maximum duration of a relayed connection, in seconds.'),
+        max_data_bytes: count(
+          1_073_741_824,
+          1024,
+          Number.MAX_SAFE_INTEGER,
+          'Maximum number of bytes over one relayed connection.',
+        ),
       })
       .prefault({})
       .describe('Circuit relay, for members only.'),
     allow_ranges: z
       .array(z.string().refine(isRange, { error: 'an address range such as 10.0.0.0/8' }))
       .default([])
-      .describe('The operator’s own address ranges: looser limits per address. Loopback always is.'),
-    max_connections: count(1000, 1, 2000, 'Connections at once, both directions.'),
+      .describe('The operator’s own address ranges, which get looser per-address limits. Loopback is always included.'),
+    max_connections: count(1000, 1, 2000, 'Maximum number of connections, inbound and outbound together.'),
   })
   .prefault({})
   .describe('Peer-to-peer network.')
@@ -57,12 +64,12 @@ export const network = z
 export const api = z
   .strictObject({
     host: z.string().min(1).default('127.0.0.1').describe('Address that the HTTP API listens on.'),
-    port: count(3333, 0, 65_535, 'Port of the HTTP API; 0 takes a free one.'),
+    port: count(3333, 0, 65_535, 'Port of the HTTP API; 0 picks a free port.'),
     insecure_listen: flag(false, 'Allow an address other than loopback without TLS.'),
     allow_hosts: z
       .array(z.string().min(1))
       .default([])
-      .describe('Names, besides the address itself, that Host and Origin may carry.'),
+      .describe('Additional host names that are allowed in the Host and Origin headers.'),
     cors_origins: z
       .array(z.string().regex(/^(\*|https?:\/\/[a-z0-9.:[\]-]+)$/, 'give an origin such as https://app.example, or *'))
       .default([])
@@ -81,7 +88,7 @@ export const api = z
 export const phase = z
   .strictObject({
     rate_s: z.number().min(0.2).max(60).default(1).describe('Seconds between two phase reports.'),
-    stale_periods: count(3, 1, 100, 'A report older than this many periods is out.'),
+    stale_periods: count(3, 1, 100, 'A report expires after this many periods.'),
   })
   .prefault({})
   .describe('Phase reports.')
@@ -94,20 +101,22 @@ export const mesh = z
       .min(0)
       .max(Number.MAX_SAFE_INTEGER)
       .exactOptional()
-      .describe('Newest epochs that are kept, 0 for all; by default 100000, on a light node 64. A witness keeps all.'),
+      .describe(
+        'Number of recent epochs to keep, or 0 for all. The default is 100000, or 64 on a light node. A witness keeps all.',
+      ),
     checkpoint: z
       .string()
       .refine(isCheckpoint, { error: 'HEIGHT:CID of an epoch, such as 1200:bafyrei…' })
       .exactOptional()
       .describe(
-        'An epoch that somebody trusted has told, one of every 256th: a fresh node begins there, not at the genesis.',
+        'A trusted epoch whose height is a multiple of 256. A new node starts there instead of at the genesis.',
       ),
     propose_timeout_s: z
       .number()
       .min(0.1)
       .max(60)
       .default(1)
-      .describe('How long validators wait for a proposal, seconds; each round that fails adds half of it.'),
+      .describe('Timeout for a proposal, in seconds. Each failed round adds half of this value.'),
   })
   .prefault({})
   .describe('The chain: epochs that the validators of the mesh agree on.')
@@ -115,13 +124,15 @@ export const mesh = z
 export const content = z
   .strictObject({
     path: z.string().min(1).exactOptional().describe('Directory of the blocks; by default `blocks` in storage.path.'),
-    quota_bytes: count(10_737_418_240, 0, Number.MAX_SAFE_INTEGER, 'Most bytes of blocks kept.'),
+    quota_bytes: count(10_737_418_240, 0, Number.MAX_SAFE_INTEGER, 'Maximum size of the block store, in bytes.'),
     epoch_share: z
       .number()
       .min(0)
       .max(1)
       .default(0.1)
-      .describe('Share of the quota for the epochs that a full node pins by itself; no limit with mesh.keep_epochs 0.'),
+      .describe(
+        'Share of the quota for the epochs that a full node pins automatically; unlimited if mesh.keep_epochs is 0.',
+      ),
     max_block_bytes: count(MAX_BLOCK_BYTES, 1024, MAX_BLOCK_BYTES, 'Largest block accepted.'),
   })
   .prefault({})
@@ -129,11 +140,11 @@ export const content = z
 
 export const pins = z
   .strictObject({
-    repair: flag(true, 'While this node leads its cell: replace copies that are lost.'),
+    repair: flag(true, 'Whether this node replaces lost copies while it leads its cell.'),
     rebalance: flag(true, 'Also move pins from the fullest members to those that hold far fewer.'),
-    repair_grace_s: count(600, 1, 604_800, 'A member that was away for so long, seconds, has lost its copies.'),
-    repair_moves_per_minute: count(600, 1, 1_000_000, 'Most copies moved in a minute.'),
-    audit_period_s: count(43_200, 1, 31_536_000, 'Each copy proves itself about once in so many seconds.'),
+    repair_grace_s: count(600, 1, 604_800, 'Seconds that a member can be offline before its copies count as lost.'),
+    repair_moves_per_minute: count(600, 1, 1_000_000, 'Maximum number of copies moved per minute.'),
+    audit_period_s: count(43_200, 1, 31_536_000, 'Approximate interval between audits of each copy, in seconds.'),
   })
   .prefault({})
   .describe('The agreed pinset.')

@@ -63,7 +63,7 @@ class Glyphs {
   async add(draft: GlyphDraft, signal: AbortSignal): Promise<GlyphDocument> {
     if (draft.signature !== undefined && !isSigned(draft))
       throw new CodedError('E_GLYPH_SIGNATURE', `${draft.name} was changed after its author had signed it`, {
-        hint: 'as a new version of it: `kairos glyph update`; as one of your own: remove its author and signature',
+        hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
     return this.#keep(glyph, (cid) => this.#pin(cid, glyph, {}, signal))

@@ -8,7 +8,7 @@ type Json = Record<string, unknown>
 const ERROR_SCHEMA = z
   .object({
     error: z.object({
-      code: z.string().describe('Programs branch on it'),
+      code: z.string().describe('A stable code for programs to check'),
       message: z.string(),
       hint: z.string().optional().describe('What to do'),
     }),

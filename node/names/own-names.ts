@@ -140,12 +140,12 @@ export class OwnNames {
     const now = this.get(name)
     if (now === undefined)
       return new CodedError('E_NAME_CHANGED', `nothing is called ${name} now; nothing was changed`, {
-        hint: 'to have it as a new name: --was none',
+        hint: 'to create it as a new name, use --was none',
       })
     const [[cid, by, time]] = now
     const set = `set by ${this.#nameOf(by)} at ${timeOf(time)}`
     return new CodedError('E_NAME_CHANGED', `${name} is ${cid}, ${set}; nothing was changed`, {
-      hint: `look at it; to put yours in its place: --was ${cid}`,
+      hint: `check the current value; to overwrite it, use --was ${cid}`,
     })
   }
 

@@ -29,11 +29,11 @@ export const listNames = defineRoute({
   method: 'GET',
   path: '/api/v1/names',
   policy: 'read',
-  summary: 'One page of the names of the cell, in their order.',
+  summary: 'Lists one page of the cell’s names, in sorted order.',
   params: z.strictObject({
-    start: z.string().max(64).exactOptional().describe('Those that begin with this'),
+    start: z.string().max(64).exactOptional().describe('Only names with this prefix'),
     limit: z.number().int().min(1).max(1000).default(100).describe('How many, up to 1000'),
-    after: z.string().min(1).max(64).exactOptional().describe('Go on behind this name'),
+    after: z.string().min(1).max(64).exactOptional().describe('Continue after this name'),
     stale,
   }),
   answers: { document: nameListDocument },
@@ -43,7 +43,7 @@ export const getName = defineRoute({
   method: 'GET',
   path: '/api/v1/names/get',
   policy: 'read',
-  summary: 'What a name stands for.',
+  summary: 'Returns the current value of a name.',
   params: z.strictObject({ name: askedName, stale }),
   answers: { document: nameDocument },
 })
@@ -52,7 +52,7 @@ export const showNameHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/names/history',
   policy: 'read',
-  summary: 'What a name has stood for, the newest first.',
+  summary: 'Lists the past values of a name, newest first.',
   params: z.strictObject({ name: askedName, stale }),
   answers: { document: nameHistoryDocument },
 })
@@ -61,11 +61,11 @@ export const setName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/set',
   policy: 'admin',
-  summary: 'Has a name stand for some content. Of two that change it at once the second is refused.',
+  summary: 'Points a name at content. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
-    cid: cidPath.describe('What it is to stand for: CID, CID/path or another @NAME'),
-    was: was.describe('Only where it stands for this CID now, or `none` where it is new'),
+    cid: cidPath.describe('The new value: CID, CID/path or another @NAME'),
+    was: was.describe('Change the name only if it has this CID now; `none` requires that the name is new'),
   }),
   answers: { document: nameSetDocument },
 })
@@ -75,7 +75,7 @@ export const removeName = defineRoute({
   path: '/api/v1/names/rm',
   policy: 'admin',
   summary: 'Removes a name; the content stays.',
-  params: z.strictObject({ name: givenName, was: was.describe('Only where it stands for this CID now') }),
+  params: z.strictObject({ name: givenName, was: was.describe('Remove the name only if it has this CID now') }),
   answers: { document: nameDocument },
 })
 
@@ -92,7 +92,8 @@ export const followName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/follow',
   policy: 'admin',
-  summary: 'Pins what a name stands for, now and after each change: the version before is kept until the next is held.',
+  summary:
+    'Pins the value of a name, now and after each change. The previous version stays until the new one is pinned.',
   params: z.strictObject({
     name: askedName,
     pin: z
@@ -107,7 +108,7 @@ export const unfollowName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/unfollow',
   policy: 'admin',
-  summary: 'Ends that, and unpins what was pinned for it.',
+  summary: 'Stops following a name and unpins what was pinned for it.',
   params: z.strictObject({ name: askedName }),
   answers: { document: unfollowDocument },
 })
@@ -116,7 +117,7 @@ export const proveName = defineRoute({
   method: 'GET',
   path: '/api/v1/names/prove',
   policy: 'read',
-  summary: 'What a name of any cell stands for, as a file that proves it to a stranger.',
+  summary: 'Exports a proof of a name’s value, in any cell, that a third party can verify.',
   params: z.strictObject({ name: askedName }),
   answers: { bytes: [BYTES_TYPE] },
 })
@@ -132,7 +133,7 @@ export const publishName = defineRoute({
       .base64()
       .max(256)
       .exactOptional()
-      .describe('An ed25519 key, as `ipfs key export` writes it: its address stays'),
+      .describe('An ed25519 key from `ipfs key export`, to keep its IPNS address'),
   }),
   answers: { document: publishedDocument },
 })
@@ -141,7 +142,7 @@ export const unpublishName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/unpublish',
   policy: 'admin',
-  summary: 'Ends that: the last record expires within two days.',
+  summary: 'Stops publishing a name. Its last record expires within two days.',
   params: z.strictObject({ name: givenName }),
   answers: { document: unpublishedDocument },
 })
@@ -150,7 +151,7 @@ export const readNameKey = defineRoute({
   method: 'GET',
   path: '/api/v1/names/key',
   policy: 'admin',
-  summary: 'The secret key of a published name, as `ipfs key import` takes it.',
+  summary: 'Exports the private key of a published name, for `ipfs key import`.',
   params: z.strictObject({ name: givenName, stale }),
   answers: { bytes: [BYTES_TYPE] },
 })
@@ -159,10 +160,10 @@ export const importName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/follow-ipns',
   policy: 'admin',
-  summary: 'Has a name of the cell follow an IPNS name of somebody else.',
+  summary: 'Makes a name of the cell follow someone else’s IPNS name.',
   params: z.strictObject({
     ipns: z.string().min(1).max(256).describe('/ipns/…'),
-    name: givenName.describe('What it is called in the cell'),
+    name: givenName.describe('The name in the cell'),
     record: z.base64().max(MAX_RECORD_CHARS).exactOptional().describe('A record that the mesh does not have yet'),
   }),
   answers: { document: importedDocument },
@@ -172,7 +173,7 @@ export const readNameRecord = defineRoute({
   method: 'GET',
   path: '/api/v1/names/record',
   policy: 'read',
-  summary: 'The newest record of an IPNS name, as every IPFS node takes it.',
+  summary: 'Returns the latest record of an IPNS name in the standard IPFS format.',
   params: z.strictObject({ name: z.string().min(1).max(256).describe('NAME that is published, or /ipns/…') }),
   answers: { bytes: [BYTES_TYPE] },
 })
@@ -181,7 +182,7 @@ export const exportNames = defineRoute({
   method: 'GET',
   path: '/api/v1/names/export',
   policy: 'read',
-  summary: 'Every name with its versions, as `import` takes them.',
+  summary: 'Exports every name with its versions, in the format that `import` accepts.',
   params: z.strictObject({ stale }),
   answers: { rows: nameExportRow },
 })
@@ -190,7 +191,7 @@ export const importNames = defineRoute({
   method: 'POST',
   path: '/api/v1/names/import',
   policy: 'admin',
-  summary: 'Sets names as an export has them; one that is there already gets the CID as its next version.',
+  summary: 'Imports exported names. An existing name gets the CID as its next version.',
   params: z.strictObject({ rows: z.array(nameExportRow).max(IMPORT_BATCH) }),
   answers: { document: nameImportDocument },
 })

@@ -16,7 +16,7 @@ export const askedName = z.string().min(1).max(256).describe('NAME, CELL/NAME of
 
 const version = z.object({
   cid: z.string(),
-  by: z.string().describe('Peer id of the node that it was asked of'),
+  by: z.string().describe('Peer id of the node that received the request'),
   time: isoTime,
 })
 
@@ -39,7 +39,7 @@ export type NameDocument = z.output<typeof nameDocument>
 export const nameListDocument = z
   .object({
     entries: z.array(nameRow),
-    next: z.string().nullable().describe('To give as `after`; null at the end'),
+    next: z.string().nullable().describe('Pass this as `after` to get the next page; null on the last page'),
     names,
     stale: staleMark,
   })
@@ -57,7 +57,7 @@ export const publishedDocument = z
     ipns: z.string().describe('/ipns/…, for everybody who knows IPNS'),
     cid: z.string(),
     sequence: z.string(),
-    expires: isoTime.describe('Of this record; it is renewed long before'),
+    expires: isoTime.describe('Applies to this record, which is renewed well before it expires'),
     holders: count.describe('Other nodes that have taken the record'),
   })
   .meta({ id: 'PublishedDocument' })
@@ -78,13 +78,13 @@ export const followRow = z
   .object({
     name: z.string().describe('NAME, or CELL/NAME of another cell'),
     held: z.string().describe('CID that is kept'),
-    next: z.string().nullable().describe('The newer one that is being pinned; `held` goes when it is held'),
+    next: z.string().nullable().describe('The newer version that is being pinned; it replaces `held` when complete'),
   })
   .meta({ id: 'FollowRow' })
 
 export const unfollowDocument = followRow
   .extend({
-    isPinned: z.boolean().describe('Still: somebody had pinned it by itself, or another name needs it'),
+    isPinned: z.boolean().describe('The content stays pinned, because it was pinned directly or another name needs it'),
     remaining: z.array(pinClaim).exactOptional().describe('The claims that keep it pinned'),
   })
   .meta({ id: 'UnfollowDocument' })

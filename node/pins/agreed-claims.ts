@@ -108,5 +108,5 @@ export async function expireClaims(proposer: Proposer, now: number): Promise<num
 }
 
 export function notPinned(cid: string): CodedError {
-  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned`, { hint: '`kairos pin ls` lists what is' })
+  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned`, { hint: '`kairos pin ls` lists the pins' })
 }

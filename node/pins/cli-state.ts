@@ -15,7 +15,7 @@ import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {
-  const state = program.command('state').description('the agreed pinset and names as a file: JSON lines')
+  const state = program.command('state').description('export or import the pinset and names as JSON lines')
   examples(state, 'kairos state export -o pins.jsonl')
   registerExport(state, io)
   registerImport(state, io)
@@ -23,8 +23,8 @@ export const register: Register = (program, io) => {
 
 function registerExport(state: Command, io: Io): void {
   const command = staleFlag(state.command('export'), io)
-    .description('every pin, oldest first, then every name, one per line')
-    .option('-o, --output <file>', 'where; stdout unless told')
+    .description('export every pin, oldest first, and then every name, one per line')
+    .option('-o, --output <file>', 'the output file; stdout by default')
     .action(async ({ output = STDOUT }: { output?: string }) => {
       const client = createClient(io)
       const lines = { pins: client.rows(exportPins), names: exportedNames(client) }
@@ -62,12 +62,12 @@ function registerImport(state: Command, io: Io): void {
   const command = state
     .command('import <file>')
     .description(
-      'pin what a list names, ours or one of IPFS Cluster or Kubo, and set its names; - reads stdin; exit code 4 when a line was refused',
+      'import pins and names from an export of Kairos, IPFS Cluster or Kubo; - reads stdin; exit code 4 if a line is refused',
     )
   replicationFlags(command)
     .option(
       '--allocations <peers>',
-      'in place of all that the lines name, between commas; "" for new ones',
+      'replace the allocations in the file with these (comma-separated); "" allocates afresh',
       listArgument,
     )
     .action((file: string, flags: ImportFlags) => importFile(io, file, flags))

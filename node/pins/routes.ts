@@ -24,19 +24,19 @@ import {
 // It has a file of its own so that `kairos add` does not build the other routes.
 export { addContent } from './add-route.ts'
 
-const local = z.boolean().default(false).describe('At this node alone')
+const local = z.boolean().default(false).describe('Only on this node')
 
 /** Where a page begins, how long it is, and in which order. */
 const page = {
   limit: z.number().int().min(1).max(1000).default(100),
-  after: z.string().min(1).max(1024).exactOptional().describe('`next` of the page before'),
+  after: z.string().min(1).max(1024).exactOptional().describe('`next` of the previous page'),
   order: z.enum(['cid', 'name', 'created']).exactOptional(),
 }
 export const pinPage = z.strictObject(page)
 export type PinPage = z.output<typeof pinPage>
 
 export const pinFilter = {
-  name: pinName.exactOptional().describe('Names that begin with this'),
+  name: pinName.exactOptional().describe('Only pins whose name has this prefix'),
   metadata: metadata.exactOptional().describe('All of these'),
   mode: mode.exactOptional(),
   allocatedTo: peer.exactOptional().describe('Peer id or name of a holder'),
@@ -48,7 +48,7 @@ const filterSchema = z.strictObject({
   local: z
     .boolean()
     .exactOptional()
-    .describe('What this node keeps itself: of a light node its own pins, of a full node those that it is to hold'),
+    .describe('List what this node stores itself: a light node’s own pins, or a full node’s allocations'),
 })
 export type PinFilter = z.output<typeof filterSchema>
 
@@ -101,7 +101,7 @@ export const showPinStatus = defineRoute({
   method: 'GET',
   path: '/api/v1/pins/status',
   policy: 'read',
-  summary: 'What is observed of one pin at every node that is to hold it.',
+  summary: 'Returns the status of one pin on every node that it is allocated to.',
   params: z.strictObject({ path, local, stale }),
   answers: { document: pinStatusDocument },
 })
@@ -110,10 +110,10 @@ export const listPinStatuses = defineRoute({
   method: 'GET',
   path: '/api/v1/pins/statuses',
   policy: 'read',
-  summary: 'What is observed of one page of pins.',
+  summary: 'Returns the status of one page of pins.',
   params: z.strictObject({
     ...pinFilter,
-    statuses: z.array(pinStatus).exactOptional().describe('With a copy in one of these'),
+    statuses: z.array(pinStatus).exactOptional().describe('Only pins with a copy in one of these states'),
     local,
     ...page,
     stale,
@@ -125,7 +125,7 @@ export const recoverPins = defineRoute({
   method: 'POST',
   path: '/api/v1/pins/recover',
   policy: 'admin',
-  summary: 'Tries again at once what failed, of one pin or of all.',
+  summary: 'Retries one failed pin, or all of them, immediately.',
   params: z.strictObject({ path: path.exactOptional(), local: z.boolean().default(false) }),
   answers: { document: z.object({ recovered: z.number().int().describe('Copies') }) },
 })
@@ -161,7 +161,7 @@ export const importPins = defineRoute({
   method: 'POST',
   path: '/api/v1/state/import',
   policy: 'admin',
-  summary: 'Pins what the lines of an export name. A line that is none is a row of its own, and the rest goes on.',
+  summary: 'Imports the pins of an export. An invalid line is reported in its own row, and the import continues.',
   params: pinRewrite,
   accepts: [NDJSON_TYPE],
   answers: { rows: pinImportRow },

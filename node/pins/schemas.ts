@@ -13,7 +13,7 @@ const copies = z
 export const mode = z.enum(['recursive', 'direct'])
 export type PinMode = z.output<typeof mode>
 const priority = z.number().int().min(0).max(9).describe('Higher is fetched first')
-export const allocations = z.array(peer).max(64).describe('To hold it, before all others')
+export const allocations = z.array(peer).max(64).describe('Preferred holders')
 export const metadata = z
   .record(lineOfText(64).min(1), lineOfText(1024))
   .refine((given) => Object.keys(given).length <= 16, 'at most 16 keys')
@@ -23,7 +23,7 @@ const expiresInSeconds = z
     error: 'give a whole number of seconds, or never',
   })
   .describe('From now, at most 100 years; `never` lifts an expiry')
-const waitCopies = z.number().int().min(1).max(64).describe('All allocations unless told')
+const waitCopies = z.number().int().min(1).max(64).describe('All allocations by default')
 const waitTimeoutMs = z.number().int().min(1).max(2_147_483_647)
 
 export const replication = { replicationMin: copies.exactOptional(), replicationMax: copies.exactOptional() }
@@ -54,7 +54,7 @@ export const pinOptions = {
 /** Of a light node alone: nobody else's pins are concerned. */
 export const ownPinOptions = {
   ...pinOptions,
-  local: z.boolean().exactOptional().describe('Of a light node: on that node alone, and not in its cell'),
+  local: z.boolean().exactOptional().describe('On a light node, pin on that node only instead of in its cell'),
 }
 const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
@@ -104,7 +104,7 @@ export type PinWait = z.output<typeof pinWait>
 
 /** How what is added is pinned, in the query of `add`. */
 export const addPinParams = {
-  pin: z.boolean().default(false).describe('Pin it; the others below count only with this'),
+  pin: z.boolean().default(false).describe('Pin the content; the following parameters apply only if this is set'),
   pinName: pinName.exactOptional(),
   ...replication,
   allocations: allocations.exactOptional(),
@@ -127,7 +127,7 @@ export const pinDocument = z
     expires: isoTime.nullable(),
     metadata: z.record(z.string(), z.string()),
     origins: z.array(z.string()),
-    owner: z.string().describe('Peer id of the node that it was asked of'),
+    owner: z.string().describe('Peer id of the node that received the request'),
     priority: z.number(),
     created: isoTime,
     names,
@@ -145,7 +145,7 @@ export const pinRemovalDocument = pinDocument
 /** The pin as it was before. */
 export type PinRemovalDocument = z.output<typeof pinRemovalDocument>
 
-const next = z.string().nullable().describe('To give as `after`; null at the end')
+const next = z.string().nullable().describe('Pass this as `after` to get the next page; null on the last page')
 export const pinListDocument = z
   .object({ pins: z.array(pinDocument), next, stale: staleMark })
   .meta({ id: 'PinListDocument' })
@@ -153,9 +153,9 @@ export type PinListDocument = z.output<typeof pinListDocument>
 
 export const pinSummary = z
   .object({
-    agreed: count.nullable().describe('By its cell; null on a node that is in none'),
-    pinned: count.describe('Held whole on this node'),
-    underWay: count.describe('That this node is to hold, or to hold no more, and goes on with'),
+    agreed: count.nullable().describe('Pins agreed by the cell; null on a node without a cell'),
+    pinned: count.describe('Pins stored completely on this node'),
+    underWay: count.describe('Pins that this node is still pinning or unpinning'),
     failed: count,
     repair: z
       .boolean()
@@ -217,11 +217,11 @@ const pinCopy = z
     peerId: z.string(),
     name: z.string(),
     status: pinStatus,
-    reason: pinReason.nullable().describe('Why it is in no final state, for people'),
+    reason: pinReason.nullable().describe('A human-readable reason why the copy is not in a final state'),
     attempts: count,
     since: isoTime,
     progress: pinProgress.nullable(),
-    proven: isoTime.nullable().describe('When it last answered a challenge rightly; null when it never did'),
+    proven: isoTime.nullable().describe('When the copy last passed an audit; null if it never has'),
   })
   .meta({ id: 'PinCopy' })
 export type PinCopy = z.output<typeof pinCopy>
@@ -257,7 +257,7 @@ const repairPlan = z.object({
   moves: z.array(repairMove),
   short: z
     .array(z.object({ cid: z.string(), name: z.string(), wants: count, has: count }))
-    .describe('Pins that have fewer copies than their min and nobody to give them to'),
+    .describe('Pins that are below their minimum number of copies and have no member to take more'),
   more: count.describe('Moves beyond those shown'),
 })
 export type RepairPlanDocument = z.output<typeof repairPlan>
@@ -314,7 +314,9 @@ export type PinImportRow = z.output<typeof pinImportRow>
 export const pinRewrite = z
   .strictObject({
     ...replication,
-    allocations: allocations.exactOptional().describe('In place of all that the lines name; empty: allocated anew'),
+    allocations: allocations
+      .exactOptional()
+      .describe('Replaces the allocations in the lines; if empty, pins are allocated afresh'),
   })
   .refine(...replicationOrder)
 export type PinRewrite = z.output<typeof pinRewrite>

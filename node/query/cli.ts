@@ -18,7 +18,7 @@ const FLAGS = { peer: { value: 'id' }, from: { value: 'height' }, after: { value
 export const register: Register = (program, io) => {
   const command = program
     .command('query')
-    .description('ask members over the mesh; one that does not answer is a row with its error')
+    .description('query members of the mesh; a member that does not answer is listed with its error')
   longFlag(command, io)
   const paramsOf = routeFlags(command, queryMesh, { arguments: ['what', 'cid'], flags: FLAGS })
   command.action(async (...given: unknown[]) => {

@@ -15,9 +15,9 @@ import { watch } from '../cli/watch.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('status')
-    .description('the mesh as this node sees it; exit code 5 when it is not ready')
-    .option('--watch', 'again and again, until Ctrl-C')
-    .option('--every <duration>', 'with --watch: how often', limitArgument, 1)
+    .description('show the status of this node and the mesh; exit code 5 if the node is not ready')
+    .option('--watch', 'refresh until Ctrl-C')
+    .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (flags: { watch?: true; every: number }) => {
       const client = createClient(io)
       await watch(io, flags, async () => {
@@ -41,7 +41,7 @@ function describe(status: StatusDocument, width: number | undefined): string {
       ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
       ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
       ['chain', chainText(status.chain)],
-      ['operators', `${operators.total}, of which ${operators.toleratedFaults} may lie`],
+      ['operators', `${operators.total}, of which ${operators.toleratedFaults} may be Byzantine`],
       ['coherence', coherence === null ? 'none: no signal, or not in this role' : coherenceText(coherence)],
       ['mesh coherence', globalText(status.global)],
       ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),

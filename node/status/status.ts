@@ -66,7 +66,9 @@ function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: Coherence
 function warningsOf({ refusals }: Parts, operators: number): string[] {
   const warnings = refusals.ofThisNode().map(refused)
   if (operators < OPERATORS_FOR_ONE_FAULT) {
-    warnings.push(`a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no liar; four tolerate one`)
+    warnings.push(
+      `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
+    )
   }
   return warnings
 }

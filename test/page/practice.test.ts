@@ -94,7 +94,7 @@ describe('the page: practice', function () {
     await sees('Breathe in')
     await breathe(7)
     await sees('Breathe out')
-    await sees(/It means something after 18 breaths/)
+    await sees(/The value is meaningful after 18 breaths/)
     await breathe(200)
     await sees(/Chance that noise alone/)
     assert.isAbove(Number(await page.locator('.coherence .value').innerText()), 0.95)

@@ -18,7 +18,7 @@ async function codesInSources(): Promise<Map<string, string>> {
     for (const name of names.filter((name) => name.endsWith('.ts')).map((name) => join(folder, name))) {
       const text = await readFile(join(ROOT, name), 'utf8')
       if (text.includes(': ErrorTable = ')) continue
-      for (const [, quoted, key] of text.matchAll(/['"`](E_[A-Z0-9_]+)['"`]|^\s+(E_[A-Z0-9_]+):/gm))
+      for (const [, quoted, key] of text.matchAll(/['"`](E_[A-Z0-9_]*[A-Z0-9])['"`]|^\s+(E_[A-Z0-9_]+):/gm))
         found.set(quoted ?? key ?? '', name)
     }
   }

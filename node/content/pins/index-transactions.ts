@@ -195,6 +195,6 @@ async function changeTotals(tx: Transaction, change: (totals: HeldStat) => void)
 
 function tooManyLinks(maxLinks: number): CodedError {
   return new CodedError('E_DAG_TOO_LARGE', `the content has more than ${maxLinks} links`, {
-    hint: 'pin its parts, each by itself',
+    hint: 'pin its parts separately',
   })
 }

@@ -20,7 +20,7 @@ export function checkIpns(tree: Tree, untaken: readonly string[], now: number): 
     bad(
       'ipns',
       `${name} follows /ipns/${address}, of which no valid record was found since ${timeOf(seen)}`,
-      `ask whoever publishes it, or end it: \`kairos name set ${name} @${name}\``,
+      `ask its publisher, or stop following it: \`kairos name set ${name} @${name}\``,
     ),
   )
   if (untaken.length > 0)
@@ -28,7 +28,7 @@ export function checkIpns(tree: Tree, untaken: readonly string[], now: number): 
       warning(
         'ipns',
         `no other node has the record of ${untaken.join(', ')}`,
-        'see with kairos peers who is connected',
+        'check which peers are connected with kairos peers',
       ),
     )
   return findings.length > 0 ? findings : [good('ipns', `${published} names published, ${followed.length} followed`)]

@@ -121,7 +121,7 @@ export class IpnsPublisher {
     for (const [other, published] of publications.entries(this.#cell.tree))
       if (other !== name && published.address === address)
         throw new CodedError('E_INVALID_INPUT', `${other} is published as /ipns/${address} already`, {
-          hint: `first end that: \`kairos name unpublish ${other}\``,
+          hint: `unpublish that name first: \`kairos name unpublish ${other}\``,
         })
   }
 }

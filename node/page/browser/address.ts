@@ -1,5 +1,5 @@
 /** The path of the page, such as `/`, or `/kairos/` behind a proxy. Rooms are told apart by the fragment alone. */
-const BASE = new URL('.', location.href).pathname
+const BASE = 'location' in globalThis ? new URL('.', location.href).pathname : '/'
 
 /** @param path - as the node knows it, from `/` on @returns the path that this browser must ask for */
 export function addressOf(path: string): string {

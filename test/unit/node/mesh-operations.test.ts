@@ -55,7 +55,7 @@ describe('the chain as the faces see it', () => {
     mesh.rows = [MOTION_ROW, { ...MOTION_ROW, id: MOTION.replace('7f3a', '7f3b') }]
     expect((await refusal(operationsOf(mesh).vote('aa', true))).code).to.equal('E_MOTION_UNKNOWN')
     const two = await refusal(operationsOf(mesh).vote('7f3', true))
-    expect([two.code, two.hint]).to.deep.equal(['E_INVALID_INPUT', 'give more of the id'])
+    expect([two.code, two.hint]).to.deep.equal(['E_INVALID_INPUT', 'give a longer prefix of the id'])
     expect(mesh.calls).to.deep.equal([])
   })
 
