@@ -63,11 +63,15 @@ async function agreedState({ cellState }: NodeContext, { stale }: Options): Prom
   })
 }
 
-function headerOf({ membership, mesh }: NodeContext, tree: Tree, { stale, content }: Options): Omit<Header, 'index'> {
+function headerOf(
+  { clock, membership, mesh }: NodeContext,
+  tree: Tree,
+  { stale, content }: Options,
+): Omit<Header, 'index'> {
   const { cell, name, peerId } = membership.self
   return {
     format: FORMAT,
-    created: new Date().toISOString(),
+    created: new Date(clock.now()).toISOString(),
     release: version().version,
     meshId: membership.meshId,
     cell,

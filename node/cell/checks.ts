@@ -1,3 +1,4 @@
+import { machineTime } from '../host/wall-clock.ts'
 import { checkLinks, checkTolerance, type LinkMap } from './links/index.ts'
 import { cellReasons, namesOf } from './operations.ts'
 import type { CellMemberRow } from './schemas.ts'
@@ -17,7 +18,11 @@ const MOST_REFUSED = 20
 const MOST_SLOW_FLUSHES = 20
 
 /** Known bad states of the cell; nothing where this node has none. @param links - what the voters say of their links */
-export async function checkCell(parts: Pick<Parts, 'cell' | 'membership'>, links?: LinkMap): Promise<Finding[]> {
+export async function checkCell(
+  parts: Pick<Parts, 'cell' | 'membership'>,
+  links?: LinkMap,
+  now = machineTime(),
+): Promise<Finding[]> {
   const { cell } = parts
   if (cell === undefined) return []
   // A cell whose store is damaged has none to show; the first finding says so.
@@ -26,7 +31,7 @@ export async function checkCell(parts: Pick<Parts, 'cell' | 'membership'>, links
   const { voters } = cell.status
   const ofLinks = links === undefined || voters.length < 2 ? [] : [checkLinks(voters, links, nameOf)]
   const ofVoters = (links && checkTolerance(voters, links)) ?? tolerance(cell, members)
-  const ofMembers = [ofVoters, ...ofLinks, learners(members), silent(members)]
+  const ofMembers = [ofVoters, ...ofLinks, learners(members, now), silent(members)]
   const ofDisk = [lag(cell), log(cell), flushes(cell), stores(cell)]
   return [leadership(parts, cell, nameOf), ...ofMembers, ...ofDisk, engine(cell), messages(cell)]
 }
@@ -62,9 +67,9 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
   return warning('cell voters', '2 voters: when either fails the cell stops', next)
 }
 
-function learners(members: CellMemberRow[]): Finding {
+function learners(members: CellMemberRow[], now: number): Finding {
   const late = members.filter(({ status, since }) => {
-    return status === 'joining' && Date.now() - Date.parse(since) > LONGEST_CATCH_UP_MS
+    return status === 'joining' && now - Date.parse(since) > LONGEST_CATCH_UP_MS
   })
   if (late.length === 0) return good('cell learners', 'none waits for its vote')
   const who = late.map(({ name, behind }) => `${name}${behind === null ? '' : ` (${behind} entries behind)`}`)

@@ -11,6 +11,7 @@ import {
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { ERRORS } from '../host/errors.ts'
 import { clock } from '../host/monotonic-clock.ts'
+import { machineTime } from '../host/wall-clock.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never
 /** Bytes of whatever buffer. */
@@ -91,7 +92,7 @@ export class Commands {
         v,
         id,
         session: { client, opened, sequence },
-        time: (this.#conditions?.now ?? Date.now)(),
+        time: (this.#conditions?.now ?? machineTime)(),
       }
       const started = performance.now()
       const { result } = await this.#answer(id, this.#table.codec.encode(command), deadline - started)

@@ -37,6 +37,9 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.takeSnapshot, () => cell.snapshot()),
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
     ],
-    checks: async () => [...(await checkCell(node, await links?.survey())), ...checkGeneration(node)],
+    checks: async () => [
+      ...(await checkCell(node, await links?.survey(), node.clock.system())),
+      ...checkGeneration(node),
+    ],
   }
 }

@@ -29,4 +29,6 @@ export interface CellServiceInit {
   onSuperseded: (error: unknown) => void
   /** The disk failed or the state diverged: the node stops. */
   onFatal: (error: unknown) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }

@@ -1,6 +1,7 @@
 import type { MeshState } from '../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { isFirstOfGenesis, isFirstOfRecord, isFounder, mayBeForgotten } from './founding.ts'
 import type { CellServiceInit } from './init.ts'
 import { joinCell, type JoinInit } from './join.ts'
@@ -9,7 +10,7 @@ import type { DurableLog } from './log.ts'
 /** Others dial a node that they lost every 30 s: by then a member of the cell would have answered. */
 const UNTIL_DIALLED_MS = 45_000
 
-export interface RaftIdentityInit extends Pick<CellServiceInit, 'membership' | 'store'> {
+export interface RaftIdentityInit extends Pick<CellServiceInit, 'membership' | 'store' | 'system'> {
   log: DurableLog
   asking: Omit<JoinInit, 'incarnation' | 'signal'>
 }
@@ -31,7 +32,7 @@ export class RaftIdentity {
   async known(): Promise<number | undefined> {
     const { membership, log } = this.#init
     const isFirst = isFirstOfGenesis(membership) || log.raftId === FOUNDER_RAFT_ID
-    if (isFirst && (await mayBeForgotten(this.#init, log, Date.now()))) {
+    if (isFirst && (await mayBeForgotten(this.#init, log, (this.#init.system ?? machineTime)()))) {
       setTimeout(() => this.#first.abort(), UNTIL_DIALLED_MS).unref()
       this.#mayBegin = true
       return undefined

@@ -7,6 +7,7 @@ import { FOUNDER_RAFT_ID, revocations } from '../../consensus/cell-state/index.t
 import type { RaftTransport } from '../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { loadRaft } from '../../wasm/raft/load.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { joinCell } from './join.ts'
 import { createMemberDialer } from './member-dialer.ts'
 import { RaftIdentity, type RaftIdentityInit } from './raft-id.ts'
@@ -124,6 +125,7 @@ export class NodeCell implements CellService {
       release: (peerId) => this.#release(peerId),
     })
     this.#transport = createTransport({
+      system: this.#init.system ?? machineTime,
       libp2p: this.#init.libp2p,
       log: this.#init.log,
       judge: this.#init.judge,
@@ -156,7 +158,7 @@ export class NodeCell implements CellService {
     if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
     const member = standing(this.#machine.tree).find((one) => one.peerId === peerId)
     if (member === undefined) return
-    this.#clocks.heard(member.id, time - Date.now(), performance.now())
+    this.#clocks.heard(member.id, time - (this.#init.system ?? machineTime)(), performance.now())
     this.#checkClock()
   }
 

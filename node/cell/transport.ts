@@ -12,6 +12,7 @@ import {
 import { openStream } from '../../protocols/shared/open-stream.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
 import { isCommitNotice, isForwarded, isUrgent } from '../../wasm/raft/messages.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import { linksOf } from './block-store.ts'
 import { aheadBy } from './clocks.ts'
@@ -32,6 +33,8 @@ export interface TransportInit {
   clockAhead: (raftId: number, aheadMs: number) => void
   /** Lets a node into the cell. @returns its raft id and those of all */
   admit: (peer: PeerId, incarnation: Uint8Array) => Promise<{ raftId: number; members: Addressee[] }>
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }
 
 export interface Addressee {
@@ -66,7 +69,7 @@ export function createTransport(init: TransportInit): RaftTransport {
       // Ids that were learned and forgotten since are no loss.
       if (askedAt.size > MAX_MEMBERS) askedAt.clear()
       if (isForwarded(message.bytes)) {
-        const aheadMs = aheadBy(message.bytes, Date.now())
+        const aheadMs = aheadBy(message.bytes, (init.system ?? machineTime)())
         if (aheadMs > 0) return init.clockAhead(message.from, aheadMs)
         askedAt.set(message.from, performance.now())
       }

@@ -1,3 +1,4 @@
+import { machineTime } from '../host/wall-clock.ts'
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../host/findings.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
@@ -14,7 +15,7 @@ const MOST_REFUSED = 10
 const FIRST_REFUSED = 100
 
 /** Known bad states of the chain. */
-export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now = Date.now()): Promise<Finding[]> {
+export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now = machineTime()): Promise<Finding[]> {
   const { mesh, membership } = parts
   const chain = mesh.summary()
   const who = await mesh.validators().catch(() => undefined)

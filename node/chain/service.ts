@@ -5,6 +5,7 @@ import type { BftTransport } from '../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../protocols/phase/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { SyncHandler } from '../../protocols/sync/index.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
@@ -212,7 +213,7 @@ export class NodeMesh implements MeshService {
       height: this.state.height,
       validators: this.#isValidator ? this.state.validators.length : 1,
       knowsPeers,
-      genesisAgeMs: Date.now() - membership.genesis.created,
+      genesisAgeMs: (this.#init.system ?? machineTime)() - membership.genesis.created,
     })
     if (patienceMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, patienceMs, signal)
     if (signal.aborted) return

@@ -111,4 +111,6 @@ export interface MeshServiceInit {
   log: NodeLog
   /** Disk, engine or state failed: the node stops. */
   onFatal: (error: unknown) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }

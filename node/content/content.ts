@@ -6,6 +6,7 @@ import type { CID } from 'multiformats/cid'
 import type { Push } from '../../protocols/blocks/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { memberId } from '../../protocols/shared/peer-id.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type {
   AddEntry,
   AddHooks,
@@ -79,6 +80,7 @@ class ContentService implements Content {
     })
     this.local = createLocalPins({
       sublevel: init.pinIndex,
+      now: init.now ?? machineTime,
       store: this.#store,
       onSettled: (root, isPinned) => {
         this.#blocks?.settled(root)

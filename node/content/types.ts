@@ -31,6 +31,8 @@ export interface ContentInit {
   resolveName?: NameResolver
   /** Peers that the DHT names as holders; libp2p's content routing when absent. */
   findProviders?: (cid: CID, signal: AbortSignal | undefined) => AsyncIterable<PeerId>
+  /** The machine's time, Unix milliseconds. */
+  now?: () => number
 }
 
 export interface ContentLimits {

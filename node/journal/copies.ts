@@ -13,6 +13,7 @@ import { askJournal, MAX_ENTRIES } from '../../protocols/journal/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { Database } from '../storage/database.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Said } from './entries.ts'
@@ -56,6 +57,8 @@ export interface CopiesInit {
   log: Log
   /** between two looks at all journals */
   lookMs?: number
+  /** The machine's time, Unix milliseconds. */
+  now?: () => number
 }
 
 /** A journal of somebody else, as far as this node has checked it. */
@@ -164,8 +167,9 @@ export class JournalCopies {
 
   async #prune(): Promise<void> {
     const keptFrom = this.#init.keptFrom()
-    if (keptFrom <= 0 || Date.now() < this.#prunedAt + PRUNE_MS) return
-    this.#prunedAt = Date.now()
+    const now = (this.#init.now ?? machineTime)()
+    if (keptFrom <= 0 || now < this.#prunedAt + PRUNE_MS) return
+    this.#prunedAt = now
     for (const { store } of this.#followed.values()) await store.prune(keptFrom)
   }
 
@@ -246,7 +250,7 @@ export class JournalCopies {
     const { isWitness, say } = this.#init
     const { size, root } = head
     followed.checkpoint = formatNote(head.note)
-    followed.checkedAt = Date.now()
+    followed.checkedAt = (this.#init.now ?? machineTime)()
     followed.name = this.#nameOf(followed)
     await this.#keep(head.origin, followed)
     if (isWitness) await this.#cosign(peer, followed, head)

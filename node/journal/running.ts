@@ -235,6 +235,7 @@ export class RunningJournal {
     const isFollowed = (peer: PeerId): boolean =>
       copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
     this.#copies = new JournalCopies({
+      now: this.#node.clock.system,
       libp2p: network.libp2p,
       meshId: membership.meshId,
       origin: originOf(membership.meshId, membership.self.peerId),

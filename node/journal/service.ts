@@ -50,7 +50,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.journalStatus, () => running.head()),
       serve(route.renewJournal, () => running.renew()),
       serve(route.showMemory, async ({ params: { time, peer } }) => memoryAt(await held.entriesOf(peer), time)),
-      serve(route.journalHistory, async ({ params: { to = Date.now(), peer, ...range } }) =>
+      serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range } }) =>
         history(await held.entriesOf(peer), { ...range, to }),
       ),
       serve(route.proveEntry, ({ params: { index, size } }) =>

@@ -1,6 +1,7 @@
 import type { Connection, Stream } from '@libp2p/interface'
 import { GUEST_PROTOCOL, refuse, type AdmissionHost } from '../../protocols/admission/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { encrypterOf } from '../network/encrypter.ts'
 import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import { GUEST_RATES, GuestRelay, MAX_GUESTS } from './guest-relay.ts'
@@ -19,9 +20,9 @@ export class Guests {
   }
 
   async start(): Promise<void> {
-    const { membership, network, config } = this.#node
+    const { membership, network, config, clock } = this.#node
     if (config.network.relay.enabled !== false) {
-      const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: Date.now })
+      const relay = new GuestRelay({ libp2p: network.libp2p, membership, now: clock.system })
       membership.host.forward = (request, signal) => relay.forward(request, signal)
     }
     if (membership.self.role !== 'full') return
@@ -38,7 +39,7 @@ export class Guests {
   /** Runs one admission exchange on the stream and closes it. No other protocol is ever spoken there. */
   async #receive(stream: Stream, { remotePeer: relay }: Connection): Promise<void> {
     const { membership, network, config, privateKey, log } = this.#node
-    if (!this.#rates.take(relay.toString(), GUEST_RATES.cell, Date.now())) return stream.abort(refuse('E_PASS_BUSY'))
+    if (!this.#rates.take(relay.toString(), GUEST_RATES.cell, machineTime())) return stream.abort(refuse('E_PASS_BUSY'))
     try {
       const create = await encrypterOf(config.security.transport, ticketsOnly(membership.host))
       const upgrader = { getStreamMuxers: () => new Map() }

@@ -40,6 +40,7 @@ import {
 } from '../../protocols/admission/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { shellWord } from '../cli/text.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
@@ -110,7 +111,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#key = init.privateKey
     this.#chain = init.chain
     this.#name = init.name
-    this.#now = init.now ?? Date.now
+    this.#now = init.now ?? machineTime
     this.genesis = parseGenesis(init.genesis)
     this.meshId = meshIdOf(this.genesis)
     this.self = checkChain(this.genesis, init.chain, peerIdFromPrivateKey(init.privateKey), this.#now(), () => true)

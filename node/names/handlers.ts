@@ -24,7 +24,10 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 }
 
 /** Routes of names. */
-export function createHandlers(node: Pick<NodeContext, 'content' | 'events' | 'membership'>, names: Names): Handler[] {
+export function createHandlers(
+  node: Pick<NodeContext, 'clock' | 'content' | 'events' | 'membership'>,
+  names: Names,
+): Handler[] {
   return [...reading(names), ...changing(node, names)]
 }
 
@@ -61,7 +64,7 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
 
 /** Each change is an event, and so in the journal of this node. */
 function changing(
-  { content, events, membership }: Pick<NodeContext, 'content' | 'events' | 'membership'>,
+  { clock, content, events, membership }: Pick<NodeContext, 'clock' | 'content' | 'events' | 'membership'>,
   { own, ipns, nameOf }: Names,
 ): Handler[] {
   const { peerId: by } = membership.self
@@ -73,7 +76,7 @@ function changing(
       await ipns.onSet(name)
       const version = own()
         .get(name)
-        ?.find((one) => one[0] === cid) ?? [cid, by, Date.now()]
+        ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
       if (before !== cid) events.publish('name', { change: 'set', name, cid, was: before, by })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf), was: before }
     }),

@@ -1,3 +1,4 @@
+import { machineTime } from '../host/wall-clock.ts'
 import type { Versions } from './commands.ts'
 import { addressOf, ipnsPath, keyIn } from './ipns/address.ts'
 import type { IpnsResolver } from './ipns/resolver.ts'
@@ -8,6 +9,7 @@ import { plainName } from './schemas.ts'
 /** What names stand for: those of this node's cell, `CELL/NAME` of any other, and `/ipns/KEY`. */
 export class Resolver {
   readonly #cell: string
+  readonly #now: () => number
   readonly #own: OwnNames | undefined
   readonly #proofs: NameProofs
   readonly #ipns: Pick<IpnsResolver, 'path' | 'cid'>
@@ -16,7 +18,14 @@ export class Resolver {
    * @param cell - name of this node's cell
    * @param own - undefined on a node that takes no part in its agreement, and asks it like any other
    */
-  constructor(cell: string, own: OwnNames | undefined, proofs: NameProofs, ipns: Pick<IpnsResolver, 'path' | 'cid'>) {
+  constructor(
+    cell: string,
+    own: OwnNames | undefined,
+    proofs: NameProofs,
+    ipns: Pick<IpnsResolver, 'path' | 'cid'>,
+    now = machineTime,
+  ) {
+    this.#now = now
     this.#cell = cell
     this.#own = own
     this.#proofs = proofs
@@ -47,7 +56,7 @@ export class Resolver {
   async read(text: string, signal: AbortSignal, stale = false): Promise<Versions> {
     const [key] = ipnsPath(text) ?? []
     if (key !== undefined)
-      return [[await this.#ipns.cid(text, signal, { isFresh: true }), keyIn(key).toString(), Date.now()]]
+      return [[await this.#ipns.cid(text, signal, { isFresh: true }), keyIn(key).toString(), this.#now()]]
     const [cell, name] = this.parts(text)
     if (cell === this.#cell && this.#own !== undefined) return this.#own.read(name, stale)
     return (await this.#proofs.find(cell, name, signal)) ?? refuseUnknown(cell, name)

@@ -30,7 +30,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
     return known
   }
   const ipns = createIpns(node, known)
-  const resolver = new Resolver(cell, known, proofs, ipns.resolver)
+  const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
   const resolvePath: NameResolver = async (path, signal) => {
     try {
       return await resolver.path(path, signal)

@@ -10,6 +10,7 @@ import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import {
   MAX_PROVIDER_RECORDS,
   MAX_PROVIDER_RECORDS_PER_PEER,
@@ -141,7 +142,7 @@ export class DhtDatastore extends BaseDatastore {
   /** Notes that roots were told, as kad-dht does: it tells them again when that is long ago. */
   async told(roots: readonly CID[]): Promise<void> {
     const batch = this.#inner.batch()
-    for (const root of roots) batch.put(this.#keyOf(root), varint(Date.now()))
+    for (const root of roots) batch.put(this.#keyOf(root), varint(machineTime()))
     await batch.commit()
   }
 
@@ -172,7 +173,8 @@ export class DhtDatastore extends BaseDatastore {
     if (performance.now() - this.#sweptAt > SWEEP_MS) {
       this.#sweptAt = performance.now()
       for await (const { key, value } of this.#inner.query({ prefix: RECORD_PREFIX }))
-        if (Date.now() - Libp2pRecord.deserialize(value).timeReceived.getTime() > VALUE_AGE_MS) await this.delete(key)
+        if (machineTime() - Libp2pRecord.deserialize(value).timeReceived.getTime() > VALUE_AGE_MS)
+          await this.delete(key)
     }
     return !isFull()
   }

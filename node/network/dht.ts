@@ -1,6 +1,7 @@
 import type { AbortOptions, Connection, PeerId, PeerInfo, StreamHandler, StreamHandlerOptions } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, QueryEvent, Selectors, Validators } from '@libp2p/kad-dht'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { sender, type DhtNamespace } from './dht-datastore.ts'
 
 export interface DhtInit {
@@ -96,7 +97,7 @@ export function withFewerPings(components: KadDHTComponents): KadDHTComponents {
 }
 
 function isFresh({ status, timeline }: Connection): boolean {
-  return status === 'open' && Math.abs(Date.now() - timeline.open) < FRESH_MS
+  return status === 'open' && Math.abs(machineTime() - timeline.open) < FRESH_MS
 }
 
 /** Has the datastore know whose message is being handled. Both are class instances, which cannot be copied. */

@@ -1,5 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Service } from '../host/service.ts'
+import { machineTime } from '../host/wall-clock.ts'
 
 const LOOK_EVERY_MS = 1_000
 /** When two looks are this far apart by the wall clock, the machine has slept. */
@@ -21,7 +22,7 @@ export class HostChanges implements Service {
   #timer: NodeJS.Timeout | undefined
 
   constructor(init: HostChangesInit) {
-    this.#init = { addresses: interfaceAddresses, now: Date.now, ...init }
+    this.#init = { addresses: interfaceAddresses, now: machineTime, ...init }
   }
 
   async start(): Promise<void> {

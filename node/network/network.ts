@@ -8,6 +8,7 @@ import { refusalFrom } from '../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { PROTOCOL_VERSION, type PeerStatus } from '../../protocols/status/index.ts'
 import type { Service } from '../host/service.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
@@ -58,7 +59,8 @@ const REPLAY_KEY = 'replay-windows'
  * @throws {CodedError} of the storage
  */
 export async function createNetwork(init: NetworkInit): Promise<Network> {
-  const ledger = new PeerScores(Date.now, await loadBans(init.store))
+  const now = init.now ?? machineTime
+  const ledger = new PeerScores(now, await loadBans(init.store))
   const share = new LedgerShare(ledger)
   const trusted = new AddressRanges([...LOOPBACK_RANGES, ...init.config.allowRanges])
   const memory = new PeerMemory(init.store)
@@ -71,7 +73,7 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
   const gater = createGater({
     trusted,
     ledger,
-    now: Date.now,
+    now,
     connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
     reservations: () => reservationsOf(libp2p?.services.relay),
     hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)]),
@@ -110,6 +112,7 @@ class MeshNetwork implements Network {
   readonly #run = randomBytes(8).toString('hex')
   readonly #init: NetworkInit
   readonly #made: Made
+  readonly #now: () => number
   readonly #status: StatusService
   readonly #watchdog: Watchdog
   readonly #reconnect: Reconnect
@@ -128,6 +131,7 @@ class MeshNetwork implements Network {
     this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers)
     this.#init = init
     this.#made = made
+    this.#now = init.now ?? machineTime
     this.#status = new StatusService({
       libp2p,
       logger,
@@ -230,12 +234,12 @@ class MeshNetwork implements Network {
 
   async #start(): Promise<void> {
     const { replay } = this.#made
-    const startedMs = Date.now()
+    const startedMs = this.#now()
     for (const spec of this.#init.topics) {
       const validator = topicValidator(spec, {
         self: this.libp2p.peerId,
         replay,
-        now: Date.now,
+        now: this.#now,
         startedMs,
         onVerdict: this.#init.onVerdict,
         onFlood: (author) => this.penalise(author, -INVALID_MESSAGE_WEIGHT),
@@ -358,7 +362,7 @@ class MeshNetwork implements Network {
     const { cell, name } = this.#init.membership.self
     const { role, version } = this.#init
     const heads = { ...this.#init.heads?.(), run: this.#run, reach: this.reachability }
-    return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: Date.now() }
+    return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: this.#now() }
   }
 
   #onStatus(peerId: string, status: PeerStatus): void {
@@ -378,7 +382,7 @@ class MeshNetwork implements Network {
     memory.remember({
       peerId: peerId.toString(),
       addresses: addresses.map((address) => address.multiaddr.toString()),
-      seen: Date.now(),
+      seen: this.#now(),
     })
     this.#reconnect.keep(peerId)
     await memory.saveSoon()

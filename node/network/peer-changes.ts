@@ -1,6 +1,7 @@
 import { InvalidParametersError } from '@libp2p/interface'
 import type { Address, Peer, PeerData, PeerId, Tag, TagOptions } from '@libp2p/interface'
 import { equals } from 'uint8arrays/equals'
+import { machineTime } from '../host/wall-clock.ts'
 
 /** As libp2p stores it; `expiry` is in Unix milliseconds. */
 type StoredTag = Tag & { expiry?: bigint }
@@ -13,7 +14,7 @@ export function emptyPeer(id: PeerId): Peer {
 /** Without the tags that have expired. */
 export function copyOf(peer: Peer): Peer {
   const tags = new Map<string, StoredTag>(peer.tags)
-  for (const [name, { expiry }] of tags) if (expiry !== undefined && expiry < Date.now()) tags.delete(name)
+  for (const [name, { expiry }] of tags) if (expiry !== undefined && expiry < machineTime()) tags.delete(name)
   const addresses = peer.addresses.map((address) => ({ ...address }))
   return { ...peer, addresses, protocols: [...peer.protocols], metadata: new Map(peer.metadata), tags }
 }
@@ -73,7 +74,7 @@ function withChanges<G, T>(map: Map<string, T>, changes: Changes<G> | undefined,
 function tagOf({ value = 0, ttl }: TagOptions): StoredTag {
   if (!Number.isInteger(value) || value < 0 || value > 100)
     throw new InvalidParametersError('the value of a tag must be a whole number from 0 to 100')
-  return ttl === undefined ? { value } : { value, expiry: BigInt(Date.now() + ttl) }
+  return ttl === undefined ? { value } : { value, expiry: BigInt(machineTime() + ttl) }
 }
 
 function isSameAddress(a: Address, b: Address): boolean {

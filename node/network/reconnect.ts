@@ -3,6 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
 import { backoffMs } from './backoff.ts'
 import { DIAL_TIMEOUT_MS } from './limits.ts'
@@ -138,7 +139,7 @@ export class Reconnect implements Service {
   #tick(): void {
     const { libp2p, isBanned } = this.#init
     const connected = new Set(libp2p.getPeers().map(String))
-    const now = Date.now()
+    const now = machineTime()
     const missing = this.#missingPeers()
     const underWay = [...this.#targets.values()].filter((target) => target.dialling)
     let dialling = underWay.length
@@ -156,7 +157,7 @@ export class Reconnect implements Service {
 
   async #dial(key: string, target: Target): Promise<void> {
     target.dialling = true
-    target.dueMs = Date.now() + ANSWER_MS
+    target.dueMs = machineTime() + ANSWER_MS
     try {
       const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
       const to = await this.#addressesOf(target, signal)
@@ -167,7 +168,7 @@ export class Reconnect implements Service {
       postpone(target, 0)
     } catch (error) {
       postpone(target, target.attempt + 1)
-      if (this.#isNeeded(key)) target.dueMs = Math.min(target.dueMs, Date.now() + NEEDED_RETRY_MS)
+      if (this.#isNeeded(key)) target.dueMs = Math.min(target.dueMs, machineTime() + NEEDED_RETRY_MS)
       if (target.isAddress && target.peerId !== undefined) this.#askAgainWho(key, target)
       if (target.kind === 'hearsay' && target.attempt >= HEARSAY_ATTEMPTS) this.#targets.delete(key)
       this.#init.logger.forComponent('kairos:reconnect')('dial of %s failed: %s', key, codeOf(error))
@@ -205,7 +206,7 @@ function failuresOf({ kind, attempt }: Target): number {
 
 function postpone(target: Target, attempt: number): void {
   target.attempt = attempt
-  target.dueMs = Date.now() + backoffMs(attempt, Math.random())
+  target.dueMs = machineTime() + backoffMs(attempt, Math.random())
 }
 
 function peerIdOf(address: string): PeerId | undefined {

@@ -13,6 +13,7 @@ import {
 } from '../../protocols/status/index.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { Membership } from '../membership/membership.ts'
 import { TwinWatch } from './twins.ts'
 
@@ -118,7 +119,7 @@ export class StatusService implements Service {
 
   #sweep(): void {
     for (const connection of this.#init.libp2p.getConnections()) {
-      const ageMs = Date.now() - (this.#heardMs.get(connection) ?? connection.timeline.open)
+      const ageMs = machineTime() - (this.#heardMs.get(connection) ?? connection.timeline.open)
       const dueMs = connection.direction === 'outbound' ? STATUS_INTERVAL_MS : 2 * STATUS_INTERVAL_MS
       if (ageMs >= dueMs) void this.#ask(connection)
     }
@@ -170,7 +171,7 @@ export class StatusService implements Service {
       return
     }
     this.#latest.set(peerId, outcome.status)
-    this.#heardMs.set(connection, Date.now())
+    this.#heardMs.set(connection, machineTime())
     this.#watchTwins(connection, outcome.status)
     this.#init.onStatus(peerId, outcome.status)
   }

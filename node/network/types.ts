@@ -78,6 +78,8 @@ export interface NetworkInit {
   started?: Promise<void>
   /** Told of each gossip message that was judged. */
   onVerdict?: (topic: string, verdict: Verdict) => void
+  /** The machine's time, Unix milliseconds. */
+  now?: () => number
 }
 
 export type NetworkPeer = Omit<PeerRow, 'reportAgeSeconds'>

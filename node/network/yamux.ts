@@ -1,6 +1,7 @@
 import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import type { Uint8ArrayList } from 'uint8arraylist'
+import { machineTime } from '../host/wall-clock.ts'
 import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
 import { Pacer } from './yamux-pacer.ts'
 import { wantedWindow, WindowBudget } from './yamux-window.ts'
@@ -130,7 +131,7 @@ function controlWindow(stream: YamuxStream, isBulk: () => boolean, budget: Windo
   }
 
   stream.sendWindowUpdate = () => {
-    const now = Date.now()
+    const now = machineTime()
     if (stream.state === PAUSED) return void (stream.epochStart = now)
     // The flags answer the opening of a stream and are given only once.
     const flag = stream.getSendFlags()

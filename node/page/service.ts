@@ -11,8 +11,8 @@ import { preview } from './preview.ts'
 import * as route from './routes.ts'
 import { Sessions, type Right } from './sessions.ts'
 
-export function create({ membership, config, store, admit, operations }: NodeContext): RunningFeature {
-  const sessions = new Sessions(store('page'), membership.self.peerId)
+export function create({ clock, membership, config, store, admit, operations }: NodeContext): RunningFeature {
+  const sessions = new Sessions(store('page'), membership.self.peerId, clock.system)
   const isSecure = config.api.tls !== undefined
   admit(admitTo(sessions))
   return {
@@ -25,7 +25,7 @@ export function create({ membership, config, store, admit, operations }: NodeCon
       serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
       serve(route.showPreview, (call) => preview(operations.content, call)),
       serve(route.makeCode, ({ params: { right, expiresInSeconds }, header }) => {
-        const until = Date.now() + expiresInSeconds * 1000
+        const until = clock.system() + expiresInSeconds * 1000
         const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
         return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
       }),

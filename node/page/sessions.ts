@@ -1,5 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
+import { machineTime } from '../host/wall-clock.ts'
 import type { Caller, Credentials } from '../http/caller.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 
@@ -21,10 +22,12 @@ export class Sessions {
   readonly #cookie: string
   /** Of browsers that are signed in: they watch events for as long as they like. */
   readonly #connections = new Set<Socket>()
+  readonly #now: () => number
   #key: Uint8Array = randomBytes(32)
 
   /** @param peerId - names the cookie, since a browser sends those of one port of a machine to all others */
-  constructor(store: Pick<Sublevel, 'get' | 'put'>, peerId: string) {
+  constructor(store: Pick<Sublevel, 'get' | 'put'>, peerId: string, now = machineTime) {
+    this.#now = now
     this.#store = store
     this.#cookie = `kairos-${peerId.slice(-12)}`
   }
@@ -57,12 +60,12 @@ export class Sessions {
   redeem(code: string): Right | undefined {
     const found = this.#codes.get(code)
     this.#codes.delete(code)
-    return found !== undefined && found.until > Date.now() ? found.right : undefined
+    return found !== undefined && found.until > this.#now() ? found.right : undefined
   }
 
   /** @returns the header that makes a browser remember that it is signed in */
   cookieFor(right: Right, isSecure: boolean): string {
-    const claim = `${right}.${Date.now() + SESSION_MS}`
+    const claim = `${right}.${this.#now() + SESSION_MS}`
     const flags = `Path=/; HttpOnly; SameSite=Strict; Max-Age=${SESSION_MS / 1000}${isSecure ? '; Secure' : ''}`
     return `${this.#cookie}=${claim}.${this.#sign(claim)}; ${flags}`
   }
@@ -77,7 +80,7 @@ export class Sessions {
     if (method !== 'GET' && (origin === undefined || !isOfPage)) return undefined
     const pair = cookie.split(/; */).find((pair) => pair.startsWith(`${this.#cookie}=`))
     const [, right, until, signature = ''] = /=(read|admin)\.(\d{1,16})\.([\w-]{43})$/.exec(pair ?? '') ?? []
-    if (right === undefined || Number(until) < Date.now()) return undefined
+    if (right === undefined || Number(until) < this.#now()) return undefined
     const expected = this.#sign(`${right}.${until}`)
     if (!timingSafeEqual(Buffer.from(signature), Buffer.from(expected))) return undefined
     if (socket !== undefined) this.#remember(socket)

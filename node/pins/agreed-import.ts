@@ -17,9 +17,11 @@ interface Sent {
   notes: Promise<ImportNote[]>
 }
 
+type Importer = Proposer & { now: () => number }
+
 /** Sends the pins of a file in batches, some at a time, and tells their outcomes in the order of the file. */
 export async function* importIntoCell(
-  proposer: Proposer,
+  proposer: Importer,
   lines: AsyncIterable<PinImportLine>,
   rewrite: PinRewrite,
   signal: AbortSignal,
@@ -55,9 +57,11 @@ export async function* importIntoCell(
 }
 
 /** The cell takes all of a batch or nothing. When it refuses a batch, each line is sent alone. */
-async function send(proposer: Proposer, batch: readonly ImportedLine[], rewrite: PinRewrite): Promise<ImportNote[]> {
+async function send(proposer: Importer, batch: readonly ImportedLine[], rewrite: PinRewrite): Promise<ImportNote[]> {
   try {
-    return await editClaims(proposer, (edit) => batch.flatMap((line) => planLine(edit, line, rewrite) ?? []))
+    return await editClaims(proposer, (edit) =>
+      batch.flatMap((line) => planLine(edit, line, rewrite, proposer.now()) ?? []),
+    )
   } catch (error) {
     if (isOfTheCell(error)) throw error
     if (batch.length === 1) return [refusedRow(batch[0]!.line, batch[0]!.cid, error)]
@@ -70,7 +74,7 @@ async function send(proposer: Proposer, batch: readonly ImportedLine[], rewrite:
   }
 }
 
-function planLine(edit: ClaimEdit, line: ImportedLine, rewrite: PinRewrite): ImportNote | undefined {
+function planLine(edit: ClaimEdit, line: ImportedLine, rewrite: PinRewrite, now: number): ImportNote | undefined {
   const { cid } = line
   const before = edit.get(cid)
   // A name that the cell follows at another version stays there.
@@ -80,7 +84,7 @@ function planLine(edit: ClaimEdit, line: ImportedLine, rewrite: PinRewrite): Imp
     const { held, next } = edit.follow(name)!
     return held === cid || next === cid
   }
-  const { pin, note } = withImportedLine(before, line, { now: Date.now(), rewrite, follow })
+  const { pin, note } = withImportedLine(before, line, { now, rewrite, follow })
   if (pin !== before) edit.put(cid, pin)
   return note
 }

@@ -10,6 +10,7 @@ import {
   type Tree,
 } from '../../consensus/cell-state/index.ts'
 import type { LocalPins } from '../content/pins/index.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { PinReason, PinSummary } from './schemas.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'
 import type { Tracked, Tracker } from './tracker/index.ts'
@@ -46,7 +47,7 @@ export interface PinHealth extends TrackedHealth {
   cell: CellPinHealth | undefined
 }
 
-export function trackedHealth(tracker: Pick<Tracker, 'cids' | 'statusOf'>, now: number = Date.now()): TrackedHealth {
+export function trackedHealth(tracker: Pick<Tracker, 'cids' | 'statusOf'>, now: number = machineTime()): TrackedHealth {
   const health: TrackedHealth = { failed: { count: 0, first: undefined }, underWay: { count: 0, idleMs: undefined } }
   const { failed, underWay } = health
   for (const cid of tracker.cids()) {

@@ -44,6 +44,8 @@ export interface PinsInit {
   config: Pick<Config, 'pins'>
   /** The time by which pins expire, Unix milliseconds. */
   now: () => number
+  /** The machine's time, from which the expiry of a new pin is counted. */
+  system: () => number
   scheduler: Scheduler
   log: NodeLog
   onEvent: (event: PinEvent) => void
@@ -91,6 +93,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
     store: database.sublevel('pin-audit'),
     isOfCell: (peer) => isOfCell(membership, peer, ['full']),
     log: init.log.forComponent('kairos:audit'),
+    now: init.system,
     periodMs: config.pins.audit_period_s * 1000,
     onResult: init.onAudit,
     onRefused: init.onRefused,
@@ -99,6 +102,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
   })
   const pins = new NodePins({
     now: init.now,
+    system: init.system,
     scheduler: init.scheduler,
     cell,
     mesh,
@@ -194,6 +198,7 @@ function ownOf(init: PinsInit): OwnPins {
   const log = init.log.forComponent('kairos:pins')
   return new OwnPins({
     now: init.now,
+    system: init.system,
     scheduler: init.scheduler,
     mesh: meshOf(init),
     content,

@@ -1,5 +1,6 @@
 import { pinOf, pins, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
 import { importIntoCell } from './agreed-import.ts'
 import { claimsOn } from './claim-edit.ts'
@@ -28,6 +29,8 @@ export interface AgreedInit {
   content: PinContent
   mesh: PinMesh
   pinsetIndex: PinsetIndex
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }
 
 /** The pinset that the cell agrees on: what is asked of it, and its pages. */
@@ -42,7 +45,7 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
-    const request = pinRequestOf(options, Date.now(), (member) => mesh.peerIdOf(member))
+    const request = pinRequestOf(options, (this.#init.system ?? machineTime)(), (member) => mesh.peerIdOf(member))
     await addClaim({ cell, self: mesh.self }, cid, request, options.follows)
     return this.#document(this.#known(cid))
   }
@@ -113,7 +116,7 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    yield* importIntoCell({ cell, self: mesh.self }, lines, changes, signal)
+    yield* importIntoCell({ cell, self: mesh.self, now: this.#init.system ?? machineTime }, lines, changes, signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */

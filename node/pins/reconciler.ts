@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { EVERYWHERE, pinOf, seats, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { PinStatusDocument } from './schemas.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { Observer } from './status.ts'
@@ -45,7 +46,7 @@ export class Reconciler {
 
   constructor(init: HoldingInit) {
     this.#init = init
-    this.#leaving = new RecheckQueue(init.now ?? Date.now)
+    this.#leaving = new RecheckQueue(init.now ?? machineTime)
   }
 
   /** Copies that are kept though they are not allocated here, until others have them. */

@@ -1,5 +1,6 @@
 import { pins, planRepair, seats, type AgreedPin, type RepairPlan } from '../../consensus/cell-state/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { RepairPlanDocument } from './schemas.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Observer } from './status.ts'
@@ -51,7 +52,7 @@ export class Repairer {
 
   constructor(init: RepairerInit) {
     this.#init = init
-    this.#now = init.now ?? Date.now
+    this.#now = init.now ?? machineTime
   }
 
   /** Notes who is away. Every node calls it often, so that a new leader knows it, too. */

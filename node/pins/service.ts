@@ -12,6 +12,7 @@ import {
 import { messageOf } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type {
@@ -66,6 +67,8 @@ export interface NodePinsInit {
   log: Log
   scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }
 
 /** `agreed`, `removed` and `replaced` (the whole pinset) are about the cell, the others about the copy of this node. */
@@ -99,17 +102,19 @@ export class NodePins implements PinOperations, Service {
   readonly #unlooked = new Set<string>()
 
   constructor(init: NodePinsInit) {
-    const { cell, mesh, content, local, pinsetIndex, proofs, policy, log, measure } = init
+    const { cell, mesh, content, local, pinsetIndex, proofs, policy, log, measure, system = machineTime } = init
     this.#init = init
     this.#tracker = new Tracker({
+      now: system,
       pins: local,
       fetch: ({ origins, members = [] }, onProblem) => content.fetch(origins, { members, onProblem }),
       onChange: (cid) => this.#trackerChanged(cid),
     })
-    const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex }))
-    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex }))
-    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, proofs })
+    const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex, system }))
+    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, system }))
+    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, proofs, system })
     this.#reconciler = new Reconciler({
+      now: system,
       cell,
       self: mesh.self,
       local,
@@ -125,7 +130,7 @@ export class NodePins implements PinOperations, Service {
     const [tracker, reconciler] = [this.#tracker, this.#reconciler]
     this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
-    this.#repairer = new Repairer({ cell, mesh, observer: this.#observer, proofs, policy, log, onMoved })
+    this.#repairer = new Repairer({ cell, mesh, observer: this.#observer, proofs, policy, log, onMoved, now: system })
     this.#tasks = [
       { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
       { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
@@ -174,7 +179,7 @@ export class NodePins implements PinOperations, Service {
   /** For `doctor`. */
   async health(): Promise<PinHealth> {
     const cell = await cellHealth({ ...this.#init, isRepairing: this.#init.policy.enabled })
-    return { ...trackedHealth(this.#tracker), cell }
+    return { ...trackedHealth(this.#tracker, this.#init.system?.()), cell }
   }
 
   /** Peer ids of who is likely to be given a copy of something new; the cell decides. */
@@ -342,7 +347,7 @@ export class NodePins implements PinOperations, Service {
   }
 
   async #expire(): Promise<void> {
-    const { cell, mesh, pinsetIndex, now = Date.now } = this.#init
+    const { cell, mesh, pinsetIndex, now = machineTime } = this.#init
     for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++) {
       const claims = await expireClaims({ cell, self: mesh.self }, now())
       if (claims + (await expirePins(cell, pinsetIndex, now())) === 0) return

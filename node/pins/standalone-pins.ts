@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/pins/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type {
   PinCopy,
   PinDocument,
@@ -57,12 +58,15 @@ export interface OwnPinsInit {
   log: Log
   scheduler?: Scheduler
   onEvent?: (event: PinEvent) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }
 
 /** The pins of a node that is in no cell (light, witness): it alone decides what it keeps. */
 export class OwnPins implements PinOperations, Service {
   readonly name = 'pins'
   readonly #init: OwnPinsInit
+  readonly #system: () => number
   readonly #tracker: Tracker
   readonly #tasks: readonly PeriodicTask[]
   #scheduled: ScheduledTasks | undefined
@@ -70,7 +74,9 @@ export class OwnPins implements PinOperations, Service {
 
   constructor(init: OwnPinsInit) {
     this.#init = init
+    this.#system = init.system ?? machineTime
     this.#tracker = new Tracker({
+      now: this.#system,
       pins: init.local,
       fetch: ({ origins }, onProblem) => init.content.fetch(origins, { onProblem }),
       onChange: (cid) => this.#tell(cid),
@@ -113,13 +119,13 @@ export class OwnPins implements PinOperations, Service {
   }
 
   async health(): Promise<PinHealth> {
-    return { ...trackedHealth(this.#tracker), cell: undefined }
+    return { ...trackedHealth(this.#tracker, this.#system()), cell: undefined }
   }
 
   async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     refuseCopies(options)
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
-    const request = pinRequestOf(options, Date.now())
+    const request = pinRequestOf(options, this.#system())
     const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request))
     return this.#document(cid, pin!)
   }
@@ -213,7 +219,11 @@ export class OwnPins implements PinOperations, Service {
       const { replicationMin: _min, replicationMax: _max, ...oneCopy } = row
       let note: ImportNote | undefined
       await this.#change(cid, (before) => {
-        const imported = withImportedLine(before, { line, cid, row: oneCopy }, { now: Date.now(), follow: () => false })
+        const imported = withImportedLine(
+          before,
+          { line, cid, row: oneCopy },
+          { now: this.#system(), follow: () => false },
+        )
         note = imported.note
         return imported.pin
       })
@@ -233,7 +243,7 @@ export class OwnPins implements PinOperations, Service {
       const before = known && claimedOf(cid, known)
       const after = change(before)
       if (after === before) return known
-      const pin = after && ownPinOf(cid, after, Date.now())
+      const pin = after && ownPinOf(cid, after, this.#system())
       await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
       return pin
     })
@@ -309,11 +319,11 @@ export class OwnPins implements PinOperations, Service {
   async #held(cid: string): Promise<Pick<PinCopy, 'status' | 'since'>> {
     const held = await this.#init.local.get(CID.parse(cid))
     const status = held?.state === 'pinned' ? 'pinned' : 'unexpectedly_unpinned'
-    return { status, since: timeOf(held?.since ?? Date.now()) }
+    return { status, since: timeOf(held?.since ?? this.#system()) }
   }
 
   async #expire(): Promise<void> {
-    const now = (this.#init.now ?? Date.now)()
+    const now = (this.#init.now ?? machineTime)()
     for await (const [cid, pin] of this.#all()) {
       if (claimedOf(cid, pin).claims.some(({ expires = Infinity }) => expires <= now))
         await this.#change(cid, (before) => before && withoutExpired(before, now))

@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { z } from 'zod'
 import { seats, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import {
   pinStatus,
@@ -125,6 +126,8 @@ export interface ObserverInit {
   local: Pick<LocalPins, 'get'>
   tracker: Pick<Tracker, 'statusOf'>
   proofs: Proofs
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
 }
 
 /** Finds out which copies of a pin there are, here and at the other nodes that are to hold one. */
@@ -165,7 +168,7 @@ export class Observer {
     const tracked = this.#init.tracker.statusOf(cid)
     if (tracked !== undefined) return { ...tracked, since: timeOf(tracked.since) }
     const held = await this.#init.local.get(CID.parse(cid))
-    const since = timeOf(held?.since ?? Date.now())
+    const since = timeOf(held?.since ?? (this.#init.system ?? machineTime)())
     const rest = { attempts: 0, since, progress: null }
     if (held === undefined) return { ...rest, status: 'unexpectedly_unpinned', reason: LOST }
     if (held.state === 'pinned') return { ...rest, status: 'pinned', reason: null }
@@ -175,15 +178,15 @@ export class Observer {
   }
 
   async #asked(cid: string, peerId: string, signal: AbortSignal): Promise<Seen> {
-    const { mesh } = this.#init
+    const { mesh, system = machineTime } = this.#init
     try {
       const until = AbortSignal.any([signal, AbortSignal.timeout(ASK_MS)])
-      return (await copyAt(mesh, { cid, peerId, signal: until })) ?? unseen('it does not know of the pin yet')
+      return (await copyAt(mesh, { cid, peerId, signal: until })) ?? unseen('it does not know of the pin yet', system())
     } catch (error) {
       signal.throwIfAborted()
       // The cell has agreed on the pin, but that node has not applied it yet.
-      if (codeOf(error) === 'E_PIN_UNKNOWN') return unseen('it does not know of the pin yet')
-      return { ...unseen(messageOf(error)), status: 'cluster_error' }
+      if (codeOf(error) === 'E_PIN_UNKNOWN') return unseen('it does not know of the pin yet', system())
+      return { ...unseen(messageOf(error), system()), status: 'cluster_error' }
     }
   }
 
@@ -206,9 +209,9 @@ type Seen = Omit<PinCopy, 'peerId' | 'name' | 'proven'>
 const LOST: PinCopy['reason'] = { code: 'storage', message: 'this node is to hold it and does not' }
 const UNPROVEN: PinCopy['reason'] = { code: 'proof_failed', message: 'it says that it has it and could not prove it' }
 
-function unseen(message: string): Seen {
+function unseen(message: string, now: number): Seen {
   const reason = { code: 'unreachable' as const, message }
-  return { status: 'pin_queued', reason, attempts: 0, since: timeOf(Date.now()), progress: null }
+  return { status: 'pin_queued', reason, attempts: 0, since: timeOf(now), progress: null }
 }
 
 interface CopyOf {

@@ -1,4 +1,5 @@
 import type { RunningFeature } from '../host/feature.ts'
+import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { hidePractice, showPractice, type Person } from './routes.ts'
 
@@ -8,10 +9,10 @@ const SHOWN_MS = 15_000
 const MOST_PEOPLE = 64
 
 /** People who practise here and agreed to be seen: in memory alone, and for seconds. */
-export function create(): RunningFeature {
+export function create({ clock }: Pick<NodeContext, 'clock'>): RunningFeature {
   const people = new Map<string, { person: Person; until: number }>()
   const forgetGone = (): void => {
-    for (const [id, { until }] of people) if (until <= Date.now()) people.delete(id)
+    for (const [id, { until }] of people) if (until <= clock.system()) people.delete(id)
   }
   return {
     handlers: [
@@ -19,7 +20,7 @@ export function create(): RunningFeature {
         forgetGone()
         const [first] = people.keys()
         if (!people.has(person.id) && people.size >= MOST_PEOPLE) people.delete(first!)
-        const until = Date.now() + SHOWN_MS
+        const until = clock.system() + SHOWN_MS
         people.set(person.id, { person, until })
         return { until }
       }),

@@ -22,6 +22,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       pinIndex: database.sublevel('local-pins'),
       limits: { quotaBytes: config.content.quota_bytes, maxBlockBytes: config.content.max_block_bytes },
       log,
+      now: services.clock.system,
       provide: (root) => network.provide(root),
       resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
       members: {
@@ -54,6 +55,7 @@ export async function startPins(
       content,
       database: services.database,
       now: services.clock.now,
+      system: services.clock.system,
       scheduler: runtime.scheduler,
       config,
       log,

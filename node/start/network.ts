@@ -38,6 +38,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       config: networkConfig(runtime.config),
       dhtNamespaces: await features.dhtNamespaces(),
       topics: features.gossipTopics(membership.self.role, membership.meshId),
+      now: stored.clock.system,
       heads: () => headsOf(runtime),
       // Until the block store is open, no provider record is dropped.
       holds: async (root) => (await late.content?.has(root).catch(() => true)) ?? true,

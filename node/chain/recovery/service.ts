@@ -14,6 +14,7 @@ import { parseCheckpoint } from '../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../protocols/recovery/index.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import type { EpochRecord } from '../epoch-record.ts'
 import { patienceOf } from '../hear-others.ts'
 import { keepers } from '../keepers.ts'
@@ -210,7 +211,7 @@ export class ChainRecovery {
   /** A node that has just started waits for others to connect, because they may have later epochs. */
   get #patienceMs(): number {
     const { record, knowsPeers, membership } = this.#init
-    const genesisAgeMs = Date.now() - membership.genesis.created
+    const genesisAgeMs = (this.#init.system ?? machineTime)() - membership.genesis.created
     return patienceOf({ height: record.state.height, validators: 1, knowsPeers, genesisAgeMs })
   }
 
@@ -231,7 +232,7 @@ export class ChainRecovery {
             },
           }) => ({ height, after, value: block.value }),
         ),
-      now: Date.now,
+      now: this.#init.system ?? machineTime,
       epochTime: this.#init.now,
       elapsed: () => performance.now(),
       entry: (without) => cell && entryOf(this.#cell, cell.tree, record.state, without),

@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import { MAX_DAG_DEPTH, MAX_DAG_LINKS } from './constants.ts'
@@ -67,7 +68,7 @@ class PinIndex implements LocalPins {
     this.#sublevel = init.sublevel
     this.#store = init.store
     this.#onSettled = init.onSettled ?? (() => {})
-    this.#now = init.now ?? Date.now
+    this.#now = init.now ?? machineTime
     this.#limits = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS, ...init.limits }
     this.#ledger = new Ledger(init.sublevel)
     const [store, now] = [init.store, this.#now]

@@ -2,6 +2,7 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../cell/types.ts'
 import type { EventLog } from '../../host/events.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import type { Log } from '../../telemetry/log.ts'
 import { names } from '../commands.ts'
 import { addressOf, keyIn } from './address.ts'
@@ -15,13 +16,22 @@ const LONGEST_STEP_MS = 10_000
 
 /** Names of the cell that follow IPNS names of others. */
 export class IpnsImporter {
+  readonly #now: () => number
   readonly #cell: CellState
   readonly #self: string
   readonly #resolver: IpnsResolver
   readonly #events: Pick<EventLog, 'publish'>
   readonly #log: Log
 
-  constructor(cell: CellState, self: string, resolver: IpnsResolver, events: Pick<EventLog, 'publish'>, log: Log) {
+  constructor(
+    cell: CellState,
+    self: string,
+    resolver: IpnsResolver,
+    events: Pick<EventLog, 'publish'>,
+    log: Log,
+    now = machineTime,
+  ) {
+    this.#now = now
     this.#cell = cell
     this.#self = self
     this.#resolver = resolver
@@ -47,7 +57,7 @@ export class IpnsImporter {
     const record = await this.#resolver.find(keyIn(address), signal)
     // Those that had the newest may be gone, and older ones be there still.
     if (record === undefined || record.sequence < BigInt(sequence)) return
-    const isNews = record.sequence > BigInt(sequence) || Date.now() - seen > SEEN_MS
+    const isNews = record.sequence > BigInt(sequence) || this.#now() - seen > SEEN_MS
     if (isNews) await this.import(name, address, cid, signal)
   }
 

@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Content } from '../../content/index.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import type { Network } from '../../network/types.ts'
 import { pinCidOf } from '../../pins/documents.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
@@ -27,6 +28,7 @@ interface Known {
 
 /** IPNS records in the DHT of the mesh. Nobody outside is asked. */
 export class IpnsResolver {
+  readonly #now: () => number
   readonly #records: Network['records']
   readonly #content: Pick<Content, 'resolve'>
   readonly #own: (address: string) => string | undefined
@@ -38,7 +40,9 @@ export class IpnsResolver {
     records: Network['records'],
     content: Pick<Content, 'resolve'>,
     own: (address: string) => string | undefined,
+    now = machineTime,
   ) {
+    this.#now = now
     this.#records = records
     this.#content = content
     this.#own = own
@@ -49,7 +53,7 @@ export class IpnsResolver {
     const known = this.#known.get(addressOf(key))
     if (known !== undefined && !isFresh && performance.now() < known.until) return known.record
     const found = await this.#records.get(recordKey(key), signal)
-    let newest = known?.record !== undefined && known.record.expires > Date.now() ? known.record : undefined
+    let newest = known?.record !== undefined && known.record.expires > this.#now() ? known.record : undefined
     for (const bytes of found) {
       const record = await readRecord(key, bytes).catch(() => undefined)
       if (record !== undefined && isNewer(record, newest)) newest = record

@@ -35,7 +35,12 @@ type Cell = NonNullable<NodeContext['cellState']>
 /** IPNS names: those of others, and names of the cell that others can follow. */
 export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const { cellState: cell } = node
-  const resolver = new IpnsResolver(node.network.records, node.content, (address) => cell && ownCid(cell, address))
+  const resolver = new IpnsResolver(
+    node.network.records,
+    node.content,
+    (address) => cell && ownCid(cell, address),
+    node.clock.system,
+  )
   if (cell === undefined || own === undefined) {
     const refuse = (): never => {
       throw notInCell(node)
@@ -48,7 +53,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const log = node.log.forComponent('kairos:names')
   const keys = new NameKeys(cell, self, node.privateKey)
   const publisher = new IpnsPublisher(cell, keys, resolver, log)
-  const importer = new IpnsImporter(cell, self, resolver, node.events, log)
+  const importer = new IpnsImporter(cell, self, resolver, node.events, log, node.clock.now)
   return {
     resolver,
     tasks: [

@@ -8,6 +8,7 @@ import {
   type DialBackRequest,
 } from '../../../protocols/reach/index.ts'
 import type { Service } from '../../host/service.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import { hostOf, ownerOf } from '../address-range.ts'
 import { scopeOfHost, tcpPortOf } from '../address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
@@ -69,7 +70,7 @@ export class DialBack implements Service {
 
   async #answer(stream: Stream, connection: Connection): Promise<void> {
     try {
-      await answerDialBack(stream, (request) => this.serve(connection, request, Date.now()), this.#stopped.signal)
+      await answerDialBack(stream, (request) => this.serve(connection, request, machineTime()), this.#stopped.signal)
     } catch (error) {
       stream.abort(error as Error)
     }

@@ -3,6 +3,7 @@ import type { Connection, IdentifyResult, Libp2p, PeerId, Stream } from '@libp2p
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import { hostOf, isDiallable } from '../address-range.ts'
 import { scopeOf, tcpAddress, tcpPortOf, withoutPeer } from '../address-scope.ts'
 import { MAX_TRACKED_ADDRESSES } from '../limits.ts'
@@ -68,7 +69,7 @@ export class HolePunch {
 
   async answer(stream: Stream, relayed: Connection): Promise<void> {
     try {
-      if (relayed.direct || !this.#answers.take(relayed.remotePeer.toString(), ANSWERS_TO_PEER, Date.now()))
+      if (relayed.direct || !this.#answers.take(relayed.remotePeer.toString(), ANSWERS_TO_PEER, machineTime()))
         throw new CodedError('E_PUNCH_REFUSED', 'no hole is punched for this peer now')
       await (await this.#dcutr(relayed.remotePeer)).handleIncomingUpgrade(stream, keptOpen(relayed))
     } catch (error) {

@@ -5,6 +5,7 @@ import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { createAuditHandler, type AuditHandler } from '../../../protocols/audit/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../host/service.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import type { Proofs } from '../ports.ts'
 import { Auditor, isHeldAs } from './auditor.ts'
 import { Collector } from './collector.ts'
@@ -51,7 +52,7 @@ class AuditService implements Audit {
   #tidying: Promise<void> = Promise.resolve()
 
   constructor(given: AuditInit) {
-    const init = { ...given, periodMs: given.periodMs ?? PERIOD_MS, now: given.now ?? Date.now }
+    const init = { ...given, periodMs: given.periodMs ?? PERIOD_MS, now: given.now ?? machineTime }
     const { cell, self, store, readBlock, periodMs, now, random = randomBytes } = init
     this.#init = init
     this.#pollMs = Math.min(POLL_MS, periodMs / 20)

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { machineTime } from '../../host/wall-clock.ts'
 import { RetryTimes, TaskQueue } from './queue.ts'
 import { isForGood, reasonOf } from './reasons.ts'
 import { newTask, trackedOf, type Aim, type Running, type Task } from './task.ts'
@@ -31,7 +32,7 @@ export class Tracker {
   constructor(init: TrackerInit) {
     this.#init = init
     this.#limits = { ...TRACKER_LIMITS, ...init.limits }
-    this.#now = init.now ?? Date.now
+    this.#now = init.now ?? machineTime
   }
 
   /** This node is to hold it. Of what it holds already nothing is done. */

@@ -6,7 +6,7 @@ import { create } from '../../../node/practice/service.ts'
 const BEN: Person = { id: 'a'.repeat(16), name: 'Ben', glyph: 'Box', coherence: 0.5, breaths: 20 }
 
 describe('people who practise in the open', () => {
-  const { handlers = [], answers } = create()
+  const { handlers = [], answers } = create({ clock: { system: () => Date.now() } })
   const now = Date.now
   afterEach(() => {
     Date.now = now
