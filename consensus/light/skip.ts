@@ -35,6 +35,8 @@ export interface Target {
   /** who decided it */
   readonly validators: ValidatorSet
   readonly certificate: CommitCertificate
+  /** A later recovery on the path has an earlier time, so this epoch may lie in the future. */
+  readonly isRewound?: boolean
 }
 
 export interface TrustPolicy {
@@ -61,7 +63,8 @@ export const MAX_CLOCK_AHEAD_MS = 10_000
 export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy): Signed {
   const { header } = target
   requireFresh(trusted, policy)
-  if (header.height <= trusted.height || header.time <= trusted.time) {
+  // A recovery may bring the time back.
+  if (header.height <= trusted.height || (header.time <= trusted.time && !isRecovery(header))) {
     throw broken(header.height, `it does not come after epoch ${trusted.height}, in height and in time`)
   }
   if (!equalBytes(header.mesh, trusted.mesh)) throw foreign(header.mesh, trusted.mesh)
@@ -90,9 +93,10 @@ export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy
  *
  * @throws {CodedError} E_LIGHT_CHAIN | E_LIGHT_CLOCK | E_LIGHT_CERTIFICATE
  */
-export function verifyTarget({ header, cid, validators, certificate }: Target, { now, verify }: TrustPolicy): Signed {
+export function verifyTarget(target: Target, { now, verify }: TrustPolicy): Signed {
+  const { header, cid, validators, certificate, isRewound = false } = target
   const { height, mesh, time } = header
-  if (time > now + MAX_CLOCK_AHEAD_MS) throw fromTheFuture(height, time, now)
+  if (time > now + MAX_CLOCK_AHEAD_MS && !isRewound) throw fromTheFuture(height, time, now)
   if (!equalBytes(header.validators, validators.cid)) throw broken(height, 'the set that comes with it is another')
   if (certificate.height !== height || !equalBytes(certificate.value, cid)) {
     throw new CodedError(
@@ -143,6 +147,6 @@ export function foreign(mesh: Uint8Array, expected: Uint8Array): CodedError {
 function fromTheFuture(height: number, time: number, now: number): CodedError {
   const ahead = Math.round((time - now) / 1000)
   return new CodedError('E_LIGHT_CLOCK', `epoch ${height} is ${ahead} s ahead of the clock of this machine`, {
-    hint: 'set the clock; if it is right, validators made the epoch in advance, and it is not to be trusted',
+    hint: 'set the clock; if it is right, validators made the epoch in advance, and it is not to be trusted; `kairos clock reset` on their nodes brings the time back',
   })
 }

@@ -141,8 +141,10 @@ type Hop = Target & { readonly next: ValidatorSet }
 function along(root: Trusted, hops: readonly Hop[], target: Target, policy: TrustPolicy): Walk {
   let trusted = root
   const path = [root.height]
+  const recoveries = [...hops, target].map(({ header }) => header).filter(isRecovery)
   for (const hop of hops) {
-    verifySkip(trusted, hop, policy)
+    const isRewound = recoveries.some(({ height, time }) => height > hop.header.height && time < hop.header.time)
+    verifySkip(trusted, { ...hop, isRewound }, policy)
     trusted = trustedFrom(hop)
     path.push(trusted.height)
   }

@@ -111,7 +111,8 @@ export class AttestationProposer {
     if (t === undefined || operator === undefined || facts === undefined) return undefined
     const isSilent = state.height - (operator.attested?.epoch ?? 0) >= MAX_SILENCE
     const shared = this.#unsaid(operator)
-    const isEarly = this.#proposed !== undefined && state.time < this.#proposed.time + T_PACE_MS
+    // A recovery may have brought the time back.
+    const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < T_PACE_MS
     const isSaid = shared === 0 && saysT(operator, t)
     if (!isSilent && saysFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))

@@ -1,6 +1,6 @@
-import { machineTime } from '../host/wall-clock.ts'
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../host/findings.ts'
+import { TOLERATED_AHEAD_MS } from '../clock/verdicts.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../host/node-context.ts'
 
@@ -14,8 +14,12 @@ const OPERATORS_FOR_ONE_FAULT = 4
 const MOST_REFUSED = 10
 const FIRST_REFUSED = 100
 
-/** Known bad states of the chain. */
-export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now = machineTime()): Promise<Finding[]> {
+/**
+ * Known bad states of the chain.
+ *
+ * @param now - the time that the node trusts; the finding `clock` reports a jump of the machine's clock
+ */
+export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: number): Promise<Finding[]> {
   const { mesh, membership } = parts
   const chain = mesh.summary()
   const who = await mesh.validators().catch(() => undefined)
@@ -79,8 +83,11 @@ function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, 
   if (time === null) return good('record clock', 'nothing to compare with yet')
   const age = now - Date.parse(time)
   const remedy = 'set the clock of this machine by NTP (chronyc tracking, timedatectl)'
-  if (age < -LARGEST_OFFSET_MS)
-    return bad('record clock', `this clock is ${Math.round(-age / 1000)} s behind the validators' median`, remedy)
+  if (age < -TOLERATED_AHEAD_MS) return good('record clock', 'is not compared; see the finding `clock`')
+  if (age < -LARGEST_OFFSET_MS) {
+    const message = `this clock is ${Math.round(-age / 1000)} s behind the last epoch: it is slow, or the validators' clocks were ahead`
+    return bad('record clock', message, `${remedy}; if it is right, check the clocks of the validators`)
+  }
   const isSilent = age > LARGEST_OFFSET_MS + 3 * state.policy.idleEpochMs
   // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
   if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('record clock', 'agrees with the validators')

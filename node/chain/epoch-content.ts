@@ -26,7 +26,7 @@ const SPARE_COPY_EPOCHS = 4 * SEGMENT_EPOCHS
 const EVICTED_BYTES = 16 * 1_048_576
 
 export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'> {
-  mesh: Pick<NodeMesh, 'state' | 'onFinal' | 'oldest' | 'block' | 'keep'>
+  mesh: Pick<NodeMesh, 'state' | 'onFinal' | 'oldest' | 'gaps' | 'block' | 'keep'>
   content: Pick<Content, 'put' | 'local' | 'stored' | 'yieldRoom'>
   cell: Pick<CellState, 'isLeader'>
   /** The most that epochs may take of this node's block store, unless all epochs are to be kept. */
@@ -121,7 +121,8 @@ export class EpochContent implements Service {
     const { mesh, log } = this.#init
     while (!this.#stopped.signal.aborted) {
       const { height } = mesh.state
-      if (height - this.#next > MAX_BACKLOG) this.#skip()
+      if (this.#next < this.#back(MAX_BACKLOG)) this.#skip()
+      this.#crossGap()
       if (this.#next > height) {
         await new Promise<void>((resolve) => (this.#wake = resolve))
         continue
@@ -136,6 +137,19 @@ export class EpochContent implements Service {
       }
       this.#next += 1
     }
+  }
+
+  /** A segment in which a recovery has skipped heights is never whole, so it is left out. */
+  #crossGap(): void {
+    const next = this.#init.mesh.gaps.atOrAfter(this.#next)
+    if (next !== this.#next) this.#abandon()
+    this.#next = next
+  }
+
+  /** @returns the height that lies this many epochs before the last one; skipped heights do not count */
+  #back(epochs: number): number {
+    const { gaps, state } = this.#init.mesh
+    return gaps.back(state.height, epochs)
   }
 
   async #put(height: number): Promise<void> {
@@ -271,7 +285,7 @@ export class EpochContent implements Service {
   }
 
   async #pin(): Promise<void> {
-    const { cell, mesh, agreed } = this.#init
+    const { cell, agreed } = this.#init
     for (const segment of this.#unpinned) {
       if (agreed.nameOf(segment.root!.toString()) === undefined) {
         if (cell.isLeader && !segment.wasPinned) await this.#pins.add(segment.root!, segment)
@@ -279,7 +293,7 @@ export class EpochContent implements Service {
       }
       segment.wasPinned = true
       // The blocks are kept for one more segment, while the holders take them over.
-      if (segment.to + SEGMENT_EPOCHS <= mesh.state.height) this.#release(segment)
+      if (segment.to <= this.#back(SEGMENT_EPOCHS)) this.#release(segment)
     }
     if (this.#isTrimDue) await this.#trim()
   }
@@ -295,11 +309,10 @@ export class EpochContent implements Service {
   /** Unpins the segments that are older than the epochs that are kept, and deletes copies that others hold. */
   async #trim(): Promise<void> {
     const { mesh, cell, content } = this.#init
-    const { height } = mesh.state
     const segments = await this.#listed()
-    const spare = segments.filter(({ to, bytes }) => bytes === undefined && to < height - SPARE_COPY_EPOCHS)
+    const spare = segments.filter(({ to, bytes }) => bytes === undefined && to < this.#back(SPARE_COPY_EPOCHS))
     await content.local.discard(spare.map(({ root }) => root))
-    if (cell.isLeader && mesh.keep > 0) await this.#pins.remove(segments.filter(({ to }) => to < height - mesh.keep))
+    if (cell.isLeader && mesh.keep > 0) await this.#pins.remove(segments.filter(({ to }) => to < this.#back(mesh.keep)))
     this.#isTrimDue = false
   }
 }

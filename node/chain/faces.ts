@@ -35,7 +35,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.cancelRecovery, () => recovery.cancel()),
       serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
     ],
-    checks: async () => [...(await checkMesh(node, node.clock.system())), ...checkRecovery(await recovery.status())],
+    checks: async () => [...(await checkMesh(node, node.clock.now())), ...checkRecovery(await recovery.status())],
   }
 }
 

@@ -14,6 +14,7 @@ import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epoch-ports.ts'
 import { EpochReader } from './epoch-reader.ts'
 import { EpochRecord } from './epoch-record.ts'
+import type { Gaps } from './gaps.ts'
 import { keepers } from './keepers.ts'
 import { createFollowing, followProblem, syncClient, type ChainSync } from './sync.ts'
 import { Motions } from './governance.ts'
@@ -257,6 +258,10 @@ export class NodeMesh implements MeshService {
 
   get oldest(): number {
     return this.#record.chain.head.oldest
+  }
+
+  get gaps(): Gaps {
+    return this.#record.chain.gaps
   }
 
   /** @returns the encoded block of a final epoch; undefined when it is not kept */

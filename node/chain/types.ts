@@ -32,7 +32,7 @@ export interface MeshService extends Service, MeshOperations {
   readonly head: Uint8Array
   /** Told of each epoch that becomes final here, in order; by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
-  readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow'>
+  readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
   /** Whoever counts what happens here sets these. */
   readonly observe: MeshObserver
 }

@@ -49,7 +49,11 @@ export class NodeClock extends GuardedClock {
     this.trust()
     await this.save()
     const done: (string | undefined)[] = []
-    for (const step of this.#resetSteps) done.push(await step(TOLERATED_AHEAD_MS))
+    const failures: unknown[] = []
+    // A store that cannot go back now does not keep the others from it.
+    for (const step of this.#resetSteps)
+      done.push(await step(TOLERATED_AHEAD_MS).catch((error: unknown) => void failures.push(error)))
+    if (failures.length > 0) throw failures[0]
     return done.filter((text) => text !== undefined)
   }
 }

@@ -15,6 +15,7 @@ export function create(node: NodeContext): RunningFeature {
   const gauge = metrics.gauge('kairos_clock_untrusted_jump_seconds', 'How far the clock has jumped ahead unconfirmed')
   metrics.beforeScrape(() => gauge.set(clock.jumpMs / 1000))
   clock.onReset(() => resetCell(node))
+  clock.onReset(() => node.mesh.recovery.rewind())
 
   const trust = async (by: string): Promise<string[]> => {
     const { jumpMs } = clock

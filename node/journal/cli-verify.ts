@@ -131,7 +131,8 @@ async function verifyFile(io: Io, file: string, { witness = [], epoch, checkpoin
   const text = await textIn(file)
   const proven = verifyProof(text, file, witness)
   const fixed =
-    epoch === undefined ? null : await (await import('./verify-fixed.ts')).verifyFixed(text, epoch, checkpoint)
+    epoch === undefined ? null : await (await import('./verify-fixed.ts')).verifyFixed(io, text, epoch, checkpoint)
+  const { recoveryText } = await import('../../consensus/light/recovery.ts')
   await io.document({ ...proven, fixed }, () =>
     list([
       ['entry', `${proven.row.index} of ${proven.size}`],
@@ -141,6 +142,7 @@ async function verifyFile(io: Io, file: string, { witness = [], epoch, checkpoin
       [proven.row.type, printable(JSON.stringify(proven.row.data))],
       ['checked by', proven.witnesses.length === 0 ? 'nobody but its node' : proven.witnesses.join(', ')],
       ...(fixed === null ? [] : [['fixed by', fixedText(fixed)] as [string, string]]),
+      ...(fixed?.recoveries ?? []).map((recovery): [string, string] => ['break', recoveryText(recovery)]),
     ]),
   )
 }

@@ -9,6 +9,7 @@ import { bad, good, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { isOfCell } from '../membership/of-cell.ts'
 import { openDatabase, type Database } from '../storage/database.ts'
+import { journalRemedy } from '../storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
 import { JournalCopies } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
@@ -88,7 +89,7 @@ export class RunningJournal {
     this.#database = await openDatabase(paths.memory, {
       onFatal: fatal,
       configKey: 'memory.storage.path',
-      remedy: `move ${paths.memory} away and start again. The node begins a new journal, and its witnesses keep the old one`,
+      remedy: journalRemedy(paths.memory),
       level: LEVEL,
     })
     this.#isStarted = true

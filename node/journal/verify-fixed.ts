@@ -1,8 +1,11 @@
 import { parseCid, parseCheckpoint } from '../../consensus/light/index.ts'
+import type { RecoveryRow } from '../../consensus/light/recovery.ts'
 import { parseProof } from '../../consensus/tlog/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { readBounded } from '../chain/cli-epoch.ts'
 import { verifyEpochFile } from '../chain/epoch-file.ts'
+import { acceptedRecoveries } from '../chain/recovery/accepted.ts'
+import type { Io } from '../cli/io.ts'
 import { isFixedBy } from './fixed-by.ts'
 import { parseOrigin } from './origin.ts'
 
@@ -13,6 +16,8 @@ export interface Fixed {
   /** of the votes: who signed, of all */
   readonly power: number
   readonly total: number
+  /** The breaks of the chain on the way to the epoch; absent if there are none. */
+  readonly recoveries?: readonly RecoveryRow[]
 }
 
 /**
@@ -22,15 +27,18 @@ export interface Fixed {
  * @param checkpoint - `HEIGHT:CID` of an epoch that is trusted; the mesh that the journal names unless told
  * @throws {CodedError} E_JOURNAL_PROOF, E_LIGHT_…
  */
-export async function verifyFixed(proof: string, file: string, checkpoint: string | undefined): Promise<Fixed> {
+export async function verifyFixed(io: Io, proof: string, file: string, checkpoint: string | undefined): Promise<Fixed> {
   const { checkpoint: head } = parseProof(proof)!
   const bytes = await readBounded(file, 'name what `kairos journal prove --epoch` wrote')
   const trust = {
     mesh: parseCid(parseOrigin(head.origin)!.meshId),
     checkpoint: checkpoint === undefined ? undefined : parseCheckpoint(checkpoint),
+    recoveries: checkpoint === undefined ? await acceptedRecoveries(io) : [],
   }
-  const { height, time, certificate } = verifyEpochFile(bytes, { ...trust, now: Date.now() }).epoch
-  if (isFixedBy(bytes, head)) return { height, time, power: certificate.power, total: certificate.total }
+  const { epoch, recoveries } = verifyEpochFile(bytes, { ...trust, now: Date.now() })
+  const { height, time, certificate } = epoch
+  const breaks = recoveries.length > 0 && { recoveries }
+  if (isFixedBy(bytes, head)) return { height, time, power: certificate.power, total: certificate.total, ...breaks }
   throw new CodedError('E_JOURNAL_PROOF', `${file}: no report in epoch ${height} names the head of this proof`, {
     hint: 'have both made together: `kairos journal prove INDEX -o FILE --epoch FILE`',
   })

@@ -73,12 +73,17 @@ async function store({ paths }: Parts): Promise<Finding> {
 
 async function quota({ content }: Parts): Promise<Finding> {
   const { usedBytes, quotaBytes } = await content.usage()
-  const share = usedBytes === 0 ? 0 : usedBytes / quotaBytes
+  const shareOf = (bytes: number): number => (bytes === 0 ? 0 : bytes / quotaBytes)
+  const used = `${Math.round(shareOf(usedBytes) * 100)} % of the block quota is used`
+  if (shareOf(usedBytes) < QUOTA_WARNING) return good('quota', used)
+  // Writers remove unpinned blocks, and epochs that have a budget, when they need the room.
+  const { uses } = await content.repo.stat()
+  const held = uses === undefined ? usedBytes : uses.pinBytes + (uses.epochBudgetBytes === null ? uses.epochBytes : 0)
   return finding(
     'quota',
-    share < QUOTA_WARNING,
-    `${Math.round(share * 100)} % of the block quota is used`,
-    'kairos repo gc removes what nothing holds; raise content.quota_bytes, or unpin something',
+    shareOf(held) < QUOTA_WARNING,
+    `${used}, and pins hold ${Math.round(shareOf(held) * 100)} %`,
+    'raise content.quota_bytes, or unpin something; kairos repo stat shows what takes the space',
   )
 }
 

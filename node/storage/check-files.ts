@@ -12,6 +12,13 @@ import { isWholeTable } from './table-file.ts'
 const CHECKED_BYTES = 4_194_304
 const MANIFEST = /^MANIFEST-\d+$/
 
+interface CheckOptions {
+  /** How much of the newest tables is compared with its checksums. */
+  checkedBytes?: number
+  /** A lost CURRENT is not written again. */
+  isReadOnly?: boolean
+}
+
 /**
  * Checks the files of a database before LevelDB opens them. LevelDB would skip what it cannot read, and delete the
  * tables that a damaged manifest no longer names. The only file that is ever rewritten here is CURRENT.
@@ -19,7 +26,8 @@ const MANIFEST = /^MANIFEST-\d+$/
  * @returns LevelDB's number of the last write that is there
  * @throws {CodedError} E_STORAGE_CORRUPT naming the file
  */
-export async function checkFiles(directory: string): Promise<number> {
+export async function checkFiles(directory: string, options: CheckOptions = {}): Promise<number> {
+  const { checkedBytes = CHECKED_BYTES, isReadOnly = false } = options
   const mark = await readMark(directory)
   const names = (await readdir(directory)).sort()
   const hasData = names.some((name) => /^\d+\.(log|ldb)$/.test(name)) || (mark?.sequence ?? 0) > 0
@@ -32,9 +40,9 @@ export async function checkFiles(directory: string): Promise<number> {
   if (name === undefined) throw damage(directory, 'has lost its manifest, or the file CURRENT that names it')
   const manifest = readManifest(await readFile(join(directory, name)))
   if (manifest === undefined) throw damage(join(directory, name), 'is cut short or damaged')
-  await checkTables(directory, manifest, mark?.isSuspect === true ? Infinity : CHECKED_BYTES)
+  await checkTables(directory, manifest, mark?.isSuspect === true ? Infinity : checkedBytes)
   const sequence = await checkLogs(directory, names, manifest, mark)
-  if (named === undefined) await writeFileDurable(join(directory, 'CURRENT'), `${name}\n`)
+  if (named === undefined && !isReadOnly) await writeFileDurable(join(directory, 'CURRENT'), `${name}\n`)
   return sequence
 }
 

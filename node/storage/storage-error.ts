@@ -25,6 +25,11 @@ export function mainDatabaseRemedy(directory: string): string {
   )
 }
 
+/** The remedy for the database of the journal. */
+export function journalRemedy(directory: string): string {
+  return `move ${directory} away and start again. The node begins a new journal, and its witnesses keep the old one`
+}
+
 /**
  * Turns a failure of the file system into what an operator can act on.
  *

@@ -26,6 +26,7 @@ export const requestSchema = z.strictObject({
   at: height,
   issued: time,
   isWithdrawn: z.boolean(),
+  futureTime: time.optional(),
 })
 
 export const stoppedSchema = z.strictObject({
@@ -38,6 +39,7 @@ export const stoppedSchema = z.strictObject({
 const pledge = stoppedSchema.extend({
   height,
   head: cid,
+  rewinds: z.literal(true).optional(),
   entry: z.strictObject({
     generation: z.int().min(0),
     members: z.array(key).max(64).readonly(),

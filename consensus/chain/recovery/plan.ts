@@ -9,6 +9,7 @@ import type { CellEntry, Obstacle, Pledge } from './types.ts'
 
 /** A recovery epoch is at least this far above the last final one, so that it is above any block that was being decided. */
 export const MIN_SKIP = 3
+const MAX_PLEDGE_SPREAD_MS = 3_600_000
 
 /** A pledge, and the node that the transport has proven it to come from. */
 export interface Pledged {
@@ -52,11 +53,19 @@ export function planRecovery(init: PlanInit): MeshState | Obstacle[] {
     operators,
     height: Math.max(state.height + MIN_SKIP, ...pledges.map(({ floor }) => floor)),
     after: state.height,
-    // The earliest clock, because verifiers refuse an epoch from the future.
-    time: Math.min(...pledges.map(({ time }) => time)),
+    time: timeOf(state, pledges),
     removed: state.operators.map(({ cell }) => cell).filter((cell) => without.includes(cell)),
     abandoned: inOrder([...precommitted.values()]),
   })
+}
+
+/** The earliest clock counts, because verifiers refuse an epoch from the future. Time goes back only if all signers ask. */
+function timeOf(state: MeshState, pledges: readonly Pledge[]): number {
+  const times = pledges.map(({ time }) => time)
+  const isRewound = pledges.every(({ rewinds }) => rewinds)
+  // One signer cannot take the time much further back than the others want.
+  const lowest = isRewound ? Math.min(state.time, Math.max(...times) - MAX_PLEDGE_SPREAD_MS) : state.time
+  return Math.max(lowest, Math.min(...times))
 }
 
 interface Part {

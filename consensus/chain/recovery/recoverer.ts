@@ -5,7 +5,7 @@ import { hex } from '../cid.ts'
 import { DOMAIN } from '../signed-bytes.ts'
 import { cidOfState, encodedState, stateCodec } from '../state-codec.ts'
 import type { MeshState } from '../types.ts'
-import { powerOf } from '../validators.ts'
+import { includesKey, powerOf, totalPower } from '../validators.ts'
 import { MIN_SKIP, planRecovery, type Pledged } from './plan.ts'
 import { openRecovery, sealRecovery, signedBody, statementOf, type Recovery, type Statement } from './statement.ts'
 import type {
@@ -23,6 +23,10 @@ const FRESH_MS = 10_000
 /** Peers whose standing is kept; the one that was heard longest ago is dropped. */
 const MAX_HEARD = 1024
 const MAX_TRUSTED = 64
+/** A chain whose time lies in the future gains 1 ms per epoch. When it has gained this much, the clocks have caught up. */
+const CAUGHT_UP_MS = 600_000
+/** A request must leave room for a newer one that withdraws it, so one that is dated this far ahead is ignored. */
+const MAX_ISSUED_AHEAD_MS = 100 * 365 * 86_400_000
 
 /** A node that the transport has authenticated, with the cell that its certificate names. */
 export interface RecoveryPeer {
@@ -140,6 +144,11 @@ export class Recoverer {
     return this.told.filter((one) => one.height > height && (this.#isTrusted(one.value) || this.#isVouched(one)))
   }
 
+  /** Whether the chain names this node as a member of an operator. */
+  get isRecordedMember(): boolean {
+    return this.#ports.state().operators.some(({ members }) => includesKey(members, this.#ports.self.key))
+  }
+
   /** What other nodes have pledged lately. */
   get pledges(): Pledged[] {
     const since = this.#ports.elapsed() - FRESH_MS
@@ -157,7 +166,7 @@ export class Recoverer {
   }
 
   /** Records the operator's request, or its withdrawal. It is durable when this resolves. */
-  request(terms: Pick<RecoveryRequest, 'without' | 'accept' | 'isWithdrawn'>): Promise<void> {
+  request(terms: Pick<RecoveryRequest, 'without' | 'accept' | 'isWithdrawn' | 'futureTime'>): Promise<void> {
     // A step that is under way may complete a recovery. The request must then lapse, and not halt the recovered chain.
     const at = this.#ports.state().height
     return this.#inTurn(() => {
@@ -194,18 +203,22 @@ export class Recoverer {
     })
   }
 
-  /** A request lapses when the chain goes on without a recovery. */
+  /** A request lapses when the chain goes on, unless it is to bring back the time of a chain that is running. */
   get #request(): RecoveryRequest | null {
     const { request } = this.#memory
-    return request !== null && this.#ports.state().height < request.at + MIN_SKIP ? request : null
+    if (request === null) return null
+    const { height, time, recovery } = this.#ports.state()
+    const { at, futureTime = -Infinity } = request
+    const isStillAhead = (recovery?.height ?? 0) <= at && time < futureTime + CAUGHT_UP_MS
+    return height < at + MIN_SKIP || isStillAhead ? request : null
   }
 
   get #newestRequest(): RecoveryRequest | null {
     let newest = this.#memory.request
     for (const { peer, standing } of this.#heard.values()) {
       const { request } = standing
-      if (request !== null && request.issued > (newest?.issued ?? -1) && this.#ports.speaksForCell(peer))
-        newest = request
+      if (request === null || request.issued > this.#ports.now() + MAX_ISSUED_AHEAD_MS) continue
+      if (request.issued > (newest?.issued ?? -1) && this.#ports.speaksForCell(peer)) newest = request
     }
     return newest
   }
@@ -220,7 +233,6 @@ export class Recoverer {
     await this.#save({ trusted: [...trusted, checkpoint].slice(-MAX_TRUSTED) })
   }
 
-  /** One node of the cell cannot pull this node away from a chain that is alive. */
   #isVouched({ by, after }: Told): boolean {
     const ports = this.#ports
     return ports.speaksForCell(by) && (ports.state().height <= after + 1 || ports.isStalled())
@@ -235,9 +247,20 @@ export class Recoverer {
     const isGiven = statement?.record.after === after && equalBytes(statement.block.value, value)
     // The peer is asked again when it has told of the recovery again. Meanwhile other peers get their turn.
     if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
+    if (this.#isTrusted(value) || this.#mayFollowVouched(statement)) await this.#follow(recovery)
+  }
+
+  #mayFollowVouched({ state: recovered }: Statement): boolean {
+    const ports = this.#ports
     // A member of an older generation stays out of a recovery that another generation of its cell has made.
-    const { generation = 0 } = statement.state.operators.find(({ cell }) => cell === ports.self.cell) ?? {}
-    if (this.#isTrusted(value) || generation <= (ports.generation() ?? Infinity)) await this.#follow(recovery)
+    const { generation = 0 } = recovered.operators.find(({ cell }) => cell === ports.self.cell) ?? {}
+    if (generation > (ports.generation() ?? Infinity)) return false
+    if (!this.isRecordedMember || ports.isStalled()) return true
+    // A stolen node can sign a statement by itself and name any last epoch in it. The members of its cell leave a chain
+    // that is alive only for signers who could have halted that chain.
+    const { validators } = ports.state()
+    const signers = validators.filter(({ key }) => powerOf(recovered.validators, key) > 0)
+    return 3 * totalPower(signers) >= totalPower(validators)
   }
 
   async #follow(recovery: Recovery): Promise<void> {
@@ -278,13 +301,19 @@ export class Recoverer {
     const entry = stopped === null || !this.#hasStopped ? undefined : ports.entry(stopped.without)
     if (stopped === null || entry === undefined || this.without === undefined) return undefined
     const { height, head } = ports.state()
+    const said = {
+      ...stopped,
+      height,
+      head,
+      entry,
+      ...(this.#request?.futureTime !== undefined && { rewinds: true as const }),
+    }
     if (this.#signed === undefined) {
-      const floor = Math.max(stopped.floor, ports.votedHeight() + 1)
-      return { ...stopped, floor, height, head, entry, signed: null }
+      return { ...said, floor: Math.max(stopped.floor, ports.votedHeight() + 1), signed: null }
     }
     const { statement, signature } = this.#signed
     const signed = { height: statement.record.height, value: statement.block.value, signature }
-    return { ...stopped, floor: signed.height, height, head, entry, signed }
+    return { ...said, floor: signed.height, signed }
   }
 
   /** @returns what the recovery is waiting for */

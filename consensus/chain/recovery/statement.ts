@@ -56,7 +56,7 @@ export function recoveredState(
   return {
     ...last,
     height: recovery.height - 1,
-    time: Math.max(last.time, time),
+    time,
     operators,
     lastValidators: [],
     validators,

@@ -12,6 +12,8 @@ export interface RecoveryRequest {
   /** Unix ms. The newest request of a cell replaces the others. */
   readonly issued: number
   readonly isWithdrawn: boolean
+  /** The time of the chain, Unix ms, if that lay in the future and the recovery is to bring it back. */
+  readonly futureTime?: number | undefined
 }
 
 /** What a cell is to be in the recovered chain. Keys are in bytewise order. */
@@ -38,6 +40,8 @@ export interface Pledge extends Stopped {
   readonly height: number
   readonly head: Uint8Array
   readonly entry: CellEntry
+  /** Its operator has asked to bring the time of the chain back. */
+  readonly rewinds?: true | undefined
   /** Its precommit of a recovery epoch. */
   readonly signed: { readonly height: number; readonly value: Uint8Array; readonly signature: Uint8Array } | null
 }

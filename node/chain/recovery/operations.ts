@@ -1,8 +1,11 @@
+import type { PeerId } from '@libp2p/interface'
 import type { Change, MeshState, Recovery } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { spanText } from '../../clock/span-text.ts'
+import { TOLERATED_AHEAD_MS } from '../../clock/verdicts.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import { missingQuorum, problemOf, type Naming } from '../documents.ts'
 import type { EpochRecord } from '../epoch-record.ts'
@@ -20,7 +23,7 @@ const POLL_MS = 200
 /** After this silence beyond a stall, the chain counts as halted even if all validators are connected. */
 const HALTED_MARGIN_MS = 30_000
 
-export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membership' | 'cell'> {
+export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membership' | 'cell' | 'now'> {
   recovery: ChainRecovery
   record: EpochRecord
   naming: Naming
@@ -95,13 +98,19 @@ export class RecoveryOperations {
     const { recoverer } = recovery
     const without = [...new Set(cells)].sort()
     const before = this.#state.recovery?.height
-    await recovery.survey()
+    const outdated = await recovery.survey()
     const removed = this.#state.recovery?.removed ?? []
     const isRemoved = (name: string) => removed.includes(name) && operatorOf(name, this.#state) === undefined
     // The command was repeated, or run on a second node of the cell.
     if (without.length > 0 && without.every(isRemoved)) return this.status()
     this.#requireRecoverable(without)
-    await recoverer.request({ without, accept, isWithdrawn: false })
+    if (this.#isAhead && !this.#isHalted && outdated.length > 0)
+      throw refusal(
+        `these nodes need an upgrade before the time of the chain can go back: ${this.#namesOf(outdated)}`,
+        'upgrade or stop them, and run the command again',
+      )
+    const rewind = this.#isAhead && { futureTime: this.#state.time }
+    await recoverer.request({ without, accept, isWithdrawn: false, ...rewind })
     recovery.wake()
     await recoverer.step()
     await recovery.round()
@@ -109,6 +118,31 @@ export class RecoveryOperations {
     if (recoverer.without === undefined && this.#state.recovery?.height === before)
       throw refusal('new epochs have become final meanwhile, so the request has lapsed', 'see `kairos chain status`')
     return this.status()
+  }
+
+  /**
+   * The chain's step of `kairos clock reset`.
+   *
+   * @returns what was done or remains to be done; undefined if the chain's time does not lie in the future
+   * @throws {CodedError} E_RECOVERY_REFUSED
+   */
+  async rewind(): Promise<string | undefined> {
+    const { cell, recovery } = this.#init
+    if (!this.#isAhead) return undefined
+    const span = spanText(this.#aheadMs)
+    if (this.#state.operators.length > 1)
+      return `The chain’s time is still ${span} ahead. To bring it back, each operator runs \`kairos chain recover\` on one of its full nodes.`
+    if (cell === undefined)
+      return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos clock reset\` on a full node.`
+    const { waiting } = await this.recover([], [])
+    if (!this.#isAhead) return `The chain’s time went back by ${span}. Verifiers show this as a break in the chain.`
+    // The validators have stopped for the recovery, and a chain with a wrong time is better than a halted one.
+    if (recovery.recoverer.without !== undefined) await this.cancel()
+    const reasons = waiting.map(({ text }) => `; ${text}`).join('')
+    throw refusal(
+      `the time of the chain is still ${span} ahead${reasons}`,
+      'start all validators with the right time, and run `kairos clock reset` again',
+    )
   }
 
   /** @throws {CodedError} E_RECOVERY_REFUSED */
@@ -165,7 +199,7 @@ export class RecoveryOperations {
    */
   async checkMotion(change: Change): Promise<void> {
     if (change.type !== 'operator-remove' && change.type !== 'cell-generation') return
-    const { recovery, naming } = this.#init
+    const { recovery } = this.#init
     if (this.#isHalted) {
       const command =
         change.type === 'operator-remove'
@@ -181,7 +215,7 @@ export class RecoveryOperations {
     }
     const outdated = change.type === 'cell-generation' ? await recovery.survey() : []
     if (outdated.length === 0) return
-    const names = outdated.map((peer) => naming.named(strictKeyOf(peer)).name).join(', ')
+    const names = this.#namesOf(outdated)
     throw new CodedError('E_MOTION_REFUSED', `these nodes need an upgrade before they can read this motion: ${names}`, {
       hint: 'upgrade or stop them, and run the command again',
     })
@@ -189,6 +223,18 @@ export class RecoveryOperations {
 
   get #state(): MeshState {
     return this.#init.record.state
+  }
+
+  get #aheadMs(): number {
+    return this.#state.time - this.#init.now()
+  }
+
+  get #isAhead(): boolean {
+    return this.#aheadMs > TOLERATED_AHEAD_MS
+  }
+
+  #namesOf(peers: readonly PeerId[]): string {
+    return peers.map((peer) => this.#init.naming.named(strictKeyOf(peer)).name).join(', ')
   }
 
   get #lacksQuorum(): boolean {
@@ -249,7 +295,8 @@ export class RecoveryOperations {
     if (without.includes(this.#cell))
       throw refusal(`${this.#cell} is the cell of this node`, 'name only the cells of operators that are gone for good')
     if (recovery.isStalled && !this.#lacksQuorum) return
-    if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged)
+    const isRewind = without.length === 0 && this.#isAhead
+    if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged && !isRewind)
       throw refusal(
         'the chain is not halted: validators with more than two thirds of the power are connected',
         'a running chain removes an operator by a motion: `kairos validators move remove-operator CELL`',

@@ -123,7 +123,9 @@ export class ChainRecovery {
     const { height } = this.#init.record.state
     const across = new Set(told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
     // A node that is about to follow a recovery takes no epochs from those who may have continued the old chain.
-    const allowed = accepted.length === 0 ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
+    // A member of an operator does take them, or one stolen node of its cell could starve it until it follows.
+    const isOpen = accepted.length === 0 || this.recoverer.isRecordedMember
+    const allowed = isOpen ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
     return all.filter((peer) => !across.has(peer.toString()) && allowed?.has(peer.toString()) !== false)
   }
 
@@ -216,7 +218,7 @@ export class ChainRecovery {
   }
 
   #ports(): RecovererPorts {
-    const { record, cell, privateKey, directory, config, epochs, validating, follow } = this.#init
+    const { record, cell, privateKey, directory, config, epochs, validating, follow, onBehind } = this.#init
     const key = privateKey.publicKey.raw
     return {
       self: { key, cell: this.#cell },
@@ -246,6 +248,8 @@ export class ChainRecovery {
       async stopVoting() {
         await validating()?.hold()
         const { wal, state } = record
+        // The others may go on without this node, so it begins to follow them.
+        onBehind(state.height + 2)
         return wal === undefined || wal.height <= state.height ? [] : precommittedIn(await wal.read(wal.height), key)
       },
       resumeVoting: async () => validating()?.resume(),

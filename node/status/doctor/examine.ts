@@ -34,10 +34,12 @@ export async function examine(io: Io): Promise<Finding[]> {
   ]
   const running = await lockHolder(paths.lock).catch(() => undefined)
   if (running === undefined && io.flags.api === undefined) {
+    const { checkStores } = await import('./stores.ts')
     if (config !== undefined) local.push(checked('API port', () => checkPort(config)))
     return [
       ...(await Promise.all(local)),
       ...(config === undefined ? [] : [checkConfiguredAddresses(config.network)]),
+      ...(config === undefined ? [] : await checkStores(applyConfiguredPaths(paths, config))),
       { check: 'node', ok: true, message: 'not running; start it with kairos run' },
     ]
   }

@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { cidOf, partsCodec } from '../../../consensus/chain/index.ts'
+import { Gaps } from '../../../node/chain/gaps.ts'
 import { EpochContent } from '../../../node/chain/epoch-content.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { addFiles, startContentNode } from '../../helpers/content-node.ts'
@@ -31,6 +32,7 @@ describe('the epochs that a full node pins by itself', () => {
     mesh = {
       state: { height: 0, mesh: cidOf(encode('genesis')) },
       oldest: 1,
+      gaps: new Gaps(),
       keep,
       onFinal: (listener) => ((wake = listener), () => undefined),
       block: async (height) => epochAt(height),

@@ -5,6 +5,7 @@ import type { FinalEpoch, MeshState } from '../../../consensus/chain/index.ts'
 import { partsCodec } from '../../../consensus/chain/index.ts'
 import { EpochContent, type EpochContentInit } from '../../../node/chain/epoch-content.ts'
 import { blocksOf, rootOf, segmentOf } from '../../../node/chain/epoch-segments.ts'
+import { Gaps } from '../../../node/chain/gaps.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 import { bytes, valueOf } from './mesh-directory.ts'
 
@@ -36,9 +37,13 @@ describe('epochs as content', () => {
   let told: (() => void)[]
   let service: EpochContent
   let spreadMs: number
+  let gaps: Gaps
+  let warnings: string[]
 
   beforeEach(() => {
     spreadMs = 0
+    gaps = new Gaps()
+    warnings = []
     ;[stored, held, pinned, removed, told] = [new Map(), new Set(), new Map(), [], []]
     ;[isLeader, isFull, height, oldest, keep] = [true, false, 0, 1, 0]
     const put = async (cid: CID, data: Uint8Array, lease: { add: (cid: CID) => Promise<void> }) => {
@@ -61,6 +66,9 @@ describe('epochs as content', () => {
         get oldest() {
           return oldest
         },
+        get gaps() {
+          return gaps
+        },
         get keep() {
           return keep
         },
@@ -68,7 +76,8 @@ describe('epochs as content', () => {
           told.push(listener as () => void)
           return () => undefined
         },
-        block: async (at: number) => (at >= oldest && at <= height ? blockAt(at) : undefined),
+        block: async (at: number) =>
+          at >= oldest && at <= height && gaps.atOrAfter(at) === at ? blockAt(at) : undefined,
       },
       content: { put, yieldRoom() {}, local: { hold, onUnpinned() {}, async discard() {}, async get() {} } },
       budgetBytes: Infinity,
@@ -88,7 +97,7 @@ describe('epochs as content', () => {
       get spreadMs() {
         return spreadMs
       },
-      log: Object.assign(() => undefined, { warn: () => undefined, debug: () => undefined }),
+      log: Object.assign(() => undefined, { warn: (text: string) => warnings.push(text), debug: () => undefined }),
     }
     service = new EpochContent(init as unknown as EpochContentInit)
   })
@@ -162,6 +171,18 @@ describe('epochs as content', () => {
     await until(() => isStored(600) && pinned.size > 0)
     expect([isStored(2), isStored(257), [...pinned.values()]]).to.deep.equal([false, true, ['epochs 257-512']])
     expect(held.has(blocksOf(blockAt(1))[0].cid.toString())).to.equal(false)
+  })
+
+  it('passes over the heights that a recovery has skipped, and does not count them as kept epochs', async () => {
+    keep = 600
+    await service.start()
+    final(300)
+    await until(() => pinned.size === 1 && isStored(300))
+    gaps = gaps.with({ after: 300, height: 10_200 })
+    final(10_500)
+    await until(() => pinned.size + removed.length === 2 && isStored(10_500))
+    await service.stop()
+    expect([[...pinned.values()], warnings]).to.deep.equal([['epochs 1-256', 'epochs 10241-10496'], []])
   })
 
   it('counts segments of 256 from height 1', () => {

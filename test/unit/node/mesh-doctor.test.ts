@@ -74,6 +74,10 @@ describe('doctor on the chain', () => {
       expect((await found('record clock', chain, set(), later)).ok).to.equal(true)
   })
 
+  it('leaves a chain that is far ahead to the finding `clock`', async () => {
+    expect((await found('record clock', {}, set(), { now: NOW - DAY_MS })).ok).to.equal(true)
+  })
+
   it('leaves a follower alone that is connected to no validator', async () => {
     expect((await found('record quorum', { role: 'follower' }, set('alpha-2', 'alpha-3'))).ok).to.equal(true)
   })
