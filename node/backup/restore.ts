@@ -60,8 +60,9 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const hasBlocks = backup.header.content || existsSync(paths.blocks)
   const replaced = await storesToReplace(init)
   const targets = [...replaced.values(), places.cell]
-  // The votes of a validator belong to its chain: beside an older one they would keep it from ever voting again.
-  if (replaced.has('chain') && existsSync(places.wal)) targets.push(places.wal)
+  // The log of this node's own votes stays if it is whole, because it keeps the node from voting twice at one height.
+  const hasOwnVotes = identity.isOwnDirectory && (await isWhole(places.wal))
+  if (replaced.has('chain') && existsSync(places.wal) && !hasOwnVotes) targets.push(places.wal)
   for (const target of targets) if (target !== places.cell) await ensureDirectory(stagedOf(target))
   // The databases name their node, so they serve no other.
   const filled = identity.kind === 'same' ? [...replaced] : []

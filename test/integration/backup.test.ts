@@ -118,6 +118,18 @@ describe('backup and restore', () => {
     expect(await stage.did('back', ['pin', 'ls'])).not.to.contain(one.later)
   })
 
+  it('keeps the log of its votes when it replaces the chain, and the chain goes on', async () => {
+    await cp(stage.path('one'), stage.path('voted'), { recursive: true })
+    await rm(stage.path('voted', 'mesh/chain'), { recursive: true })
+    const { kept } = await stage.json('voted', ['restore', file('plain'), '--yes'])
+    expect(kept).to.deep.equal([stage.path('voted', 'cell.old-1')])
+    running = await stage.run('voted')
+    await eventually('the chain goes on after a recovery', async () => {
+      const { height, recoveries } = JSON.parse((await stage.kairos('voted', ['chain', 'status', '--json'])).stdout)
+      return height > recoveries[0]?.height
+    })
+  })
+
   it('refuses a damaged backup before it makes a directory', async () => {
     const whole = await readFile(file('full'))
     const places = [0, 20, 600, whole.length >> 1, whole.length - 120, whole.length - 1]
