@@ -394,6 +394,6 @@ export class NodeMesh implements MeshService {
 
 function twin(): CodedError {
   return new CodedError('E_KEY_TWICE', 'another machine signs epochs with the key of this node', {
-    hint: 'stop one of the two for good; the other votes again after its next start',
+    hint: 'stop one of the two permanently; the other votes again after a restart',
   })
 }

@@ -25,19 +25,16 @@ interface ProofFlags {
 export function registerVerify(journal: Command, io: Io): void {
   const command = journal
     .command('verify')
-    .argument(
-      '<what>',
-      'a proof, or a directory that holds a journal: no node need run; or a node whose journal is here',
-    )
-    .option('--since <file>', 'an older head or copy of the journal: shows what its node itself has changed since')
+    .argument('<what>', 'a proof file or journal directory (no node is needed), or a node whose journal is stored here')
+    .option('--since <file>', 'an older head or copy of the journal, to detect whether its node has rewritten it since')
     .option(
       '--witness <a,b>',
-      'verifier keys of witnesses that must all have signed the proof; exit code 4 if one has not',
+      'verifier keys of witnesses that must all have signed the proof; exit code 4 otherwise',
       listArgument,
     )
-    .option('--epoch <file>', 'of a proof: the epoch that fixes it, as `journal prove` wrote it')
-    .option('--checkpoint <height:cid>', 'with --epoch: a recent epoch that somebody you trust vouches for')
-    .description('checks a proof, or every entry of a journal; names the first one that was changed')
+    .option('--epoch <file>', 'the epoch that anchors the proof, as written by `journal prove`')
+    .option('--checkpoint <height:cid>', 'with --epoch, a recent epoch from a source that you trust')
+    .description('verify a proof or a whole journal, and name the first entry that was changed')
     .action(async (what: string, { since, ...flags }: ProofFlags & { since?: string }) => {
       const kind = await kindOf(what)
       if (kind === 'file') {
@@ -69,9 +66,9 @@ export function registerVerify(journal: Command, io: Io): void {
 export function registerExport(journal: Command, io: Io): void {
   const command = journal
     .command('export')
-    .argument('<directory>', 'where to; it must not exist yet')
-    .option('--peer <peer>', 'of another node, by name or peer id: the copy that this node has')
-    .description('a whole journal as files, which anybody can verify (C2SP tlog-tiles)')
+    .argument('<directory>', 'the output directory, which must not exist yet')
+    .option('--peer <peer>', 'use the local copy of another node’s journal (name or peer id)')
+    .description('export a whole journal as files that anyone can verify (C2SP tlog-tiles)')
     .action(async (directory: string, { peer }: { peer?: string }) => {
       const [{ writeLog }, { createWhole }] = await Promise.all([import('./log-files.ts'), import('../cli/output.ts')])
       const client = createClient(io)

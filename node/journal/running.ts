@@ -204,7 +204,7 @@ export class RunningJournal {
             bad(
               'witness',
               `a journal of ${names} was rewritten: two heads that its node signed do not fit`,
-              'ask its operator: it was put back from an older copy, or changed; kairos witness ls --json has both heads',
+              'ask its operator: the node was restored from an older copy, or its journal was changed; kairos witness ls --json shows both heads',
             ),
           ]),
     ]

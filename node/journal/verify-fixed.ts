@@ -40,6 +40,6 @@ export async function verifyFixed(io: Io, proof: string, file: string, checkpoin
   const breaks = recoveries.length > 0 && { recoveries }
   if (isFixedBy(bytes, head)) return { height, time, power: certificate.power, total: certificate.total, ...breaks }
   throw new CodedError('E_JOURNAL_PROOF', `${file}: no report in epoch ${height} names the head of this proof`, {
-    hint: 'have both made together: `kairos journal prove INDEX -o FILE --epoch FILE`',
+    hint: 'create both together: `kairos journal prove INDEX -o FILE --epoch FILE`',
   })
 }

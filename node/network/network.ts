@@ -298,7 +298,9 @@ class MeshNetwork implements Network {
     const destination = destinationOf(target)
     const peerId = 'multihash' in destination ? destination.toString() : undefined
     if (peerId !== undefined && this.#made.ledger.isBanned(peerId)) {
-      throw new CodedError('E_PEER_BANNED', `${peerId} is banned by this node`, { hint: 'a ban ends by itself' })
+      throw new CodedError('E_PEER_BANNED', `${peerId} is banned by this node`, {
+        hint: 'the ban expires automatically',
+      })
     }
     try {
       const connection = await this.libp2p.dial(destination, { signal })

@@ -187,6 +187,6 @@ function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin
 
 function notLocal(): CodedError {
   return new CodedError('E_NOT_IN_ROLE', 'a full node keeps what its cell has agreed on, and nothing else', {
-    hint: 'to have it here: --allocations with the name of this node',
+    hint: 'to store it here, add this node’s name to --allocations',
   })
 }

@@ -280,7 +280,7 @@ export class OwnPins implements PinOperations, Service {
     const cid = pinCidOf(await this.#init.content.resolve(path, signal))
     const pin = await this.#find(cid)
     if (pin !== undefined) return { cid, pin }
-    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists what is' })
+    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists the pins' })
   }
 
   async *#all(after?: string): AsyncGenerator<[cid: string, pin: OwnPin]> {

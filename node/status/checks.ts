@@ -31,7 +31,7 @@ function listening({ network, config }: Parts): Finding {
     !wanted || addresses.length > 0,
     addresses.length > 0
       ? `reachable at ${counted(addresses.length, 'address', 'addresses')}`
-      : 'no address is listened on',
+      : 'the node is not listening on any address',
     'set network.listen to an address of this machine with a free port',
   )
 }
@@ -49,13 +49,15 @@ async function connected({ network, membership, config, refusals }: Parts): Prom
       : alone
         ? 'a mesh of one'
         : `no peer is connected${refusal}`,
-    'check that a member is running and that network.bootstrap names its address; kairos peers connect ADDR tells what it says',
+    'check that a member is running and that network.bootstrap has its address; kairos peers connect ADDR shows why a connection fails',
   )
 }
 
 function keys(parts: Parts): Finding {
   const twins = twinTexts(parts)
-  return twins.length === 0 ? good('keys', 'each is used by one machine') : bad('keys', twins.join('; '), TWIN_REMEDY)
+  return twins.length === 0
+    ? good('keys', 'no key is used by two machines')
+    : bad('keys', twins.join('; '), TWIN_REMEDY)
 }
 
 async function store({ paths }: Parts): Promise<Finding> {
@@ -111,6 +113,6 @@ function reporting({ pool, membership }: Parts): Finding {
     'reports',
     !weighed || weightReporting >= 2 / 3,
     `${Math.round(weightReporting * 100)} % of the weight reports`,
-    'no decision is possible under 67 %: see in kairos coherence which nodes are stale, and start them',
+    'a decision needs at least 67 %: find the stale nodes with kairos coherence, and start them',
   )
 }

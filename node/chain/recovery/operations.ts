@@ -293,7 +293,10 @@ export class RecoveryOperations {
     if (unknown !== undefined)
       throw refusal(`no operator of the chain has the cell ${unknown}`, '`kairos validators` lists the cells')
     if (without.includes(this.#cell))
-      throw refusal(`${this.#cell} is the cell of this node`, 'name only the cells of operators that are gone for good')
+      throw refusal(
+        `${this.#cell} is the cell of this node`,
+        'name only the cells of operators that are permanently gone',
+      )
     if (recovery.isStalled && !this.#lacksQuorum) return
     const isRewind = without.length === 0 && this.#isAhead
     if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged && !isRewind)
@@ -309,7 +312,10 @@ export class RecoveryOperations {
       )
     const present = without.find((name) => !absent.includes(name))
     if (present !== undefined && !recovery.isStalled)
-      throw refusal(`a node of cell ${present} is connected`, 'name only the cells of operators that are gone for good')
+      throw refusal(
+        `a node of cell ${present} is connected`,
+        'name only the cells of operators that are permanently gone',
+      )
   }
 
   get #othersHavePledged(): boolean {

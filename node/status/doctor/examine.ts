@@ -57,7 +57,7 @@ async function checked(check: string, look: () => Promise<string>): Promise<Find
 
 function badNews(check: string, error: unknown): Finding {
   const hint = error instanceof CodedError ? error.hint : undefined
-  const remedy = hint ?? 'see what the message names, and the list of error codes in the documentation'
+  const remedy = hint ?? 'check what the message names, and look up its code in the list of errors'
   return { check, ok: false, message: `${codeOf(error)}: ${messageOf(error)}`, remedy }
 }
 
@@ -80,14 +80,14 @@ async function checkDisk(paths: Paths): Promise<string> {
     const { bavail, bsize } = await statfs(place).catch(() => ({ bavail: Number.POSITIVE_INFINITY, bsize: 1 }))
     if (bavail * bsize < LEAST_FREE_BYTES)
       throw new CodedError('E_DISK_FULL', `less than 1 GiB is free at ${place}`, {
-        hint: 'free some space, or move storage.path',
+        hint: 'free some space, or move storage.path to another disk',
       })
   }
   return 'at least 1 GiB is free'
 }
 
 async function checkPort({ api }: Config): Promise<string> {
-  if (api.port === 0) return 'a free one is taken at start'
+  if (api.port === 0) return 'a free port is chosen at start'
   const probe = createServer()
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   probe.once('error', reject).listen({ host: api.host, port: api.port, exclusive: true }, resolve)
@@ -95,7 +95,7 @@ async function checkPort({ api }: Config): Promise<string> {
     await promise
   } catch (cause) {
     throw new CodedError('E_PORT_TAKEN', `${api.host}:${api.port} cannot be listened on (${codeOf(cause)})`, {
-      hint: 'choose another one with `kairos config set api.port PORT` (0 takes a free one)',
+      hint: 'choose another port with `kairos config set api.port PORT` (0 picks a free one)',
       cause,
     })
   } finally {

@@ -113,7 +113,7 @@ describe('the page: who is signed in', () => {
     expect((await file('page.css', { 'if-none-match': style.headers.etag })).status).to.equal(304)
     const manifest = JSON.parse((await file('manifest.webmanifest')).body) as { icons: { src: string }[] }
     for (const { src } of manifest.icons) expect((await file(src.replace('/page/', ''))).status, src).to.equal(200)
-    expect((await file('service-worker.js')).headers['service-worker-allowed']).to.equal('/')
+    expect((await file('service-worker.js')).headers['service-worker-allowed']).to.equal('../')
     for (const name of ['..%2f..%2fpackage.json', '%2e%2e/routes.js', 'nothing.js', 'page.css.gz', '%', ''])
       expect((await file(name)).status, name).to.equal(404)
   })
