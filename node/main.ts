@@ -5,8 +5,12 @@ import { ownProcess } from './host/own-process.ts'
 
 ownProcess()
 
-// `kairos ls … | head` ends here when head has seen enough.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.io))
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  // `kairos ls … | head` ends here when head has seen enough.
+  if (error.code === 'EPIPE') process.exit(EXIT.ok)
+  process.stderr.write(`error E_IO: the output is incomplete, because stdout cannot be written: ${error.message}\n`)
+  process.exit(EXIT.io)
+})
 
 const interrupted = new AbortController()
 const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'interrupted'))

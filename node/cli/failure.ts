@@ -39,6 +39,8 @@ export function report(io: Io, given: unknown): number {
   return exit
 }
 
+const STDIN_HINT = 'to read from a pipe, give /dev/stdin in place of -'
+
 const FILE_HINTS: Readonly<Record<string, string>> = {
   ENOENT: 'check the spelling of the path',
   ENOTDIR: 'check the path: a part of it is not a directory',
@@ -53,7 +55,7 @@ const FILE_HINTS: Readonly<Record<string, string>> = {
 function ofFile(error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof CodedError) return error
   const { code = '', path } = error as NodeJS.ErrnoException
-  const hint = FILE_HINTS[code]
+  const hint = code === 'ENOENT' && path === '-' ? STDIN_HINT : FILE_HINTS[code]
   if (hint === undefined || path === undefined) return error
   const [, why = code] = /^E[A-Z]+: ([^,]+)/.exec(error.message) ?? []
   return new CodedError('E_IO', `${path}: ${why}`, { hint })

@@ -107,12 +107,10 @@ export function countArgument(min: number, max = Number.MAX_SAFE_INTEGER): (text
   }
 }
 
-/** commander's argument parser for a list between commas. */
-export function listArgument(text: string): string[] {
-  return text
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '')
+/** commander's argument parser for a comma-separated list. A flag that is given again adds to the list. */
+export function listArgument(text: string, before: readonly string[] = []): string[] {
+  const parts = text.split(',').map((part) => part.trim())
+  return [...before, ...parts.filter((part) => part !== '')]
 }
 
 /** commander's argument parser for KEY=VALUE; the flag may be given again. */

@@ -1,5 +1,5 @@
 import { createReadStream, type Stats } from 'node:fs'
-import { lstat, readdir, readlink, stat } from 'node:fs/promises'
+import { lstat, open, readdir, readlink, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
@@ -39,8 +39,7 @@ export async function* localEntries(paths: string[], options: FilesOptions): Asy
   const others: Others = new Map()
   const roots = await Promise.all(paths.map((path) => rootAt(path, options)))
   if (options.wrap || roots.some(({ found }) => found.isDirectory())) refuseSameNames(roots)
-  for (const root of roots)
-    yield* root.found.isFIFO() ? entryOfPipe(root, options) : entriesAt(root, { ...options, others })
+  for (const root of roots) yield* entriesAt(root, { ...options, others })
   for (const [kind, names] of others) options.note(`left out: ${counted(names, kind)}: ${someOf(names)}`)
 }
 
@@ -91,10 +90,26 @@ interface Place {
 
 type Walk = FilesOptions & { others: Others }
 
-async function* entriesAt({ path, name, found, above }: Place, walk: Walk): AsyncIterable<TarEntry> {
+/** A pipe that was named itself has no size, and the files of /proc state a size of 0 although they have content. */
+async function hasUnknownSize({ path, found, above }: Place): Promise<boolean> {
+  if (found.isFIFO()) return above.length === 0
+  if (!found.isFile() || found.size > 0) return false
+  // Empty lock files often belong to another user, and need not be read.
+  const file = await open(path).catch(() => undefined)
+  try {
+    return file !== undefined && (await file.read(Buffer.alloc(1))).bytesRead > 0
+  } finally {
+    await file?.close()
+  }
+}
+
+async function* entriesAt(place: Place, walk: Walk): AsyncIterable<TarEntry> {
+  const { path, name, found, above } = place
   const link = found.isSymbolicLink() ? decodeName(await readlink(encodeName(path), 'buffer')) : undefined
   if (link !== undefined || found.isFile() || found.isDirectory()) checkEncoding(path, link)
+  if (link !== undefined && walk.dereference) walk.note(`kept as a link, because its target cannot be read: ${path}`)
   if (link !== undefined) yield { path: name, type: 'symlink', size: 0, link }
+  else if (await hasUnknownSize(place)) yield* entryOfPipe(place, walk)
   else if (found.isFile()) yield { path: name, type: 'file', size: found.size, content: contentOf(path, found.size) }
   else if (found.isDirectory()) {
     const self = `${found.dev}:${found.ino}`

@@ -123,7 +123,11 @@ function named(what: string, read: ReadFile): ReadFile {
     })
 }
 
-async function verifyFile(io: Io, file: string, { witness = [], epoch, checkpoint }: ProofFlags): Promise<void> {
+async function verifyFile(io: Io, file: string, { witness, epoch, checkpoint }: ProofFlags): Promise<void> {
+  if (witness?.length === 0)
+    throw new CodedError('E_USAGE', '--witness is empty', {
+      hint: 'give the verifier key of a witness, or omit the flag',
+    })
   const { verifyProof } = await import('./verify.ts')
   const text = await textIn(file)
   const proven = verifyProof(text, file, witness)

@@ -259,8 +259,8 @@ const GROUPS: Readonly<Record<string, PinStatus[]>> = {
   queued: ['pin_queued', 'unpin_queued'],
 }
 
-function statusesArgument(text: string): string[] {
-  return listArgument(text).flatMap((word) => GROUPS[word] ?? [word])
+function statusesArgument(text: string, before?: string[]): string[] {
+  return listArgument(text, before).flatMap((word) => GROUPS[word] ?? [word])
 }
 
 function registerStatus(pin: Command, io: Io): void {

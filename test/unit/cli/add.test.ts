@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -69,7 +69,23 @@ describe('kairos add', () => {
       ])
       const { entries, notes } = await look([folder], { dereference: true })
       expect(entries).to.deep.equal(['directory', 'a file', 'b file', 'c symlink nowhere'])
-      expect(notes).to.deep.equal([`left out: 1 link back to a directory that it lies in: ${join(folder, 'd')}`])
+      expect(notes).to.have.length(2)
+      expect(notes[0]).to.equal(`kept as a link, because its target cannot be read: ${join(folder, 'c')}`)
+      expect(notes[1])
+        .to.match(/^left out: 1 link/)
+        .and.include(join(folder, 'd'))
+    })
+
+    it('reads a file that states a size of 0 but has content', async function () {
+      if (process.platform !== 'linux') this.skip()
+      await writeFile(join(folder, 'empty'), '')
+      await symlink('/proc/version', join(folder, 'version'))
+      const options = { recursive: true, hidden: false, dereference: true, wrap: false, note: () => undefined }
+      const texts = []
+      for await (const { content } of localEntries(['/proc/version', folder], options))
+        if (content !== undefined) texts.push(Buffer.concat(await collect(content)).toString())
+      const version = await readFile('/proc/version', 'utf8')
+      expect(texts).to.deep.equal([version, '', version])
     })
 
     it('names and counts what is no content', async () => {

@@ -98,6 +98,7 @@ describe('CAR archives', () => {
     expect(await codeThrown(() => importing(damaged))).to.equal('E_BLOCKS_WRONG')
     for (const bytes of [archive.subarray(0, -3), Buffer.from('no archive'), Buffer.alloc(0)])
       expect(await codeThrown(() => importing(bytes))).to.equal('E_CONTENT_MALFORMED')
+    expect(await importing(archive.subarray(0, -3)).catch((error) => error.hint)).to.include('ends too early')
     const large = Buffer.concat([archive, Buffer.from([0xff, 0xff, 0xff, 0xff, 0x0f]), CID.parse(root).bytes])
     expect(await codeThrown(() => importing(large))).to.equal('E_BLOCK_TOO_LARGE')
   })
