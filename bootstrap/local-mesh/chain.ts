@@ -15,7 +15,7 @@ interface Seen {
 }
 
 /** A node may be asked between an epoch and the next. */
-const MOST_BEHIND = 3
+const MAX_BEHIND = 3
 
 const votes = ({ role }: PlannedNode): boolean => role === 'full'
 const VALIDATORS = NODES.filter(votes).length
@@ -32,7 +32,7 @@ export function chainOf(running: readonly Seen[]): ChainView | undefined {
 /** @returns why the record is not ready as the node sees it: all full nodes vote, an epoch is final, and it keeps up */
 export function chainLacks(node: PlannedNode, chain: ChainSummary): string[] {
   if (chain.height === 0) return [`${node.name}: no epoch is final yet`]
-  if (chain.behind > MOST_BEHIND) return [`${node.name}: ${chain.behind} epochs behind`]
+  if (chain.behind > MAX_BEHIND) return [`${node.name}: ${chain.behind} epochs behind`]
   if (chain.validators < VALIDATORS)
     return [`${node.name}: ${chain.validators} of ${VALIDATORS} nodes vote on epochs yet`]
   if (!votes(node)) return []

@@ -21,5 +21,5 @@ export const admin = defineFeature({
     'log ls': 'log level info',
   },
   routes: () => import('./routes.ts'),
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

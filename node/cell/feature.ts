@@ -25,5 +25,5 @@ export const cell = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./agreed.ts'),
   events: ['cell'],
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

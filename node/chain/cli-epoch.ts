@@ -15,7 +15,7 @@ import type { VerifiedEpoch } from './epoch-file.ts'
 import { list } from '../cli/text.ts'
 import { textOf } from '../storage/text-file.ts'
 
-const MOST_LISTED = 1000
+const MAX_LISTED = 1000
 /** All CIDs of epochs begin with the same seven letters. */
 const LEAST_OF_CID = /^[a-z][a-z2-7]{9,}$/i
 
@@ -84,12 +84,12 @@ function epochArgument(text: string): number | string {
 async function heightOf(client: Client, epoch: number | string | undefined): Promise<number | 'latest' | undefined> {
   if (epoch === undefined || epoch === 'latest' || typeof epoch === 'number') return epoch
   const found: number[] = []
-  for await (const { cid, height } of client.rows(listEpochs, { limit: MOST_LISTED }))
+  for await (const { cid, height } of client.rows(listEpochs, { limit: MAX_LISTED }))
     if (cid.startsWith(usualCid(epoch))) found.push(height)
   const [height, ...others] = found
   if (height !== undefined && others.length === 0) return height
   const how = height === undefined ? 'none' : `${found.length}`
-  throw new CodedError('E_INVALID_INPUT', `of the newest ${MOST_LISTED} epochs ${how} begin with ${epoch}`, {
+  throw new CodedError('E_INVALID_INPUT', `of the newest ${MAX_LISTED} epochs ${how} begin with ${epoch}`, {
     hint: 'give its height; `kairos epoch ls` lists them',
   })
 }

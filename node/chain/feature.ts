@@ -14,5 +14,5 @@ export const chain = defineFeature({
   routes: () => import('./routes.ts'),
   events: ['epoch', 'equivocation', 'motion'],
   queries: QUERIES,
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

@@ -43,7 +43,7 @@ const FAULTS: ReadonlySet<EngineRefusalCode> = new Set([
 /** Codes of a proposed block that breaks a rule: its proposer could have seen it as well as this node. */
 const BLOCK_FAULT = /^E_(EPOCH|CERTIFICATE|ATTESTATION|GOVERNANCE|EVIDENCE)_/
 
-const MOST_STRANGE = 3
+const MAX_UNKNOWN_OWN_SIGNATURES = 3
 
 export interface ValidatingInit extends Pick<MeshServiceInit, 'privateKey' | 'config' | 'judge' | 'onFatal'> {
   mesh: Uint8Array
@@ -67,7 +67,7 @@ export class Validating {
   /** One after the other: an epoch that was synced, and the start after it. */
   #turn: Promise<unknown> = Promise.resolve()
   /** How often an epoch came that this node's key signed while it ran, and not here. */
-  #strange = 0
+  #unknownOwnSignatures = 0
   #hasForgotten = false
 
   constructor(init: ValidatingInit) {
@@ -90,7 +90,7 @@ export class Validating {
 
   /** Whether another machine signs with this node's key. */
   get hasTwin(): boolean {
-    return this.#strange >= MOST_STRANGE
+    return this.#unknownOwnSignatures >= MAX_UNKNOWN_OWN_SIGNATURES
   }
 
   /** From now on it votes, as soon as it has the epochs before those that it may have voted on. */
@@ -191,7 +191,7 @@ export class Validating {
 
   /** Of a copy that was put back some epochs may come late. Those that never end are another machine's. */
   async #pause(height: number): Promise<void> {
-    this.#strange += 1
+    this.#unknownOwnSignatures += 1
     if (this.hasTwin)
       this.#init.log.error('another machine signs with the key of this node: this one stops voting', { height })
     await this.#driver?.stop()

@@ -13,5 +13,5 @@ export const coherence = defineFeature({
   queries: QUERIES,
   gossip: (meshId) => [phaseTopic(meshId)],
   early: () => import('./reporting.ts'),
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

@@ -5,7 +5,7 @@ const HEIGHT = 320
 const PLOT = { left: 44, right: 944, top: 56, bottom: 252 }
 /** Below the plot, where stretches were collapsed. */
 const STRIP = { top: 260, height: 8 }
-const MOST_TICKS = 8
+const MAX_TICKS = 8
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
 const STEPS = [
   ...[1, 2, 5, 10, 20, 30].map((count) => count * MINUTE),
@@ -94,7 +94,7 @@ interface Tick {
 }
 
 function ticks(from: number, to: number): Tick[] {
-  const step = STEPS.find((one) => (to - from) / one <= MOST_TICKS)
+  const step = STEPS.find((one) => (to - from) / one <= MAX_TICKS)
   if (step === undefined) return months(from, to)
   const first = Math.ceil(from / step) * step
   return Array.from({ length: Math.floor((to - first) / step) + 1 }, (_, at) => {
@@ -112,7 +112,7 @@ function months(from: number, to: number): Tick[] {
     if (time > to) break
     found.push({ time, label: new Date(time).toISOString().slice(0, 7) })
   }
-  const every = Math.ceil(found.length / MOST_TICKS)
+  const every = Math.ceil(found.length / MAX_TICKS)
   return found.filter((_, at) => at % every === 0)
 }
 

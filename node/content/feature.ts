@@ -33,5 +33,5 @@ export const content = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

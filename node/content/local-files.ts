@@ -10,7 +10,7 @@ import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
 import type { TarEntry } from './tar/write.ts'
 
 /** Names that are told one by one of what is left out. */
-const MOST_NAMED = 5
+const MAX_NAMED = 5
 
 export interface FilesOptions {
   recursive: boolean
@@ -151,8 +151,8 @@ function counted({ length }: readonly string[], kind: string): string {
 }
 
 function someOf(names: readonly string[]): string {
-  const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : ''
-  return `${names.slice(0, MOST_NAMED).join(', ')}${more}`
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
+  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
 }
 
 /** Opened when its turn comes; a file that grows meanwhile is read to the size that was announced. */

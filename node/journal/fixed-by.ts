@@ -11,11 +11,11 @@ import { parseOrigin } from './origin.ts'
 import type { FixedDocument } from './schemas.ts'
 
 /** Epochs after an entry that are looked into: the second one mostly has a report that was made after it. */
-const MOST_EPOCHS = 32
+const MAX_EPOCHS = 32
 /** Between the time of a report and that of the newest entry on the disk then. */
-const MOST_DELAY_MS = 10_000
+const MAX_DELAY_MS = 10_000
 /** Heads that are compared with that of one report. */
-const MOST_HEADS = 4_096
+const MAX_HEADS = 4_096
 
 type Chain = Pick<MeshOperations, 'summary' | 'epochs' | 'exportEpoch'>
 
@@ -60,7 +60,7 @@ export async function epochOf(
   const { publicKey } = parseOrigin(origin)!
   const last = Math.min(until, chain.summary().height)
   const first = await firstAfter(chain, readEntry(bytes).t, last)
-  for (let height = first; height <= Math.min(last, first + MOST_EPOCHS); height++) {
+  for (let height = first; height <= Math.min(last, first + MAX_EPOCHS); height++) {
     // Only the epoch itself: its way from the genesis is for who verifies it.
     for (const report of reportsOf(await chain.exportEpoch(height, height), publicKey)) {
       const size = await sizeIn(journal, report, index)
@@ -96,7 +96,7 @@ async function sizeIn(
   index: number,
 ): Promise<number | undefined> {
   const newest = await store.indexAt(report.time + 1_000)
-  const oldest = Math.max(index + 1, await store.indexAt(report.time - MOST_DELAY_MS), newest - MOST_HEADS)
+  const oldest = Math.max(index + 1, await store.indexAt(report.time - MAX_DELAY_MS), newest - MAX_HEADS)
   for (let size = newest; size >= oldest; size--)
     if (isNamed(report, { origin, size, root: await store.tree.root(size) })) return size
   return undefined

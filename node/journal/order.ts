@@ -8,11 +8,11 @@ import type { JournalStore } from './store.ts'
 import type { Source } from './tiles.ts'
 
 /** Entries that are read for one question. */
-const MOST_READ = 2_097_152
+const MAX_READ = 2_097_152
 /** Of one journal before the next is looked into: what proves it is mostly near. */
 const READ_AT_ONCE = 4_096
 /** An entry cannot have been seen so long before it was written: clocks of a mesh are not that wrong. */
-const MOST_SKEW_MS = 3_600_000
+const MAX_SKEW_MS = 3_600_000
 
 /** `NODE#INDEX`, or an index in the journal of this node. */
 export const PLACE = /^(?:(.{1,128})#)?(0|[1-9]\d{0,15})$/
@@ -109,7 +109,7 @@ class Search {
   readonly #held: HeldJournals
   readonly #signal: AbortSignal
   readonly #sources = new Map<string, Promise<Source | undefined>>()
-  #left = MOST_READ
+  #left = MAX_READ
 
   constructor(held: HeldJournals, signal: AbortSignal) {
     this.#held = held
@@ -118,7 +118,7 @@ class Search {
 
   /** @returns by which heads `first` was there before `last`, the oldest first; undefined where none proves it */
   async steps(first: Place, last: Place): Promise<Step[] | undefined> {
-    const since = first.time - MOST_SKEW_MS
+    const since = first.time - MAX_SKEW_MS
     /** of each journal as many entries as are known to be older than `last` */
     const reached = new Map([[last.origin, last.index + 1]])
     const { peerId, store } = last
@@ -147,7 +147,7 @@ class Search {
   /** @throws {CodedError} E_JOURNAL_LONG where more could have been read */
   requireWhole(): void {
     if (this.#left > 0) return
-    throw new CodedError('E_JOURNAL_LONG', `${MOST_READ} entries were read, and none of them decides it`, {
+    throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, and none of them decides it`, {
       hint: 'compare entries that are closer in time',
     })
   }

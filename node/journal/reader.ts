@@ -8,9 +8,9 @@ import type { ReadableJournal } from './remote.ts'
 import { joined, summaryOf, type Summary } from './summary.ts'
 
 /** Entries that are read for one question: a year has three million. */
-const MOST_READ = 4_194_304
+const MAX_READ = 4_194_304
 /** Entries that a history reads one by one. */
-const MOST_SINGLE = 10_000
+const MAX_SINGLE = 10_000
 /** Sums that each stretch of a long history is of, so that stretches are about as long as each other. */
 const SUMS_A_STRETCH = 2
 
@@ -114,8 +114,8 @@ function filterOf(kind: string | undefined): (bytes: Uint8Array) => boolean {
 
 function requireSoon(passed: number, at: number, signal: AbortSignal | undefined): void {
   signal?.throwIfAborted()
-  if (passed <= MOST_READ) return
-  throw new CodedError('E_JOURNAL_LONG', `${MOST_READ} entries were read, up to entry ${at}, and that is not all`, {
+  if (passed <= MAX_READ) return
+  throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, up to entry ${at}, and that is not all`, {
     hint: 'request a shorter range with --from TIME and --to TIME',
   })
 }
@@ -156,7 +156,7 @@ export async function* history(store: ReadableJournal, { from, to, points }: Ran
 /** Of a short range each value by itself, of a long one those of a bundle together. */
 async function valuesBetween(store: ReadableJournal, { from, to, points }: Range): Promise<AsyncIterable<Summary>> {
   const [first, end] = [await store.indexAt(from), await store.indexAt(to + 1)]
-  return end - first > MOST_SINGLE || first < store.first
+  return end - first > MAX_SINGLE || first < store.first
     ? store.summaries(from, to, points * SUMS_A_STRETCH)
     : single(store, first, end)
 }

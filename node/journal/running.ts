@@ -35,7 +35,7 @@ const CID_PREFIX = Uint8Array.of(0x01, 0x55, 0x12, 0x20)
 const MEMBERS: Role[] = ['full', 'light', 'witness', 'relay']
 /** Whose journals a node keeps copies of. */
 export const COPIES = { full: 'cell', witness: 'mesh', light: 'none', relay: 'none' } as const
-const MOST_WAITING = 10_000
+const MAX_WAITING = 10_000
 /** For all that one question needs of a journal that is elsewhere. */
 const REMOTE_MS = 30_000
 const STOPPED = { state: 'stopped' }
@@ -194,7 +194,7 @@ export class RunningJournal {
     const rewritten = this.#copies?.rows().filter(({ state }) => state === 'rewritten') ?? []
     const names = rewritten.map(({ name }) => name).join(', ')
     return [
-      waiting < MOST_WAITING
+      waiting < MAX_WAITING
         ? good('journal', `${store.size} entries`)
         : bad('journal', `${waiting} entries wait for the disk`, slow),
       ...this.#outside.checks(),

@@ -19,5 +19,5 @@ export const membership = defineFeature({
   routes: () => import('./routes.ts'),
   events: ['peer.revoked'],
   queries: QUERIES,
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

@@ -9,7 +9,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { isRelayed } from '../network/address-range.ts'
 import { encrypterOf } from '../network/encrypter.ts'
 import { MAX_STREAM_WINDOW_BYTES } from '../network/limits.ts'
-import { sparingYamux } from '../network/yamux.ts'
+import { patchedYamux } from '../network/yamux.ts'
 
 const DIAL_TIMEOUT_MS = 15_000
 
@@ -39,7 +39,7 @@ export async function attemptJoin(joiner: Joiner, route: Multiaddr, signal: Abor
     privateKey,
     transports: [tcp(), webSockets()],
     connectionEncrypters: [encrypter as (components: unknown) => ConnectionEncrypter],
-    streamMuxers: [sparingYamux({ streamOptions: { maxStreamWindowSize: MAX_STREAM_WINDOW_BYTES } })],
+    streamMuxers: [patchedYamux({ streamOptions: { maxStreamWindowSize: MAX_STREAM_WINDOW_BYTES } })],
     // By default, libp2p in a browser dials neither private addresses nor WebSockets without TLS.
     connectionGater: { denyDialMultiaddr: () => false },
     connectionManager: { reconnectRetries: 0, addressDialTimeout: DIAL_TIMEOUT_MS, dialTimeout: DIAL_TIMEOUT_MS },

@@ -9,7 +9,7 @@ import { follows } from '../pins/follow-commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
 
 /** Names that are compared with one that there is not: this node has other things to do. */
-const MOST_COMPARED = 1_000
+const MAX_COMPARED = 1_000
 /** Edits after which another name is no longer what was meant. */
 const FARTHEST = 3
 
@@ -160,7 +160,7 @@ export class OwnNames {
   /** Among those that begin alike, else among the first that there are. */
   #nearest(asked: string): string | undefined {
     for (const start of [asked.slice(0, Math.ceil(asked.length / 2)), asked.slice(0, 1), '']) {
-      const found = nearestOf(asked, names.keys(this.#cell.tree, start).take(MOST_COMPARED))
+      const found = nearestOf(asked, names.keys(this.#cell.tree, start).take(MAX_COMPARED))
       if (found !== undefined) return found
     }
     return undefined

@@ -16,7 +16,7 @@ import type { AttestedStates } from './attested-states.ts'
 import type { Versions } from './commands.ts'
 
 /** Members that are asked one after the other, and how long each may take. */
-const MOST_ASKED = 4
+const MAX_ASKED = 4
 const PATIENCE_MS = 5_000
 /** How long a proof waits for the chain to attest a change, and how often it looks. */
 const ATTESTED_MS = 15_000
@@ -147,7 +147,7 @@ export class NameProofs {
     const peers = members.map((key) => ({ peer: peerOf(key), far: far(peerOf(key)) }))
     return peers
       .sort((a, b) => a.far - b.far)
-      .slice(0, MOST_ASKED)
+      .slice(0, MAX_ASKED)
       .map(({ peer }) => peer)
   }
 

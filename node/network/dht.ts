@@ -40,7 +40,8 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     incomingMessageTimeout: 5_000,
     datastorePrefix: '/dht',
   })
-  return (components) => refreshingLater(withoutHearsay(create(withFewerPings(withSender(components))), components))
+  return (components) =>
+    refreshingLater(addOnlyConnectedPeers(create(withFewerPings(withSender(components))), components))
 }
 
 /** What kad-dht has, though its types do not say so. */
@@ -60,7 +61,7 @@ export async function askForNeighbours(dht: KadDHT, self: PeerId, peer: PeerId, 
  * kad-dht dials every peer that an answer names, to put it into its table. Here the table takes a peer once it is connected,
  * as in Go: a lookup still dials those that it asks.
  */
-function withoutHearsay(dht: KadDHT, { connectionManager }: KadDHTComponents): KadDHT {
+function addOnlyConnectedPeers(dht: KadDHT, { connectionManager }: KadDHTComponents): KadDHT {
   const inner = dht as unknown as { onPeerConnect(peer: PeerInfo): Promise<void> }
   const add = inner.onPeerConnect.bind(inner)
   inner.onPeerConnect = async (peer) => {

@@ -20,5 +20,5 @@ export const network = defineFeature({
   routes: () => import('./routes.ts'),
   events: ['peer.connected', 'peer.disconnected', 'peer.refused', 'peer.banned'],
   queries: QUERIES,
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

@@ -3,14 +3,14 @@ import { BFT_PROTOCOL } from '../../protocols/bft/constants.ts'
 import { BLOCKS_PROTOCOL } from '../../protocols/blocks/constants.ts'
 import { RAFT_PROTOCOL } from '../../protocols/raft/constants.ts'
 import * as limits from './limits.ts'
-import { sparingYamux } from './yamux.ts'
+import { patchedYamux } from './yamux.ts'
 
 /** A search fetches the block that it finds over bitswap. */
 const BITSWAP_PROTOCOL = '/ipfs/bitswap/1.2.0'
 
 /** The stream muxer of a node, with its limits. */
 export function nodeMuxer(): () => StreamMuxerFactory {
-  return sparingYamux(
+  return patchedYamux(
     {
       maxInboundStreams: 256,
       maxOutboundStreams: 256,

@@ -56,7 +56,7 @@ interface YamuxStream extends Stream {
  * so each small message costs another packet in the other direction. With `bulk`, streams of blocks get large windows
  * (yamux-window.ts) and are paced (yamux-pacer.ts).
  */
-export function sparingYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => StreamMuxerFactory {
+export function patchedYamux(init: YamuxMuxerInit, bulk?: BulkOptions): () => StreamMuxerFactory {
   const create = yamux(init)
   const ordinaryBytes = init.streamOptions?.maxStreamWindowSize ?? DEFAULT_MAX_WINDOW_BYTES
   const { protocols = [], urgentProtocols = [], connectionBudgetBytes = 0, nodeBudgetBytes = 0 } = bulk ?? {}

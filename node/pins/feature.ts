@@ -17,5 +17,5 @@ export const pins = defineFeature({
   commands: () => import('./commands.ts'),
   events: ['pin'],
   queries: QUERIES,
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

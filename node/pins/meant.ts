@@ -7,8 +7,8 @@ import type { PinDocument } from './schemas.ts'
 
 /** Letters of a CID without which nobody can mean one: most begin with the same seven. */
 const LEAST_OF_CID = 10
-const MOST_OF_NAME = 255
-const MOST_NAMED = 3
+const MAX_OF_NAME = 255
+const MAX_NAMED = 3
 
 /**
  * What a person means where a CID is asked for: also the name of a pin, or how the CID of a pin begins, as tables show
@@ -22,21 +22,21 @@ export async function contentMeant(client: Client, text: string): Promise<string
   const known = contentPath(text)
   if (known !== undefined) return known
   // Most pins have no name: an empty variable of a script must mean none of them.
-  const mayName = text.trim() !== '' && text.length <= MOST_OF_NAME
+  const mayName = text.trim() !== '' && text.length <= MAX_OF_NAME
   const pins = mayName ? await pinsOf(client, { name: text, limit: 1000 }) : []
   const named = pins.filter(({ name }) => name === text).map(({ cid }) => cid)
   if (named.length > 0) return onlyOne(named, `are called ${text}`)
   const [start = '', ...path] = text.split('/')
-  const mayBegin = start.length >= LEAST_OF_CID && start.length <= MOST_OF_NAME
+  const mayBegin = start.length >= LEAST_OF_CID && start.length <= MAX_OF_NAME
   const begun = mayBegin ? await beginning(client, start) : []
   if (begun.length > 0) return [onlyOne(begun, `begin with ${start}`), ...path].join('/')
-  throw new CodedError('E_CID_INVALID', `"${text.slice(0, MOST_OF_NAME)}" is not a CID, and no pin is called so`, {
+  throw new CodedError('E_CID_INVALID', `"${text.slice(0, MAX_OF_NAME)}" is not a CID, and no pin is called so`, {
     hint: 'give CID, CID/path, @NAME or the name of a pin; `kairos pin ls` and `kairos name ls` list them',
   })
 }
 
 async function beginning(client: Client, start: string): Promise<string[]> {
-  const pins = await pinsOf(client, { after: start, limit: MOST_NAMED, order: 'cid' })
+  const pins = await pinsOf(client, { after: start, limit: MAX_NAMED, order: 'cid' })
   return pins.map(({ cid }) => cid).filter((cid) => cid.startsWith(start))
 }
 
@@ -52,6 +52,6 @@ async function pinsOf(client: Client, page: GivenParams<typeof listPins>): Promi
 
 function onlyOne([first = '', ...others]: string[], how: string): string {
   if (others.length === 0) return first
-  const named = [first, ...others].slice(0, MOST_NAMED).join(' or ')
+  const named = [first, ...others].slice(0, MAX_NAMED).join(' or ')
   throw new CodedError('E_INVALID_INPUT', `${others.length + 1} pins ${how}`, { hint: `give the CID: ${named}` })
 }

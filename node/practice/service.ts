@@ -6,7 +6,7 @@ import { hidePractice, showPractice, type Person } from './routes.ts'
 /** A page says it again every few seconds; whose page is gone is soon seen no more. */
 const SHOWN_MS = 15_000
 /** At one node; who was shown first goes first. */
-const MOST_PEOPLE = 64
+const MAX_PEOPLE = 64
 
 /** People who practise here and agreed to be seen: in memory alone, and for seconds. */
 export function create({ clock }: Pick<NodeContext, 'clock'>): RunningFeature {
@@ -19,7 +19,7 @@ export function create({ clock }: Pick<NodeContext, 'clock'>): RunningFeature {
       serve(showPractice, ({ params: person }) => {
         forgetGone()
         const [first] = people.keys()
-        if (!people.has(person.id) && people.size >= MOST_PEOPLE) people.delete(first!)
+        if (!people.has(person.id) && people.size >= MAX_PEOPLE) people.delete(first!)
         const until = clock.system() + SHOWN_MS
         people.set(person.id, { person, until })
         return { until }

@@ -23,5 +23,5 @@ export const status = defineFeature({
   routes: () => import('./routes.ts'),
   events: ['node'],
   queries: QUERIES,
-  service: () => import('./faces.ts'),
+  service: () => import('./handlers.ts'),
 })

@@ -25,7 +25,7 @@ const STEP_MS = 10_000
 const SAID = 100_000
 /** In one turn of the event loop, and before the disk has had them. */
 const SAID_AT_ONCE = 50
-const MOST_WAITING = 1_000
+const MAX_WAITING = 1_000
 /** Between two looks at the event loop, of which each counts as held for this long when nothing holds it. */
 const LOOK_MS = 1
 const MIB = 2 ** 20
@@ -63,7 +63,7 @@ async function measureSaying(store: JournalStore): Promise<Figure[]> {
   const started = performance.now()
   for (let at = 0; at < SAID; at += SAID_AT_ONCE) {
     for (const { v: _v, t: _t, ...entry } of entries.slice(at, at + SAID_AT_ONCE)) journal.say(entry)
-    if (journal.waiting > MOST_WAITING) await journal.settled()
+    if (journal.waiting > MAX_WAITING) await journal.settled()
     else await turn()
   }
   await journal.settled()

@@ -4,7 +4,7 @@ import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
 import { coalescingTcp } from '../../node/network/tcp.ts'
 import { meshNoise } from '../../node/network/noise.ts'
-import { sparingYamux } from '../../node/network/yamux.ts'
+import { patchedYamux } from '../../node/network/yamux.ts'
 
 export type TestLibp2p = Libp2p<{ identify: Identify }>
 
@@ -27,7 +27,7 @@ export async function startLibp2p({
     transports: [coalescingTcp({}), circuitRelayTransport()],
     connectionEncrypters: [meshNoise()],
     streamMuxers: [
-      sparingYamux({
+      patchedYamux({
         maxMessageSize: 65_536,
         streamOptions: {
           initialStreamWindowSize: 262_144,

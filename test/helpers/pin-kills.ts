@@ -12,8 +12,8 @@ import { Mesh, namesOf, NEVER } from './pin-fixtures.ts'
 import { checkHeld, checkSwept } from './pin-invariants.ts'
 
 const WRITER = join(import.meta.dirname, 'pin-writer.ts')
-const MOST_LINES = 120
-const MOST_MS = 20
+const MAX_LINES = 120
+const MAX_MS = 20
 
 type Known = 'recursive' | 'direct' | 'none' | 'open'
 
@@ -53,10 +53,10 @@ export class PinKills {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     const exit = new Promise<NodeJS.Signals | null>((resolve) => child.once('exit', (_, signal) => resolve(signal)))
-    let lines = Math.ceil(Math.random() * MOST_LINES)
+    let lines = Math.ceil(Math.random() * MAX_LINES)
     for await (const line of createInterface({ input: child.stdout })) {
       this.#learn(JSON.parse(line) as [string, number, Known])
-      if (--lines === 0) void delay(Math.random() * MOST_MS).then(() => child.kill('SIGKILL'))
+      if (--lines === 0) void delay(Math.random() * MAX_MS).then(() => child.kill('SIGKILL'))
     }
     expect(await exit, 'the writer ran until it was killed').to.equal('SIGKILL')
   }

@@ -11,11 +11,11 @@ import { PinNodes } from './pin-nodes.ts'
 import { eventually, pidOf, type Stage } from './processes.ts'
 
 const LANES = 4
-const MOST_ANSWERS = 40
-const MOST_PINS = 20
+const MAX_ANSWERS = 40
+const MAX_PINS = 20
 /** A copy at a node that is dead is not waited for. */
 const PATIENCE_MS = 5_000
-const MOST_MS = 30
+const MAX_MS = 30
 /** The header and its lists. */
 const EPOCH_BLOCKS = 1 + LISTS.length
 /** The first block of each large file: pins share it. */
@@ -98,11 +98,11 @@ export class PinNodeKills {
 
   async #until(die: () => Promise<unknown>): Promise<void> {
     this.#isDying = false
-    this.#answers = Math.ceil(Math.random() * MOST_ANSWERS)
+    this.#answers = Math.ceil(Math.random() * MAX_ANSWERS)
     const died = Promise.withResolvers<void>()
     const answered = (): void => {
       if (--this.#answers !== 0) return
-      void delay(Math.random() * MOST_MS).then(() => {
+      void delay(Math.random() * MAX_MS).then(() => {
         this.#isDying = true
         die().then(() => died.resolve(), died.reject)
       })
@@ -127,7 +127,7 @@ export class PinNodeKills {
   async #change(): Promise<void> {
     const known = [...this.#known].filter(([, { isPinned }]) => isPinned === true)
     const more = ['add', 'wait', 'garbage'] as const
-    const what = anyOf(known.length > MOST_PINS ? ['rm'] : known.length === 0 ? more : [...more, 'again', 'rm'])
+    const what = anyOf(known.length > MAX_PINS ? ['rm'] : known.length === 0 ? more : [...more, 'again', 'rm'])
     if (what === 'again' || what === 'rm') await this.#set(...anyOf(known), what === 'again')
     else {
       const bytes = someBytes()

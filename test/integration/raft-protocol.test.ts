@@ -8,7 +8,7 @@ import { connect, startLibp2p, until, type TestLibp2p } from '../helpers/libp2p-
 import { numbered, numberOf, RaftMembers, URGENT, type RaftMember } from '../helpers/raft-members.ts'
 
 /** The queue, a batch, libp2p's window and read buffer; a message that the reader collects, and one in hand. */
-const MOST_KEPT_BYTES = BULK_QUEUE.bytes + MAX_BATCH_BYTES + 1_048_576 + 2_097_152 + 2 * MAX_MESSAGE_BYTES
+const MAX_KEPT_BYTES = BULK_QUEUE.bytes + MAX_BATCH_BYTES + 1_048_576 + 2_097_152 + 2 * MAX_MESSAGE_BYTES
 
 describe('/kairos/raft/1.0.0: messages', () => {
   let members: RaftMembers
@@ -205,7 +205,7 @@ describe('/kairos/raft/1.0.0: messages', () => {
       .received.filter(({ bytes }) => bytes.byteLength === megabyte)
       .map(numberOf)
     expect(kept).to.deep.equal(kept.toSorted((a, b) => a - b))
-    expect(kept.length).to.be.within(BULK_QUEUE.bytes / megabyte - 1, MOST_KEPT_BYTES / megabyte)
+    expect(kept.length).to.be.within(BULK_QUEUE.bytes / megabyte - 1, MAX_KEPT_BYTES / megabyte)
   })
 })
 

@@ -23,7 +23,7 @@ const LINKS = `[...document.querySelectorAll('article a')].map(({ href }) => hre
 const beats = (intervals: number[]) => [0x16, 66, ...new Uint8Array(Uint16Array.from(intervals).buffer)]
 const LOOSE = [0x04, 0]
 /** Beats that are older are not told any more. */
-const MOST_LATE_MS = 5000
+const MAX_LATE_MS = 5000
 
 describe('the page: practice', function () {
   // Each looks at what the one before has left.
@@ -55,7 +55,7 @@ describe('the page: practice', function () {
   async function breathe(seconds: number): Promise<void> {
     const clockMs = () => looking.page.evaluate<number>('performance.now()')
     let now = await clockMs()
-    if (now - heartMs > MOST_LATE_MS) heartMs = now
+    if (now - heartMs > MAX_LATE_MS) heartMs = now
     for (const end = now + seconds * 1000; now < end;) {
       await looking.page.clock.runFor(3000)
       now = await clockMs()

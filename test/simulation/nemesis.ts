@@ -17,7 +17,7 @@ export interface NemesisInit {
   readonly addNode: () => SimulatedNode
 }
 
-const MOST_NODES = 9
+const MAX_NODES = 9
 
 /** Makes one fault after the other, each of which ends by itself, until it is told to stop. */
 export class Nemesis {
@@ -82,7 +82,7 @@ export class Nemesis {
     const { nodes, addNode, dice } = this.#init
     const door = dice.pick([...nodes.values()].filter(({ up, damaged }) => up && !damaged))
     if (door === undefined) return
-    const joins = nodes.size < MOST_NODES && dice.chance(0.6)
+    const joins = nodes.size < MAX_NODES && dice.chance(0.6)
     const id = joins ? addNode().id : dice.whole(1, nodes.size)
     if (joins) nodes.get(id)?.start()
     const [kind, number] = [joins ? ('join' as const) : ('leave' as const), ++this.#reforms]

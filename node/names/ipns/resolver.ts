@@ -14,7 +14,7 @@ const MISSING_MS = 5_000
 /** A cell publishes 1024 names and follows as many, one after the other: were there less room, none would be found here. */
 const MAX_KNOWN = 4096
 /** IPNS names that stand for IPNS names. */
-const MOST_STEPS = 8
+const MAX_STEPS = 8
 
 interface FindOptions {
   /** Asks the mesh, also where a record was found within the last minute. */
@@ -75,7 +75,7 @@ export class IpnsResolver {
    */
   async path(text: string, signal: AbortSignal, options: FindOptions = {}): Promise<string> {
     let path = text
-    for (let step = 0; step < MOST_STEPS; step++) {
+    for (let step = 0; step < MAX_STEPS; step++) {
       const [key, ...below] = ipnsPath(path) ?? []
       if (key === undefined) return contentIn(path)
       path = [await this.#value(keyIn(key), signal, options), ...below].join('/')

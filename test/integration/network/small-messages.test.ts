@@ -6,7 +6,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
 import { coalescingTcp } from '../../../node/network/tcp.ts'
-import { sparingYamux } from '../../../node/network/yamux.ts'
+import { patchedYamux } from '../../../node/network/yamux.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 
 const PROTOCOL = '/test/small/1.0.0'
@@ -108,7 +108,7 @@ describe('network: small messages', () => {
       transports: [coalescingTcp({})],
       connectionEncrypters: [noise()],
       streamMuxers: [
-        sparingYamux({ streamOptions: { initialStreamWindowSize: WINDOW, maxStreamWindowSize: 4 * WINDOW } }),
+        patchedYamux({ streamOptions: { initialStreamWindowSize: WINDOW, maxStreamWindowSize: 4 * WINDOW } }),
       ],
       connectionMonitor: { enabled: false },
     })

@@ -4,7 +4,7 @@ import type { MeshFault } from './options.ts'
 import type { World } from './world.ts'
 
 /** Steps of the ports of a node, of which one is its last. */
-const MOST_STEPS = 60
+const MAX_STEPS = 60
 
 /** Makes one fault after the other, each of which ends by itself, until it is told to stop. */
 export class MeshNemesis {
@@ -60,7 +60,7 @@ const STRIKES: Record<MeshFault, Strike> = {
     later(dice.between(1, 2500), () => node.start())
   },
   'crash-at-write': (_world, node, dice, later) => {
-    node.armed = dice.whole(1, MOST_STEPS)
+    node.armed = dice.whole(1, MAX_STEPS)
     for (let ms = dice.between(100, 600), times = 0; times < 6; times++) later((times + 1) * ms, () => node.start())
   },
   'crash-all': ({ nodes }, _node, dice, later) => {

@@ -3,7 +3,7 @@ import type { SimulatedMember } from './member.ts'
 import type { PinFault } from './options.ts'
 import type { World } from './world.ts'
 
-const MOST_MEMBERS = 8
+const MAX_MEMBERS = 8
 const LEAST_STANDING = 3
 /** A member that flaps is back so long before it would be lost. */
 const MARGIN_MS = 4_000
@@ -70,7 +70,7 @@ export class Nemesis {
       case 'election':
         return this.#world.elect(dice.pick(this.#world.up.filter((one) => this.#world.hasQuorum(one))))
       case 'join':
-        if (agreed.standing().length < MOST_MEMBERS && this.#world.members.size < 12) this.#world.join()
+        if (agreed.standing().length < MAX_MEMBERS && this.#world.members.size < 12) this.#world.join()
         return
       case 'drain':
         return this.#ask({ type: 'member-drain', peerId, on: dice.chance(0.6) })

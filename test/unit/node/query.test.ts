@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { createOperations, type QueryTarget } from '../../../node/operations.ts'
 import { answerEpochs } from '../../../node/chain/answers.ts'
-import { create } from '../../../node/coherence/faces.ts'
+import { create } from '../../../node/coherence/handlers.ts'
 import type { Parts } from '../../../node/host/node-context.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { collect } from '../../helpers/collect.ts'

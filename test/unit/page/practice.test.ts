@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { BeatClock, measurementIn } from '../../../node/page/browser/rooms/practice/beats.ts'
 import { canPace, momentOf, type Breath } from '../../../node/page/browser/rooms/practice/breath.ts'
 import { LEAST_BREATHS, Listening } from '../../../node/page/browser/rooms/practice/listening.ts'
-import { intervalsOf, MOST_BYTES } from '../../../node/page/browser/rooms/practice/recording.ts'
+import { intervalsOf, MAX_BYTES } from '../../../node/page/browser/rooms/practice/recording.ts'
 
 const CYCLE_S = 10
 
@@ -145,7 +145,7 @@ describe('practice: a recording of heart beats', () => {
       ['RR\n800\nlate\n810', /^Line 3: “late” is no number/],
       ['800 900\n810 905\n790 890', /Several columns/],
       ['PK\u0003\u0004\u0000', /not a text file/],
-      ['1'.repeat(MOST_BYTES + 1), /larger than 16 MB/],
+      ['1'.repeat(MAX_BYTES + 1), /larger than 16 MB/],
     ]
     for (const [text, cause] of refusals) expect(() => read(text), text.slice(0, 20)).to.throw(cause)
   })

@@ -18,7 +18,7 @@ export interface Range {
 
 /** Stretches that a range is asked for in: about one for each second pixel. */
 const POINTS = 500
-const MOST_EPOCHS = 300
+const MAX_EPOCHS = 300
 
 export async function pastOf(name: string, range: Range, signal: AbortSignal): Promise<Past> {
   const params = { ...range, points: POINTS, peer: name }
@@ -39,9 +39,9 @@ export interface EpochMark {
 
 /** @returns undefined where the range has more than can be told apart, or lies too far back */
 export async function epochsIn({ from, to }: Range, signal: AbortSignal): Promise<EpochMark[] | undefined> {
-  const rows = await list<typeof listEpochs>('/api/v1/epochs', { limit: MOST_EPOCHS }, signal).catch(() => [])
+  const rows = await list<typeof listEpochs>('/api/v1/epochs', { limit: MAX_EPOCHS }, signal).catch(() => [])
   const marks = rows.map(({ height, time }) => ({ height, time: Date.parse(time) }))
-  const isWhole = rows.length < MOST_EPOCHS || marks.at(-1)!.time < from
+  const isWhole = rows.length < MAX_EPOCHS || marks.at(-1)!.time < from
   return isWhole ? marks.filter(({ time }) => time >= from && time <= to) : undefined
 }
 

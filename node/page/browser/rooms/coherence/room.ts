@@ -19,7 +19,7 @@ const SPANS = [
   [t('1 year'), 31_536_000_000],
 ] as const
 /** Colours that can be told apart. */
-const MOST_NODES = 6
+const MAX_NODES = 6
 
 interface Shown {
   range: Range
@@ -107,7 +107,7 @@ export default class CoherenceRoom extends Room {
 
   #node(name: string): TemplateResult {
     const index = this.#nodes.indexOf(name)
-    const isFull = index < 0 && this.#nodes.length >= MOST_NODES
+    const isFull = index < 0 && this.#nodes.length >= MAX_NODES
     return html`<label>
       <input type="checkbox" .checked=${index >= 0} ?disabled=${isFull} @change=${() => this.#toggle(name)} /> ${name}
     </label>`

@@ -11,10 +11,10 @@ import { t } from '../../words.ts'
 /** Sent at the same time. */
 const AT_ONCE = 2
 /** Of more, those that are done are one line. */
-const MOST_DONE = 3
-const MOST_SHOWN = 20
+const MAX_DONE = 3
+const MAX_SHOWN = 20
 /** Whose copies are asked for at a time. */
-const MOST_ASKED = 10
+const MAX_ASKED = 10
 
 /** What was dropped in, as far as it has come. */
 class ContentUploads extends LitElement {
@@ -48,9 +48,9 @@ class ContentUploads extends LitElement {
   override render(): TemplateResult {
     const all = this.#uploads.filter(({ waits }) => !waits)
     const done = all.filter(isHeld)
-    const single = done.length > MOST_DONE ? all.filter((upload) => !isHeld(upload)) : all
+    const single = done.length > MAX_DONE ? all.filter((upload) => !isHeld(upload)) : all
     return html`${
-      done.length > MOST_DONE
+      done.length > MAX_DONE
         ? html`<section class="upload">
             <div class="head">
               <span role="status">${t('Held by all: {0}', count(done.length))}</span> ${this.#close(done)}
@@ -58,8 +58,8 @@ class ContentUploads extends LitElement {
           </section>`
         : nothing
     }
-    ${single.slice(0, MOST_SHOWN).map((upload) => this.#upload(upload))}
-    ${single.length > MOST_SHOWN ? html`<p class="quiet">${t('{0} more', count(single.length - MOST_SHOWN))}</p>` : nothing}`
+    ${single.slice(0, MAX_SHOWN).map((upload) => this.#upload(upload))}
+    ${single.length > MAX_SHOWN ? html`<p class="quiet">${t('{0} more', count(single.length - MAX_SHOWN))}</p>` : nothing}`
   }
 
   #upload(upload: Upload): TemplateResult {
@@ -97,8 +97,8 @@ class ContentUploads extends LitElement {
 
   async #look(signal: AbortSignal): Promise<void> {
     const open = this.#uploads.filter((upload) => upload.cid !== undefined && !isHeld(upload))
-    const from = open.length > MOST_ASKED ? (this.#turn += MOST_ASKED) % open.length : 0
-    const asked = [...open.slice(from), ...open.slice(0, from)].slice(0, MOST_ASKED)
+    const from = open.length > MAX_ASKED ? (this.#turn += MAX_ASKED) % open.length : 0
+    const asked = [...open.slice(from), ...open.slice(0, from)].slice(0, MAX_ASKED)
     const statuses = asked.map(async (upload) => {
       upload.status = await get<typeof showPinStatus>('/api/v1/pins/status', { path: upload.cid! }, signal)
     })

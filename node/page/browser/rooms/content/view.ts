@@ -8,7 +8,7 @@ import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
 
 /** Of a text that is shown. */
-const MOST_TEXT = 65_536
+const MAX_TEXT = 65_536
 
 type Seen =
   | { kind: 'text'; text: string; isCut: boolean }
@@ -99,9 +99,9 @@ const previewOf = (path: string): string => `/api/v1/page/preview${queryOf({ pat
 async function look(path: string): Promise<Seen> {
   const { type, size } = await get<typeof statContent>('/api/v1/stat', { path })
   if (type === 'directory') return { kind: 'folder', rows: await list<typeof listDirectory>('/api/v1/ls', { path }) }
-  const part = await send(previewOf(path), { headers: { range: `bytes=0-${MOST_TEXT - 1}` } })
+  const part = await send(previewOf(path), { headers: { range: `bytes=0-${MAX_TEXT - 1}` } })
   const [kind] = (part.headers.get('content-type') ?? '').split('/')
-  if (kind === 'text') return { kind, text: await part.text(), isCut: size > MOST_TEXT }
+  if (kind === 'text') return { kind, text: await part.text(), isCut: size > MAX_TEXT }
   await part.body?.cancel()
   return { kind: kind === 'image' || kind === 'audio' || kind === 'video' ? kind : 'other' }
 }

@@ -8,7 +8,7 @@ import { textOf } from '../../text.ts'
 import { t } from '../../words.ts'
 
 /** Twice what a proof may have, for who saved it as UTF-16. */
-export const MOST_BYTES = 131_072
+export const MAX_BYTES = 131_072
 const MAX_ITEMS = 4096
 
 /** What a proof proves; checked in this page, without asking anybody. */
@@ -24,7 +24,7 @@ export interface Proven {
 
 /** @throws {ApiError} why it proves nothing */
 export function proven(bytes: Uint8Array, name: string): Proven {
-  const text = bytes.length > MOST_BYTES ? undefined : textOf(bytes)?.replaceAll('\r\n', '\n')
+  const text = bytes.length > MAX_BYTES ? undefined : textOf(bytes)?.replaceAll('\r\n', '\n')
   if (text === undefined) throw new ApiError('E_JOURNAL_PROOF', t('{0}: this is not a proof of a journal entry', name))
   try {
     const { index, entry, checkpoint, peerId, meshId, witnesses } = checkProof(text, name)

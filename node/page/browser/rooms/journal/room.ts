@@ -146,8 +146,8 @@ export default class JournalRoom extends Room {
   #check(file: File): void {
     this.#proven = undefined
     void this.#checking.run(async () => {
-      const { proven, MOST_BYTES } = await import('./proof.ts')
-      this.#proven = proven(new Uint8Array(await file.slice(0, MOST_BYTES + 1).arrayBuffer()), file.name)
+      const { proven, MAX_BYTES } = await import('./proof.ts')
+      this.#proven = proven(new Uint8Array(await file.slice(0, MAX_BYTES + 1).arrayBuffer()), file.name)
     })
   }
 

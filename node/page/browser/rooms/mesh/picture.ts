@@ -6,7 +6,7 @@ import { layoutOf, type Group, type Place } from './layout.ts'
 import type { MeshNode } from './overview.ts'
 
 /** With more nodes operators are drawn as one. */
-const MOST_NODES = 150
+const MAX_NODES = 150
 /** Of a hand whose signal is steady; in radii of a node. */
 const LONGEST_HAND = 0.82
 
@@ -56,7 +56,7 @@ class MeshPicture extends LitElement {
   }
 
   override render(): TemplateResult {
-    const { groups, box } = layoutOf(this.nodes.length > MOST_NODES ? operatorsOf(this.nodes) : this.nodes)
+    const { groups, box } = layoutOf(this.nodes.length > MAX_NODES ? operatorsOf(this.nodes) : this.nodes)
     const self = groups.flatMap(({ x, y, nodes }) => nodes.map((one) => ({ ...one, x: one.x + x, y: one.y + y })))
     this.#signals = self.flatMap(signalOf)
     this.#box = { x: box.x - 0.1, y: box.y - 1, width: box.width + 0.2, height: box.height + 1.1 }

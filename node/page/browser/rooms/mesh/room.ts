@@ -22,9 +22,9 @@ import { t } from '../../words.ts'
 
 const PEERS = ['peer.connected', 'peer.disconnected', 'peer.revoked'] as const
 const LACKING: PinStatus[] = ['pinning', 'pin_queued', 'pin_error', 'cluster_error', 'unexpectedly_unpinned']
-const MOST_LACKING = 100
+const MAX_LACKING = 100
 /** Of the table; more are found by a search. */
-const MOST_ROWS = 50
+const MAX_ROWS = 50
 /** Part of the weight that must agree for the mesh to be in phase. */
 const NEEDED = 2 / 3
 
@@ -51,8 +51,7 @@ export default class MeshRoom extends Room {
   })
   readonly #lacking = new Live(
     this,
-    (signal) =>
-      get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MOST_LACKING }, signal),
+    (signal) => get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MAX_LACKING }, signal),
     { kept: 'lacking', on: [...PEERS, 'pin'], restMs: 3000 },
   )
   readonly #members = new Live(
@@ -123,8 +122,8 @@ export default class MeshRoom extends Room {
 
   #table(nodes: readonly MeshNode[]): TemplateResult {
     const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
-    const shown = found.slice(0, MOST_ROWS)
-    return html`${nodes.length > MOST_ROWS ? this.#searching() : nothing}
+    const shown = found.slice(0, MAX_ROWS)
+    return html`${nodes.length > MAX_ROWS ? this.#searching() : nothing}
       ${
         found.length > shown.length
           ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length))}</p>`
@@ -222,7 +221,7 @@ function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError |
   if (pins.agreed === 0) return figure(t('Pins held'), t('None yet'), t('Nothing is pinned in the cell {0}', cell))
   if (error !== undefined)
     return figure(t('Pins agreed'), count(pins.agreed), t('Their status is unknown: {0}', error.message))
-  const held = `${lacking.length === MOST_LACKING ? '< ' : ''}${count(pins.agreed - lacking.length)}`
+  const held = `${lacking.length === MAX_LACKING ? '< ' : ''}${count(pins.agreed - lacking.length)}`
   return figure(
     t('Pins held'),
     t('{0} of {1}', held, count(pins.agreed)),

@@ -14,7 +14,7 @@ type LogLine = Record<string, unknown>
 
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const
 /** Of the log, the newest first. */
-const MOST_LINES = 200
+const MAX_LINES = 200
 
 /** The node itself: what is wrong with it and what to do, how it is configured, and what it logs. */
 export default class NodeRoom extends Room {
@@ -139,7 +139,7 @@ export default class NodeRoom extends Room {
       ${problem(this.#setting.error)} ${lines === undefined ? missing(error) : problem(error)}
       ${lines?.length === 0 ? html`<p class="quiet">${t('There are no recent log lines at this level.')}</p>` : nothing}
       <ol class="log">
-        ${lines?.slice(-MOST_LINES).toReversed().map(line)}
+        ${lines?.slice(-MAX_LINES).toReversed().map(line)}
       </ol>`
   }
 

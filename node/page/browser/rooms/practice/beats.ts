@@ -17,7 +17,7 @@ export function measurementIn(value: DataView): Measurement {
 }
 
 /** A strap tells of its beats late and several at once. */
-const MOST_LATE_MS = 3000
+const MAX_LATE_MS = 3000
 
 /**
  * When beats were, from the intervals between them; when a message came says only roughly when. Where some were lost the
@@ -28,7 +28,7 @@ export class BeatClock {
 
   take(now: number, intervals: readonly number[]): { at: number; interval: number }[] {
     const sum = intervals.reduce((all, interval) => all + interval, 0)
-    if (Math.abs(now - (this.#last + sum)) > MOST_LATE_MS) this.#last = now - sum
+    if (Math.abs(now - (this.#last + sum)) > MAX_LATE_MS) this.#last = now - sum
     return intervals.map((interval) => ({ at: (this.#last += interval), interval }))
   }
 }

@@ -11,7 +11,7 @@ const EVERY_MS = 3000
 /** Of one whose node answers no more. */
 const GONE_MS = 8000
 /** So many are named; a mesh may have more. */
-const MOST_SHOWN = 30
+const MAX_SHOWN = 30
 
 interface Seen extends Person {
   /** Name of the node. */
@@ -89,7 +89,7 @@ class PracticeCompany extends LitElement {
     return html`<section class="company" aria-label=${t('Others who practise now')}>
       ${others.length === 0 ? html`<p class="quiet">${t('Nobody else is sharing a session now.')}</p>` : nothing}
       <ul class="plain">
-        ${others.slice(0, MOST_SHOWN).map(
+        ${others.slice(0, MAX_SHOWN).map(
           ({ name, node, glyph, coherence, breaths }) =>
             html`<li>
               <bdi><b>${name}</b></bdi> <span class="quiet"><bdi>${glyph}</bdi>, ${node}</span>

@@ -17,11 +17,11 @@ export const LEAST_BREATHS = MIN_EFFECTIVE_SAMPLES
 /** Of the pulse, as one reading each. */
 const READINGS_A_BREATH = 32
 /** Between two beats that count; a longer gap is left open. */
-const MOST_GAP_S = 3
+const MAX_GAP_S = 3
 /** Ends of what hearts do, in milliseconds. */
-const [LEAST_BEAT_MS, MOST_BEAT_MS] = [300, 2000]
+const [LEAST_BEAT_MS, MAX_BEAT_MS] = [300, 2000]
 /** A beat that differs more from those before it came early, or was not heard. */
-const MOST_CHANGE = 0.25
+const MAX_CHANGE = 0.25
 const NEIGHBOURS = 5
 
 /** What one breath has added. */
@@ -88,7 +88,7 @@ export class Listening {
     if (!this.#isUsual(interval)) return
     const before = this.recent.at(-1)
     this.recent = [...this.recent.filter((beat) => beat.time > time - RECENT_S), { time, interval }]
-    if (before === undefined || time <= before.time || time - before.time > MOST_GAP_S) return
+    if (before === undefined || time <= before.time || time - before.time > MAX_GAP_S) return
     const step = this.#cycle / READINGS_A_BREATH
     for (let k = Math.max(this.#reading + 1, Math.ceil(before.time / step)); k * step < time; k++) {
       this.#reading = k
@@ -119,10 +119,10 @@ export class Listening {
   }
 
   #isUsual(interval: number): boolean {
-    if (!(interval >= LEAST_BEAT_MS && interval <= MOST_BEAT_MS)) return false
+    if (!(interval >= LEAST_BEAT_MS && interval <= MAX_BEAT_MS)) return false
     const middle = this.#intervals.toSorted((a, b) => a - b)[this.#intervals.length >> 1] ?? interval
     this.#intervals = [...this.#intervals.slice(1 - NEIGHBOURS), interval]
-    return Math.abs(interval - middle) <= MOST_CHANGE * middle
+    return Math.abs(interval - middle) <= MAX_CHANGE * middle
   }
 
   #take(sample: Sample): void {

@@ -25,7 +25,7 @@ export interface Practice {
 const TYPE = { type: 'practice' }
 const NAME = 'practice.json'
 /** Of a document that is read; a session of a day has less. */
-const MOST_BYTES = 1_000_000
+const MAX_BYTES = 1_000_000
 
 /** @returns the mean coherence since enough breaths were heard; undefined where they never were */
 export function meanOf(heard: readonly Heard[]): number | undefined {
@@ -81,7 +81,7 @@ export async function forget(cid: string): Promise<void> {
 /** The coherence of a session over time. Who pins may write into a document what he likes. */
 export async function recall(cid: string): Promise<Heard[]> {
   const text = new TextDecoder().decode(
-    await bytes<typeof readContent>('/api/v1/cat', { path: cid, length: MOST_BYTES }),
+    await bytes<typeof readContent>('/api/v1/cat', { path: cid, length: MAX_BYTES }),
   )
   try {
     const { coherence } = JSON.parse(text) as { coherence: Heard[] }

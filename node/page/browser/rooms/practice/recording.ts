@@ -3,9 +3,9 @@ import { textOf } from '../../text.ts'
 import { t } from '../../words.ts'
 
 /** A day of heart beats has 2 MB. */
-export const MOST_BYTES = 16_000_000
+export const MAX_BYTES = 16_000_000
 /** Ends of what the middle one of a recording may be, in ms. */
-const [LEAST_MS, MOST_MS] = [250, 2500]
+const [LEAST_MS, MAX_MS] = [250, 2500]
 const INTERVAL = /\b(rr|r-r|nn|nni|ibi|intervals?)\b|^(rr|nn|ibi)/i
 const EMPTY = /^(na|nan|null|-*|\?)$/i
 
@@ -22,8 +22,8 @@ interface Row {
  * @throws {ApiError} with the line where one is to blame
  */
 export function intervalsOf(bytes: Uint8Array): number[] {
-  if (bytes.length > MOST_BYTES)
-    throw refuse(t('The file is larger than {0} MB, which is too large for a heartbeat recording.', MOST_BYTES / 1e6))
+  if (bytes.length > MAX_BYTES)
+    throw refuse(t('The file is larger than {0} MB, which is too large for a heartbeat recording.', MAX_BYTES / 1e6))
   const text = textOf(bytes)
   if (text === undefined) throw refuse(t('The file is not a text file.'))
   const rows = rowsOf(text)
@@ -39,7 +39,7 @@ export function intervalsOf(bytes: Uint8Array): number[] {
   })
   if (found.length === 1) return found[0]!
   throw found.length === 0
-    ? refuse(t('No column holds intervals between heart beats: most are between {0} and {1} ms.', LEAST_MS, MOST_MS))
+    ? refuse(t('No column holds intervals between heart beats: most are between {0} and {1} ms.', LEAST_MS, MAX_MS))
     : refuse(
         t('Several columns could be the intervals between heart beats.'),
         t('Name the right column RR, or remove the others'),
@@ -87,6 +87,6 @@ function inMs(values: readonly number[]): number[] | undefined {
   const intervals = isRising ? values.slice(1).map((value, k) => value - values[k]!) : values
   const known = intervals.filter((value) => !Number.isNaN(value)).toSorted((a, b) => a - b)
   const middle = known[known.length >> 1] ?? 0
-  const scale = [1, 1000].find((scale) => middle * scale >= LEAST_MS && middle * scale <= MOST_MS)
+  const scale = [1, 1000].find((scale) => middle * scale >= LEAST_MS && middle * scale <= MAX_MS)
   return scale === undefined ? undefined : intervals.map((value) => value * scale)
 }

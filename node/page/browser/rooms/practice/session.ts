@@ -13,7 +13,7 @@ import { keep, meanOf, type Practice, type Source } from './memory.ts'
 import './company.ts'
 import './pacer.ts'
 import { pulse } from './pulse.ts'
-import { intervalsOf, MOST_BYTES } from './recording.ts'
+import { intervalsOf, MAX_BYTES } from './recording.ts'
 import './sound.ts'
 import { explained, Strap, type Silence, type StrapEvents } from './strap.ts'
 import { t } from '../../words.ts'
@@ -291,7 +291,7 @@ class PracticeSession extends LitElement {
   look(file: File): void {
     void this.#opening.run(async () => {
       // A file past the limit is not read to its end.
-      const intervals = intervalsOf(new Uint8Array(await file.slice(0, MOST_BYTES + 1).arrayBuffer()))
+      const intervals = intervalsOf(new Uint8Array(await file.slice(0, MAX_BYTES + 1).arrayBuffer()))
       const listening = new Listening(cycleOf(this.#breath))
       const seconds = listening.beats(intervals)
       const others = unsaved.filter(({ source }) => source !== 'recording')
