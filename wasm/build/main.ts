@@ -6,12 +6,13 @@ import { buildBindgen, compile } from './compile.ts'
 import { ENGINES, WASM } from './engines.ts'
 import { BuildError, main, rust, say } from './run.ts'
 import { inputsNow, MODULES_FOLDER, modulesIn, SOURCES_FILE, type Sources } from './sources.ts'
-import { missingCheckTools, missingTools, requireTools } from './tools.ts'
+import { installRust, missingCheckTools, missingTools, requireTools } from './tools.ts'
 
 const HELP = `npm run build:wasm [-- FLAG]   builds every engine into wasm/modules
-  --check   builds from clean beside them and fails when a byte differs from what is there
-  --tools   only says which tools are missing, for this and for check:wasm
-  --json    the sizes as JSON on stdout`
+  --check     builds from clean beside them and fails when a byte differs from what is there
+  --tools     only says which tools are missing, for this and for check:wasm
+  --install   only installs the pinned Rust from conda-forge, where it is missing
+  --json      the sizes as JSON on stdout`
 
 /** Bytes of a module, as it is and as a web server would send it. */
 interface Size {
@@ -23,6 +24,7 @@ interface Size {
 await main('build:wasm', async () => {
   const flags = options()
   if (flags.help === true) return void process.stdout.write(`${HELP}\n`)
+  if (flags.install === true) return installRust()
   if (flags.tools === true) return requireTools([...missingTools(), ...missingCheckTools()])
   requireTools(missingTools())
   const modules = flags.check === true ? await check() : await replace()
@@ -30,10 +32,10 @@ await main('build:wasm', async () => {
   process.stdout.write(flags.json === true ? `${JSON.stringify(sizes, null, 2)}\n` : table(sizes))
 })
 
-function options(): { check?: boolean; tools?: boolean; json?: boolean; help?: boolean } {
+function options(): { check?: boolean; tools?: boolean; install?: boolean; json?: boolean; help?: boolean } {
   const flag = { type: 'boolean' } as const
   try {
-    return parseArgs({ options: { check: flag, tools: flag, json: flag, help: flag } }).values
+    return parseArgs({ options: { check: flag, tools: flag, install: flag, json: flag, help: flag } }).values
   } catch (error) {
     throw new BuildError(`${(error as Error).message}\n${HELP}`)
   }

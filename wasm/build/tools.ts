@@ -1,11 +1,22 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { installArguments } from './conda.ts'
 import { ENGINES, TARGET, WASM, type Need } from './engines.ts'
-import { ask, BuildError, bundledProtoc, pinnedRust } from './run.ts'
+import { ask, BuildError, bundledProtoc, pinnedRust, run } from './run.ts'
 
 const HOW_TO_GET: Record<Need, string> = {
   protoc: 'install the Protocol Buffers compiler (Debian: apt install protobuf-compiler; macOS: brew install protobuf)',
+}
+
+const OR_CONDA = '; or from conda-forge: npm run build:wasm -- --install'
+
+/** Installs the pinned Rust from conda-forge, unless it is there with its WebAssembly target. @throws {BuildError} */
+export async function installRust(): Promise<void> {
+  if (missingRust().length === 0) return
+  if (ask('micromamba', ['--version'], process.env) === undefined)
+    throw new BuildError('--install needs micromamba (https://mamba.readthedocs.io); --tools shows the way with rustup')
+  await run('micromamba', installArguments(pinnedRust(), TARGET))
 }
 
 /** @throws {BuildError} with one line for each tool that is missing */
@@ -36,7 +47,7 @@ function missingNeeds(): string[] {
 
 function missingRust(): string[] {
   const pinned = pinnedRust()
-  const install = `rustup toolchain install ${pinned} --profile minimal --component clippy,rustfmt --target ${TARGET}`
+  const install = `rustup toolchain install ${pinned} --profile minimal --component clippy,rustfmt --target ${TARGET}${OR_CONDA}`
   const found = ['cargo', 'rustc'].map((command) => ask(command, ['--version'])?.split(' ')[1])
   if (found.every((version) => version === undefined) && ask('rustup', ['--version']) === undefined) {
     return [`Rust ${pinned}: get rustup from https://rustup.rs, then ${install}`]
