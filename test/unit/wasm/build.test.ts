@@ -34,5 +34,8 @@ describe('wasm build', () => {
 
 function start(script: string, args: readonly string[]): ReturnType<typeof spawnSync> & { stderr: string } {
   const node = ['--disable-warning=ExperimentalWarning', join(BUILD, script), ...args]
-  return spawnSync(process.execPath, node, { env: { ...process.env, PATH: '', XDG_CACHE_HOME: BUILD }, encoding: 'utf8' })
+  return spawnSync(process.execPath, node, {
+    env: { ...process.env, PATH: '', XDG_CACHE_HOME: BUILD },
+    encoding: 'utf8',
+  })
 }
