@@ -4,12 +4,12 @@ import { equalBytes } from '../light/bytes.ts'
 import type { EngineInput } from '../../wasm/bft/types.ts'
 import type { Application, BftEvents, BftOptions, Clock, ProposedBlock, Transport } from './ports.ts'
 
-/** Two different proposals prove that a proposer contradicts itself; more would only cost work. */
+/** Two different proposals prove that a proposer equivocates. Checking more would only waste work. */
 const MAX_PROPOSED_IN_ROUND = 2
-/** Made once: `abort` without a reason makes an error, with its stack, three times an epoch. */
+/** The error is shared because `abort` without a reason captures a stack trace, several times per epoch. */
 const ROUND_OVER = new CodedError('E_ABORTED', 'the round is over')
 
-/** A proposal, or the votes of a third, for a value: a reason to fetch and check its block. */
+/** A reason to fetch and check a value's block: a proposal, or votes from more than a third of the power. */
 export interface Name {
   readonly round: number
   readonly validRound: number
@@ -18,15 +18,15 @@ export interface Name {
 
 interface Candidate {
   readonly value: Uint8Array
-  /** one for each round */
+  /** There is at most one name for each round. */
   readonly names: Name[]
-  /** how many of the names the engine was told of */
+  /** The number of names that were reported to the engine. */
   told: number
   block: ProposedBlock | undefined
-  /** undefined until it is checked, and durable where it is valid */
+  /** Undefined until the block has been checked and, if it is valid, persisted. */
   isValid: boolean | undefined
   cancelRequest: () => void
-  /** the next step for it: read it from disk, or check it */
+  /** The next step for the block: reading it from disk, or checking it. */
   job: (() => Promise<void>) | undefined
 }
 
@@ -38,25 +38,28 @@ export interface ProposedBlocksInit {
   readonly events: Pick<BftEvents, 'onInvalidBlock'>
   readonly options: Pick<BftOptions, 'blockMs' | 'maxBlocks' | 'maxUnnamedBlocks'>
   give(input: EngineInput): void
-  /** application or disk failed */
+  /** Called when the application or the disk fails. */
   onFail(cause: unknown): void
 }
 
 /**
- * The blocks that others propose at one height. A block is checked and made durable once it is here and is named by a
- * proposal or by the votes of a third, in either order; then the engine is told, for each round in which it was proposed.
- * The disk keeps all of them until the height is over, for any may still be decided. That is bounded: two proposals a
- * round at most, and as each round is longer than the one before, some hundred rounds fit into a day without a decision.
+ * The blocks that other validators propose at one height. A block is checked and persisted once it has arrived and is
+ * named, in either order, by a proposal or by votes from more than a third of the power. The engine is then notified
+ * once for each round in which the block was proposed.
+ *
+ * All valid blocks stay on disk until the height ends, because any of them may still be decided. Their number is
+ * bounded: a round has at most two proposals, and timeouts grow with each round, so a day has only a few hundred
+ * rounds.
  */
 export class ProposedBlocks {
-  /** the round that this node is in */
+  /** This node's current round. */
   round = -1
   readonly #init: ProposedBlocksInit
   readonly #candidates = new Map<string, Candidate>()
   readonly #unnamed = new Map<string, ProposedBlock>()
-  /** by round, what its proposer proposed, here or forgotten */
+  /** The values that were proposed in each round, including those whose blocks were dropped. */
   readonly #proposed = new Map<number, Set<string>>()
-  /** one after another; never rejects */
+  /** The chain of jobs, which run one at a time. It never rejects. */
   #work: Promise<void> = Promise.resolve()
   #isClosed = false
   #onValid = (_value: Uint8Array) => {}
@@ -65,7 +68,7 @@ export class ProposedBlocks {
     this.#init = init
   }
 
-  /** A round's proposer has proposed the value; its signature is checked. */
+  /** Records a proposal from the round's proposer. The caller must have verified its signature. */
   propose(value: Uint8Array, name: Name): void {
     const key = keyOf(value)
     const proposed = this.#proposed.get(name.round) ?? new Set()
@@ -74,17 +77,22 @@ export class ProposedBlocks {
     this.name(value, name)
   }
 
-  /** An honest validator has seen the value, for a third voted for it. */
+  /**
+   * Records that the value's block is needed, because it was proposed or more than a third of the power voted for it.
+   */
   name(value: Uint8Array, name: Name): void {
     if (this.#isClosed) return
     const candidate = this.#candidates.get(keyOf(value))
     if (candidate === undefined) return this.#want(value, name)
     if (isNamed(candidate.names, name.round)) return
     candidate.names.push(name)
-    this.#tell(candidate)
+    this.#notifyEngine(candidate)
   }
 
-  /** @param block - its bytes are those that its value names; one of a round that is over must be named already */
+  /**
+   * Adds a received block. The caller must have checked that its bytes match its value. A block from an earlier round
+   * is ignored unless it is already named.
+   */
   add(round: number, block: ProposedBlock): void {
     const key = keyOf(block.value)
     const candidate = this.#candidates.get(key)
@@ -95,18 +103,18 @@ export class ProposedBlocks {
       this.#unnamed.delete(this.#unnamed.keys().next().value!)
   }
 
-  /** A block that this node proposes itself; it is durable. */
+  /** Adds a block that this node proposes. The caller must have persisted it. */
   addOwn(block: ProposedBlock, name: Name): void {
     const done = { told: 1, isValid: true, cancelRequest: () => {}, job: undefined }
     this.#keep({ value: block.value, names: [name], block, ...done })
   }
 
-  /** @returns a block that was checked and made durable, or built here */
+  /** @returns the block of a value, from memory or from disk */
   async get(value: Uint8Array): Promise<ProposedBlock | undefined> {
     return this.#candidates.get(keyOf(value))?.block ?? this.#init.application.read(value)
   }
 
-  /** Resolves when a decided block is here; it is asked for until then. */
+  /** Requests a decided block until it arrives. */
   async found(value: Uint8Array, name: Name): Promise<void> {
     if ((await this.get(value)) !== undefined) return
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -115,16 +123,16 @@ export class ProposedBlocks {
     await promise
   }
 
-  /** Whether a block that was proposed in a round is here. */
+  /** Whether this node has a block that was proposed in the round. */
   has(round: number): boolean {
     return [...this.#candidates.values()].some(({ block, names }) => block !== undefined && isNamed(names, round))
   }
 
-  /** Tells the engine of all blocks once more: a new one knows of none. */
+  /** Reports all blocks to the engine again, because a rebuilt engine knows none of them. */
   tellAgain(): void {
     for (const candidate of this.#candidates.values()) {
       candidate.told = 0
-      this.#tell(candidate)
+      this.#notifyEngine(candidate)
     }
   }
 
@@ -133,7 +141,7 @@ export class ProposedBlocks {
     for (const { cancelRequest } of this.#candidates.values()) cancelRequest()
   }
 
-  /** Resolves when the application no longer works for it. */
+  /** Resolves when no call to the application is pending. */
   async settled(): Promise<void> {
     await this.#work
   }
@@ -146,25 +154,28 @@ export class ProposedBlocks {
     const block = this.#unnamed.get(key)
     this.#unnamed.delete(key)
     if (block !== undefined) return this.#found(candidate, block)
-    // It may be durable here: from before a restart, or since a round long ago.
+    // The block may be on disk already, from before a restart or from an earlier round.
     this.#enqueue(candidate, () => this.#recover(candidate))
     this.#requestLater(candidate)
   }
 
-  /** Drops the candidate furthest from the present round when there are too many. @returns whether this one stays */
+  /**
+   * Stores a candidate, and evicts the one furthest from the current round if there are too many.
+   *
+   * @returns false if the new candidate was evicted
+   */
   #keep(candidate: Candidate): boolean {
     this.#candidates.set(keyOf(candidate.value), candidate)
     if (this.#candidates.size <= this.#init.options.maxBlocks) return true
     const furthest = [...this.#candidates.values()].reduce((far, one) =>
-      this.#farness(one) > this.#farness(far) ? one : far,
+      this.#roundDistance(one) > this.#roundDistance(far) ? one : far,
     )
     furthest.cancelRequest()
     this.#candidates.delete(keyOf(furthest.value))
     return furthest !== candidate
   }
 
-  /** rounds from the present one */
-  #farness({ names }: Candidate): number {
+  #roundDistance({ names }: Candidate): number {
     return Math.abs(names.at(-1)!.round - this.round)
   }
 
@@ -187,23 +198,23 @@ export class ProposedBlocks {
     this.#work = this.#work.then(() => this.#workOnNearest()).catch((cause: unknown) => this.#init.onFail(cause))
   }
 
-  /** Takes the nearest round first, so that proposals for rounds far ahead do not hold up the present one. */
+  /** Handles the nearest round first, so that proposals for distant rounds cannot delay the current one. */
   async #workOnNearest(): Promise<void> {
     const waiting = [...this.#candidates.values()].filter(({ job }) => job !== undefined)
     if (this.#isClosed || waiting.length === 0) return
-    const nearest = waiting.reduce((near, one) => (this.#farness(one) < this.#farness(near) ? one : near))
+    const nearest = waiting.reduce((near, one) => (this.#roundDistance(one) < this.#roundDistance(near) ? one : near))
     const { job } = nearest
     nearest.job = undefined
     await job!()
   }
 
-  /** A block on disk was checked before it was written. */
+  /** A block on disk needs no check, because only valid blocks are persisted. */
   async #recover(candidate: Candidate): Promise<void> {
     const block = await this.#init.application.read(candidate.value)
     if (block === undefined || candidate.block !== undefined) return
     candidate.block = block
     candidate.cancelRequest()
-    this.#judge(candidate, true)
+    this.#setValidity(candidate, true)
   }
 
   async #check(candidate: Candidate, block: ProposedBlock): Promise<void> {
@@ -213,16 +224,16 @@ export class ProposedBlocks {
     if (this.#isClosed) return
     if (code === undefined) await application.persist(block)
     else events.onInvalidBlock?.(code, proposer)
-    this.#judge(candidate, code === undefined)
+    this.#setValidity(candidate, code === undefined)
   }
 
-  #judge(candidate: Candidate, isValid: boolean): void {
+  #setValidity(candidate: Candidate, isValid: boolean): void {
     candidate.isValid = isValid
     if (isValid) this.#onValid(candidate.value)
-    this.#tell(candidate)
+    this.#notifyEngine(candidate)
   }
 
-  #tell(candidate: Candidate): void {
+  #notifyEngine(candidate: Candidate): void {
     const { value, names, isValid } = candidate
     if (isValid === undefined) return
     while (candidate.told < names.length && !this.#isClosed)
@@ -236,20 +247,20 @@ function isNamed(names: readonly Name[], round: number): boolean {
 
 export interface ProposalBuilderInit {
   readonly application: Pick<Application, 'propose' | 'persist'>
-  /** the block is durable, and its round is not over */
+  /** Called when the block is durable, unless its round has ended. */
   onBuilt(round: number, block: ProposedBlock): void
-  /** there will be no block */
+  /** Called when the application could not build a block. */
   onFailed(round: number, cause: unknown): void
-  /** the disk failed */
+  /** Called when the disk fails. */
   onFail(cause: unknown): void
 }
 
-/** Builds the blocks that this node proposes: one at a time, given up when its round is over. */
+/** Builds the blocks that this node proposes, one at a time. A build is aborted when its round ends. */
 export class ProposalBuilder {
   readonly #init: ProposalBuilderInit
   #round = -1
   #controller = new AbortController()
-  /** neither ever rejects */
+  /** These two promises never reject. */
   #building: Promise<unknown> = Promise.resolve()
   #persisting: Promise<void> = Promise.resolve()
 
@@ -264,7 +275,7 @@ export class ProposalBuilder {
     this.#building = Promise.all([this.#building, this.#build(round, this.#controller.signal)])
   }
 
-  /** @param before - only what is built for an earlier round */
+  /** Aborts the current build if it is for a round earlier than `before`. */
   end(before = Infinity): void {
     if (this.#round < before) this.#controller.abort(ROUND_OVER)
   }
@@ -274,7 +285,7 @@ export class ProposalBuilder {
     await this.#persisting
   }
 
-  /** Resolves when the application has given up every block that it was building. */
+  /** Resolves when all builds have finished or been aborted. */
   async settled(): Promise<void> {
     await this.#building
   }

@@ -9,22 +9,22 @@ import { BFT_OPTIONS, type BftInit, type BftOptions, type ProposedBlock } from '
 import { InterruptibleTimer, untilBegin } from './timers.ts'
 
 export interface BftStatus {
-  /** the one that is decided next */
+  /** The next height to be decided. */
   readonly height: number
-  /** −1 before its first */
+  /** The round is −1 until the first round begins. */
   readonly round: number
-  /** `waiting` until the height begins; `following` when this node is no validator of it */
+  /** The step is `waiting` until the height begins, and `following` if this node is not one of its validators. */
   readonly step: 'waiting' | 'deciding' | 'committing' | 'following' | 'stopped'
-  /** key of the round's proposer */
+  /** The key of the round's proposer. */
   readonly proposer: Uint8Array | undefined
-  /** greatest height that more than a third of the power was heard of at; 0 when none is beyond this one */
+  /** The highest later height that more than a third of the power claims to have reached, or 0. */
   readonly behind: number
 }
 
 interface Decided {
   readonly block: ProposedBlock
   readonly certificate: CommitCertificate
-  /** only for a decision made here */
+  /** Undefined if the epoch was synced from a peer. */
   readonly own: { readonly round: number; readonly ms: number } | undefined
 }
 
@@ -33,8 +33,8 @@ interface Synced extends Decided {
 }
 
 /**
- * A node's part in the chain: decides height after height where it is a validator, and takes what was decided elsewhere.
- * Between two heights it waits for the pace; the messages of the next height wait with it.
+ * Runs consensus for one height after another while this node is a validator, and commits epochs that were decided
+ * elsewhere. Between two heights it waits as long as the pace requires, and buffers the messages for the next height.
  */
 export class BftDriver {
   readonly #init: BftInit
@@ -47,17 +47,17 @@ export class BftDriver {
   #isValidator = false
   #isStopped = false
   #step: BftStatus['step'] = 'waiting'
-  /** the height that is being decided */
+  /** The height that is being decided. */
   #run: Height | undefined
-  /** messages for the height to decide while it has no engine */
+  /** Messages for the current height, buffered until its engine runs. */
   #pending = new PendingMessages()
-  /** and for those after it */
+  /** Messages for later heights. */
   readonly #later = new Map<number, PendingMessages>()
   #synced: Synced[] = []
   #decidedAt = -Infinity
-  /** never rejects */
+  /** This promise never rejects. */
   #running: Promise<void> = Promise.resolve()
-  /** heights that are over and for which the application is still building a block; none ever rejects */
+  /** Block builds of finished heights that have not returned yet. These promises never reject. */
   readonly #building = new Set<Promise<void>>()
 
   private constructor(init: BftInit) {
@@ -68,7 +68,7 @@ export class BftDriver {
     this.#lag = new LagDetector(init.clock, this.#options, (height) => init.events.onBehind?.(height))
   }
 
-  /** Goes on from where log and application are. Every failure is told by `onFatal`. */
+  /** Resumes from the write-ahead log and the application's height. Failures are reported through `onFatal`. */
   static start(init: BftInit): BftDriver {
     const driver = new BftDriver(init)
     driver.#enter()
@@ -76,7 +76,7 @@ export class BftDriver {
     return driver
   }
 
-  /** The one that is decided next. */
+  /** The next height to be decided. */
   get height(): number {
     return this.#height
   }
@@ -88,10 +88,10 @@ export class BftDriver {
   }
 
   /**
-   * Takes a message that another validator's engine sent.
+   * Handles a message from another validator's engine.
    *
-   * @param from - key of the peer that it came from, proven by the transport
-   * @param height - the height that the peer says it is of
+   * @param from - the sender's key, which the transport must have authenticated
+   * @param height - the height that the sender claims for the message
    */
   receive(from: Uint8Array, height: number, bytes: Uint8Array): void {
     if (this.#isStopped || height < this.#height) return
@@ -104,10 +104,10 @@ export class BftDriver {
   }
 
   /**
-   * Takes a block that was put together from its parts.
+   * Handles a block that was reassembled from its parts.
    *
-   * @param round - the round in which its sender proposes it
-   * @returns whether its bytes are those that its value names; if not, the sender is faulty or malicious
+   * @param round - the round in which the sender proposes it
+   * @returns false if the bytes do not match the value, which proves that the sender is faulty
    */
   receiveBlock(height: number, round: number, block: ProposedBlock): boolean {
     if (!this.#init.matches(block)) return false
@@ -118,9 +118,9 @@ export class BftDriver {
   }
 
   /**
-   * Takes an epoch that was decided elsewhere; the caller has verified certificate and block.
+   * Commits an epoch that was decided elsewhere. The caller must have verified the certificate and the block.
    *
-   * @returns whether it is final here: false for a later height than the next, or when the driver has stopped
+   * @returns whether the epoch is now final here; false if it is beyond the next height or the driver has stopped
    */
   synced(block: ProposedBlock, certificate: CommitCertificate): Promise<boolean> {
     if (this.#isStopped || certificate.height > this.#height) return Promise.resolve(false)
@@ -132,7 +132,7 @@ export class BftDriver {
     return promise
   }
 
-  /** Idempotent. Resolves when disk and application no longer work for it. */
+  /** Stops the driver and waits for pending disk and application calls. It is safe to call more than once. */
   async stop(): Promise<void> {
     this.#halt()
     await this.#running
@@ -146,10 +146,10 @@ export class BftDriver {
     }
   }
 
-  /** @returns undefined when the height was left for a synced epoch, or the driver stops */
+  /** @returns undefined if the height was abandoned for a synced epoch, or if the driver is stopping */
   async #decideNext(): Promise<Decided | undefined> {
     this.#step = this.#isValidator ? 'waiting' : 'following'
-    // At least one turn of the event loop, so that others get theirs.
+    // Yield to the event loop at least once per height, so that other work is not starved.
     if (this.#isWaiting) await this.#timer.wait(0)
     for (let ms = this.#untilBegin; ms !== 0 && this.#isWaiting; ms = this.#untilBegin) await this.#timer.wait(ms)
     if (this.#isStopped) return undefined
@@ -208,7 +208,7 @@ export class BftDriver {
     else events.onDecided?.(height, own)
   }
 
-  /** Goes to the height after the last that is final. */
+  /** Moves to the height after the last final one. */
   #enter(): void {
     const { application, key } = this.#init
     this.#height = application.height + 1
@@ -225,7 +225,10 @@ export class BftDriver {
     for (const { resolve } of this.#synced.splice(0)) resolve(true)
   }
 
-  /** The validators of the next height are not known before this one is final; of later ones only the present vote here. */
+  /**
+   * Whether to buffer a message for a later height. Any sender may be a validator of the next height, whose set is not
+   * known yet. For heights beyond that, only current validators are accepted.
+   */
   #isNear(height: number, isPresent = true): boolean {
     const ahead = height - this.#height
     return ahead === 1 || (isPresent && ahead > 1 && ahead <= HEIGHTS_AHEAD)
@@ -240,18 +243,18 @@ export class BftDriver {
     return made
   }
 
-  /** @returns ms until the height begins or this must be asked again; 0 for now, undefined for never */
+  /** @returns the time in ms until the height begins or the next check is due; 0 to begin now, undefined for never */
   get #untilBegin(): number | undefined {
     if (!this.#isValidator) return undefined
     const { messages } = this.#pending
     if (messages.some((one) => this.#isProposal(one))) return 0
     const { application, clock, pace } = this.#init
-    // To stay idle while others are at work would cost them a round.
+    // Buffered messages mean that other validators have begun. Staying idle would cost them a round.
     const isBusy = application.isBusy || messages.length > 0
     return untilBegin(pace(), clock.now() - this.#decidedAt, isBusy)
   }
 
-  /** A proposal of the round's proposer that came from itself, not passed on by another. */
+  /** Whether the message is a proposal that came directly from the round's proposer. */
   #isProposal({ from, message }: PendingMessage): boolean {
     if (message.type !== 'proposal' || !equalBytes(message.validator, from)) return false
     return equalBytes(from, this.#init.proposerOf(this.#validators, this.#height, message.round))

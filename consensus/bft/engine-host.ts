@@ -3,11 +3,11 @@ import type { CreateEngine, Engine, EngineEffect, EngineInput, Validator } from 
 import type { BftInit, Clock } from './ports.ts'
 import { InterruptibleTimer } from './timers.ts'
 
-/** Two traps within this time are no accident, and each new instance costs milliseconds: wait before the next. */
+/** A second trap within this time suggests a loop. New instances are costly, so the next one is delayed. */
 const TRAP_AGAIN_MS = 10_000
 const TRAP_PAUSE_MS = 1_000
 
-/** Gives each height its engine from one wasm instance, until a trap spoils it. */
+/** Provides the wasm instance that the engines of all heights share, and replaces it after a trap. */
 export class EngineSource {
   readonly #load: () => Promise<CreateEngine>
   readonly #clock: Clock
@@ -24,7 +24,11 @@ export class EngineSource {
     return this.#loading
   }
 
-  /** Forgets the instance after a trap. @returns ms to wait before the next one */
+  /**
+   * Discards the instance after a trap.
+   *
+   * @returns the time in ms to wait before loading the next one
+   */
   spoil(): number {
     const now = this.#clock.now()
     const isAgain = now - this.#trappedAt < TRAP_AGAIN_MS
@@ -39,24 +43,28 @@ export interface HeightEngineInit {
   readonly validators: readonly Validator[]
   readonly node: Pick<BftInit, 'mesh' | 'seed' | 'wal' | 'application' | 'clock' | 'events'>
   readonly engines: EngineSource
-  /** @param records - how many the log had to start from; the engine's first effects come next */
+  /**
+   * Called before the engine's first effects.
+   *
+   * @param records - the number of log records that were replayed
+   */
   onStart(records: number): void
   onEffects(effects: readonly EngineEffect[]): void
-  /** it takes inputs */
+  /** Called when the engine accepts inputs. */
   onRunning(): void
-  /** Effects that are not durable yet must never be carried out. Resolves when the log is at rest. */
+  /** The owner must discard all effects that are not durable yet, and resolve when no log write is pending. */
   onTrap(): Promise<void>
-  /** no engine can be made, or it traps on its own log */
+  /** Called when the engine cannot be created, or traps while replaying its own log. */
   onFail(cause: unknown): void
 }
 
-/** The engine of one height, made anew from the log when it traps. */
+/** The engine of one height. It is rebuilt from the write-ahead log when it traps. */
 export class HeightEngine {
   readonly #init: HeightEngineInit
   readonly #pause: InterruptibleTimer
-  /** undefined until it has started, and while it is made anew */
+  /** Undefined before the start and during a rebuild. */
   #engine: Engine | undefined
-  /** never rejects */
+  /** This promise never rejects. */
   #starting: Promise<void> = Promise.resolve()
   #isOver = false
   #bootTraps = 0
@@ -74,7 +82,7 @@ export class HeightEngine {
     this.#starting = this.#start().catch((cause: unknown) => this.#init.onFail(cause))
   }
 
-  /** @returns its effects; undefined when it refused, trapped or does not run */
+  /** @returns the input's effects; undefined if the engine refused the input, trapped or is not running */
   input(input: EngineInput, from?: Uint8Array): EngineEffect[] | undefined {
     try {
       return this.#engine?.input(input)
@@ -92,7 +100,7 @@ export class HeightEngine {
     this.#engine = undefined
   }
 
-  /** Resolves when no engine is being made. */
+  /** Resolves when no start or rebuild is in progress. */
   async settled(): Promise<void> {
     for (let before: Promise<void> | undefined; before !== this.#starting;) await (before = this.#starting)
   }
@@ -108,7 +116,10 @@ export class HeightEngine {
     if (this.isRunning) onRunning()
   }
 
-  /** @returns undefined when it trapped, the first time. @throws EngineRefusal for records of the log */
+  /**
+   * @returns undefined after the first trap; a second one is thrown
+   * @throws EngineRefusal if the engine refuses a log record
+   */
   #boot(createEngine: CreateEngine, log: readonly Uint8Array[]): EngineEffect[] | undefined {
     const { number: height, validators, node } = this.#init
     const { mesh, seed, application } = node

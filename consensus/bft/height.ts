@@ -22,9 +22,9 @@ export interface HeightInit {
   readonly node: BftInit
   readonly options: BftOptions
   readonly engines: EngineSource
-  /** messages and blocks that came while there was no engine */
+  /** The messages and blocks that arrived while no engine was running. */
   readonly pending: PendingMessages
-  /** disk, application or engine failed for good */
+  /** Called when the disk, the application or the engine fails permanently. */
   onFail(cause: unknown): void
 }
 
@@ -33,8 +33,8 @@ type Held =
   | { readonly type: 'block'; readonly round: number; readonly block: ProposedBlock }
 
 /**
- * One height at one of its validators: gives the engine what comes and does what it says, in the order of
- * docs/consensus.md, "The driver", until it has decided.
+ * Runs one height on a validator. It passes inputs to the engine and carries out the effects, in the order that
+ * docs/consensus.md describes under "The driver", until the engine decides.
  */
 export class Height {
   round = -1
@@ -48,11 +48,11 @@ export class Height {
   readonly #ended = Promise.withResolvers<CommitCertificate | undefined>()
   #outbox: Outbox<Held>
   #certificate: CommitCertificate | undefined
-  /** the engine has nothing more to say */
+  /** True once the engine accepts no more inputs. */
   #isDone = false
   #isOver = false
-  /** the first round that this process has seen from its beginning */
-  #wholeFrom = 0
+  /** The first round that this process has seen from its beginning. */
+  #firstFullRound = 0
 
   constructor(init: HeightInit) {
     const { number: height, node, options, onFail } = init
@@ -69,13 +69,12 @@ export class Height {
     this.#builder = new ProposalBuilder({ application, onBuilt, onFailed, onFail })
   }
 
-  /** Resolves with the certificate when all messages of the decision were sent; undefined when the height was left. */
+  /** Resolves with the certificate once all messages of the decision are sent, or with undefined after `leave`. */
   decide(): Promise<CommitCertificate | undefined> {
     this.#engine.start()
     return this.#ended.promise
   }
 
-  /** Whether there is an engine to take messages. */
   get isRunning(): boolean {
     return this.#engine.isRunning && !this.#isDone
   }
@@ -94,12 +93,12 @@ export class Height {
     return this.#blocks.get(value)
   }
 
-  /** Ends the height, decided or not; nothing more is sent. Idempotent. */
+  /** Ends the height, decided or not, and sends nothing more. It is safe to call more than once. */
   leave(): void {
     this.#end(undefined)
   }
 
-  /** Resolves when neither disk nor application works for the height; a block that is being built was given up. */
+  /** Resolves when no write or block check is pending. It does not wait for an aborted build; `built` does. */
   async settled(): Promise<void> {
     await this.#engine.settled()
     await this.#outbox.settled()
@@ -107,7 +106,7 @@ export class Height {
     await this.#builder.persisted()
   }
 
-  /** Resolves when the application has given up what it built. */
+  /** Resolves when all block builds have returned. */
   async built(): Promise<void> {
     await this.#builder.settled()
   }
@@ -124,7 +123,7 @@ export class Height {
     return new Outbox<Held>({
       append: (records) => this.#init.node.wal.append(this.#init.number, records),
       release: (effect) => this.#perform(effect),
-      // This node's own precommit, on which the decision may rest, comes after it.
+      // The decision may depend on this node's own precommit, so the height ends only after that is sent.
       onEmpty: () => this.#certificate !== undefined && this.#conclude(this.#certificate),
       onFail: this.#init.onFail,
     })
@@ -132,10 +131,10 @@ export class Height {
 
   #started(records: number): void {
     this.#outbox = this.#newOutbox()
-    if (records > 0) this.#wholeFrom = Infinity
+    if (records > 0) this.#firstFullRound = Infinity
   }
 
-  /** What came while there was no engine. */
+  /** Delivers the messages and blocks that arrived while no engine was running. */
   #drain(): void {
     const { pending } = this.#init
     this.#blocks.tellAgain()
@@ -143,7 +142,10 @@ export class Height {
     for (const { from, bytes } of pending.take()) this.receive(from, bytes)
   }
 
-  /** @param last - carried out after all effects of the input. @returns whether the engine took the input */
+  /**
+   * @param last - an effect to carry out after all effects of the input
+   * @returns whether the engine accepted the input
+   */
   #give(input: EngineInput, { from, last }: { from?: Uint8Array; last?: Held } = {}): boolean {
     const effects = this.isRunning ? this.#engine.input(input, from) : undefined
     if (effects !== undefined) this.#take(effects, last)
@@ -160,7 +162,7 @@ export class Height {
       if (effect.type === 'decide') this.#isDone = true
     }
     if (last !== undefined) this.#outbox.hold(last)
-    if (this.#isDone) this.#hush()
+    if (this.#isDone) this.#cancelTimersAndBuild()
     this.#outbox.pump()
   }
 
@@ -173,21 +175,21 @@ export class Height {
     else if (effect.type === 'round') this.#enter(effect.round, effect.proposer)
     else if (effect.type === 'getValue') this.#builder.begin(effect.round)
     else if (effect.type === 'decide') this.#certificate = effect.certificate
-    else this.#accuse(effect.evidence)
+    else this.#reportEquivocation(effect.evidence)
   }
 
   #enter(round: number, proposer: Uint8Array): void {
     const { events } = this.#init.node
-    const isMissed = this.round >= this.#wholeFrom && !this.#blocks.has(this.round)
+    const isMissed = this.round >= this.#firstFullRound && !this.#blocks.has(this.round)
     if (this.proposer !== undefined && isMissed) events.onMissedProposal?.(this.proposer)
-    if (this.#wholeFrom === Infinity) this.#wholeFrom = round + 1
+    if (this.#firstFullRound === Infinity) this.#firstFullRound = round + 1
     this.round = this.#blocks.round = round
     this.proposer = proposer
     this.#builder.end(round)
     events.onRound?.(this.#init.number, round, proposer)
   }
 
-  #accuse(equivocation: Equivocation): void {
+  #reportEquivocation(equivocation: Equivocation): void {
     this.#init.node.application.evidence(equivocation)
     this.#init.node.events.onEquivocation?.(equivocation)
   }
@@ -206,7 +208,10 @@ export class Height {
     this.#blocks.get(value).then(send).catch(this.#init.onFail)
   }
 
-  /** The engine took the message, so its signature is valid; only a proposal may come from somebody else than the proposer. */
+  /**
+   * Notes which blocks a message makes necessary. The engine has verified its signature, but a proposal may still be
+   * signed by a validator that is not the round's proposer.
+   */
   #note(message: BftMessage): void {
     const { validators, number, node } = this.#init
     if (message.type === 'round' || message.value === undefined) return
@@ -220,21 +225,22 @@ export class Height {
     }
   }
 
-  /** Drops the effects that were not durable: they were never sent, and need not be. */
+  /** Drops the effects that were not durable. This is safe because no peer has seen them. */
   #trapped(): Promise<void> {
-    this.#hush()
+    this.#cancelTimersAndBuild()
     this.#outbox.close()
     return this.#outbox.settled()
   }
 
-  #hush(): void {
+  #cancelTimersAndBuild(): void {
     this.#timeouts.cancelAll()
     this.#builder.end()
   }
 
   /**
-   * The log alone can decide, though the block is not here any more: the epochs of this node were moved away, or are an
-   * older copy. Then others have it, if there are any.
+   * Ends the height once the decided block is available. Replaying the log can reach a decision whose block is missing,
+   * if the epoch store was moved away or restored. The block is then fetched from the other validators, if there are
+   * any.
    */
   #conclude(certificate: CommitCertificate): void {
     const { validators, number, node, onFail } = this.#init
@@ -248,7 +254,7 @@ export class Height {
     if (this.#isOver) return
     this.#isOver = true
     this.#isDone = true
-    this.#hush()
+    this.#cancelTimersAndBuild()
     this.#blocks.close()
     this.#outbox.close()
     this.#engine.end()
@@ -256,7 +262,9 @@ export class Height {
   }
 }
 
-/** What each validator voted for last. If more than a third voted for a value, an honest validator has seen it. */
+/**
+ * Tracks each validator's latest vote. If over a third of the power voted for a value, an honest validator has seen it.
+ */
 class VoteTally {
   readonly #powers: ReadonlyMap<string, number>
   readonly #total: number
@@ -267,7 +275,11 @@ class VoteTally {
     this.#total = validators.reduce((sum, { power }) => sum + power, 0)
   }
 
-  /** @returns whether more than a third of the power, this one included, voted for its value last */
+  /**
+   * Records a vote.
+   *
+   * @returns whether more than a third of the power now votes for its value
+   */
   note({ validator, value }: Pick<Vote, 'validator' | 'value'>): boolean {
     const who = keyOf(validator)
     if (value === undefined || !this.#powers.has(who)) return false
@@ -279,7 +291,7 @@ class VoteTally {
   }
 }
 
-/** @returns undefined when a peer's bytes are no message */
+/** @returns undefined if the bytes are not a valid message */
 export function decoded({ decode }: Pick<BftInit, 'decode'>, bytes: Uint8Array): BftMessage | undefined {
   try {
     return decode(bytes)

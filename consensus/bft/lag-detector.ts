@@ -3,14 +3,14 @@ import type { Validator } from '../../wasm/bft/types.ts'
 import type { BftOptions, Clock } from './ports.ts'
 
 /**
- * Notices that others have gone on without this node, by the heights of their messages; nothing of it is proven. They
- * are ahead for a moment at every height, so it is only told when it lasts.
+ * Detects that other validators have moved on, from the unverified heights of their messages. Some validators are
+ * briefly ahead at every height, so lag is reported only when it lasts.
  */
 export class LagDetector {
   readonly #clock: Clock
   readonly #options: Pick<BftOptions, 'behindMs' | 'stuckMs'>
   readonly #onBehind: (height: number) => void
-  /** by validator, the greatest height beyond this node's that it was heard of at */
+  /** The highest height that each validator has claimed, if it is beyond this node's. */
   readonly #ahead = new Map<string, number>()
   #height = 0
   #validators: readonly Validator[] = []
@@ -22,7 +22,7 @@ export class LagDetector {
     this.#onBehind = onBehind
   }
 
-  /** Greatest height that more than a third of the power was heard of at, or beyond; 0 when there is none. */
+  /** The highest height that more than a third of the power claims to have reached, or 0. */
   get behind(): number {
     const total = this.#validators.reduce((sum, { power }) => sum + power, 0)
     const heard = this.#validators
@@ -33,7 +33,7 @@ export class LagDetector {
     return 0
   }
 
-  /** This node decides `height` now, with these validators. */
+  /** Records the height that this node is now deciding, and its validators. */
   enter(height: number, validators: readonly Validator[]): void {
     this.#height = height
     this.#validators = validators
@@ -41,11 +41,11 @@ export class LagDetector {
     for (const [key, at] of this.#ahead) if (at <= height || !present.has(key)) this.#ahead.delete(key)
   }
 
-  /** A validator of the present set is at a greater height. */
+  /** Records that a current validator is at a later height. */
   note(validator: Uint8Array, height: number): void {
     const key = keyOf(validator)
     this.#ahead.set(key, Math.max(height, this.#ahead.get(key) ?? 0))
-    if (this.#cancel === undefined) this.#lookLater(this.#height, 0)
+    if (this.#cancel === undefined) this.#scheduleCheck(this.#height, 0)
   }
 
   stop(): void {
@@ -56,20 +56,24 @@ export class LagDetector {
     return Math.max(0, ...this.#ahead.values())
   }
 
-  /** @param since - height of this node, and for how long it was behind at it, ms */
-  #lookLater(since: number, waitedMs: number): void {
+  /**
+   * @param since - this node's height
+   * @param waitedMs - how long this node has lagged at that height
+   */
+  #scheduleCheck(since: number, waitedMs: number): void {
     const { behindMs } = this.#options
     this.#cancel = this.#clock.after(behindMs, () => {
       this.#cancel = undefined
-      this.#look(since === this.#height ? waitedMs + behindMs : 0)
+      this.#check(since === this.#height ? waitedMs + behindMs : 0)
     })
   }
 
-  #look(waitedMs: number): void {
+  #check(waitedMs: number): void {
     const { behind } = this
-    // A validator that got a vote which the others missed is ahead alone, and they may need its epoch to go on.
+    // One validator can be ahead alone if it received a vote that the others missed. They may need its epoch to
+    // continue.
     const height = behind === 0 && waitedMs >= this.#options.stuckMs ? this.#furthest : behind
     if (height > 0) this.#onBehind(height)
-    else if (this.#furthest > 0) this.#lookLater(this.#height, waitedMs)
+    else if (this.#furthest > 0) this.#scheduleCheck(this.#height, waitedMs)
   }
 }

@@ -1,29 +1,29 @@
 export interface OutboxInit<T> {
-  /** Durable when it resolves. */
+  /** The records must be durable when the promise resolves. */
   append(records: readonly Uint8Array[]): Promise<void>
-  /** carries out an effect: everything logged before it is durable */
+  /** Carries out an effect. Every record that was logged before it is durable. */
   release(effect: T): void
-  /** nothing waits any more */
+  /** Called when no effect is held and no write is pending. */
   onEmpty(): void
   onFail(cause: unknown): void
 }
 
-/** So many records are written even when no effect waits for them. */
+/** Once this many records are buffered, they are written even if no effect waits for them. */
 const MAX_IDLE_RECORDS = 256
 
 /**
- * Persist before send: holds each effect, in order, until every record logged before it is durable. Records that come
- * while the disk is at work are written together afterwards (group commit). Records that no effect waits for are written
- * with the next ones that have one: they hold what others said, which binds this node only once it answers.
+ * Persists before sending: each effect is held, in order, until every record logged before it is durable. Records that
+ * arrive during a write are written together afterwards (group commit). Records that no effect waits for stay buffered.
+ * That is safe because they hold other validators' messages, which bind this node only once it responds.
  */
 export class Outbox<T> {
   readonly #init: OutboxInit<T>
   #records: Uint8Array[] = []
   readonly #held: { readonly after: number; readonly effect: T }[] = []
-  /** records ever taken, and of these durable */
+  /** The number of records logged so far, and how many of them are durable. */
   #logged = 0
   #durable = 0
-  /** never rejects */
+  /** This promise never rejects. */
   #writing: Promise<void> | undefined
   #isReleasing = false
   #isClosed = false
@@ -51,7 +51,7 @@ export class Outbox<T> {
     if (this.#held.length === 0 && this.#writing === undefined) this.#init.onEmpty()
   }
 
-  /** Forgets all that is held, as if the process had died here. */
+  /** Discards all buffered records and held effects, as a crash would. */
   close(): void {
     this.#isClosed = true
     this.#records = []

@@ -3,30 +3,32 @@ import { equalBytes } from '../light/bytes.ts'
 import type { BftMessage } from '../../wasm/bft/types.ts'
 import type { ProposedBlock } from './ports.ts'
 
-/** Of one sender and kind: the newest are kept. */
+/** The limit for each sender and kind of message. The newest messages are kept. */
 const MAX_OF_KIND = 4
-/** Of one sender: four precommits with the longest extensions, and the rest. */
+/** The limit for each sender. It fits four precommits with the largest extensions, and the other messages. */
 const MAX_SENDER_BYTES = 512 << 10
-/** Senders that do not validate now: the next height may have a whole new set of validators. */
-const MAX_STRANGERS = 64
+/** The limit on senders that are not current validators. The next height may have an entirely new set. */
+const MAX_UNKNOWN_SENDERS = 64
 const MAX_BLOCKS = 4
 
 export interface PendingMessage {
-  /** in the order in which they came */
+  /** The position in the order of arrival. */
   readonly number: number
   readonly from: Uint8Array
   readonly bytes: Uint8Array
   readonly message: BftMessage
 }
 
-/** Messages and blocks for a height whose engine does not run yet. Bounded for each sender, so that none crowds out others. */
+/**
+ * Buffers input for a height whose engine is not running. Each sender has its own limit, so none can crowd out others.
+ */
 export class PendingMessages {
   readonly #senders = new Map<string, PendingMessage[]>()
   readonly #blocks = new Map<string, { readonly round: number; readonly block: ProposedBlock }>()
   readonly #present = new Set<string>()
   #count = 0
 
-  /** @param senders - they always have a place from now on */
+  /** Exempts these senders from the limit on unknown senders. */
   expect(senders: readonly Uint8Array[]): void {
     for (const sender of senders) this.#present.add(keyOf(sender))
   }
@@ -41,7 +43,7 @@ export class PendingMessages {
     for (const key of this.#senders.keys()) if (!kept.has(key)) this.#senders.delete(key)
   }
 
-  /** @returns false when a message had to go: this one or an older one */
+  /** @returns false if this message or an older one was dropped */
   add(from: Uint8Array, bytes: Uint8Array, message: BftMessage): boolean {
     const key = keyOf(from)
     const before = this.#senders.get(key) ?? []
@@ -74,7 +76,7 @@ export class PendingMessages {
 
   #hasPlace(key: string): boolean {
     if (this.#present.has(key)) return true
-    return [...this.#senders.keys()].filter((sender) => !this.#present.has(sender)).length < MAX_STRANGERS
+    return [...this.#senders.keys()].filter((sender) => !this.#present.has(sender)).length < MAX_UNKNOWN_SENDERS
   }
 }
 
@@ -82,7 +84,7 @@ function kindOf(message: BftMessage): string {
   return message.type === 'vote' ? message.kind : message.type
 }
 
-/** Drops the oldest message of a kind that has too many, and the oldest ones of all while there are too many bytes. */
+/** Drops the oldest message of a kind that exceeds its limit, and then the oldest messages until the bytes fit. */
 function bounded(waiters: PendingMessage[], kind: string): PendingMessage[] {
   const same = waiters.filter(({ message }) => kindOf(message) === kind)
   const kept = same.length > MAX_OF_KIND ? waiters.filter((one) => one !== same[0]) : waiters

@@ -7,11 +7,21 @@ import type {
   Validator,
 } from '../../wasm/bft/types.ts'
 
-/** The durable write-ahead log of the messages that this validator sends. A failed write is never tried again. */
+/**
+ * The write-ahead log, which keeps a validator from contradicting itself after a crash. Failed writes are not retried.
+ */
 export interface Wal {
-  /** records of this height in order; those of other heights are forgotten. @throws when damaged before its tail */
+  /**
+   * Returns the records of this height in order.
+   *
+   * @throws if the log is damaged before its tail
+   */
   read(height: number): Promise<Uint8Array[]>
-  /** Durable when it resolves. One at a time. @throws on any failure of the disk */
+  /**
+   * The records must be durable when the promise resolves. The driver makes one call at a time.
+   *
+   * @throws on any disk failure
+   */
   append(height: number, records: readonly Uint8Array[]): Promise<void>
 }
 
@@ -19,74 +29,82 @@ export interface Wal {
 export interface ProposedBlock {
   /** CID bytes */
   readonly value: Uint8Array
-  /** the whole epoch, header and lists, ≤ MAX_BLOCK_BYTES */
+  /** The encoded header and lists, at most MAX_BLOCK_BYTES. */
   readonly bytes: Uint8Array
 }
 
-/** What validators agree on. Validity follows from the bytes and the epoch before, never from what one node holds. */
+/** The replicated application. A block's validity must depend only on its bytes and the previous epoch. */
 export interface Application {
-  /** of the last epoch that is final here, 0 for the genesis */
+  /** The height of the last final epoch on this node; 0 for the genesis. */
   readonly height: number
-  /** who decides `height + 1` */
+  /** The validators of `height + 1`. */
   readonly validators: readonly Validator[]
   /** Whether there is anything new to agree on, so that the idle pace does not apply. */
   readonly isBusy: boolean
-  /** Builds the block of `height + 1`; fetches what it must contain and does not hold yet. */
+  /** Builds the block of `height + 1`, and fetches any required content that this node lacks. */
   propose(round: number, signal: AbortSignal): Promise<ProposedBlock>
-  /** Checks a block of `height + 1` by its bytes alone. Never throws: @returns a code when it is not valid */
+  /**
+   * Checks a block of `height + 1` from its bytes alone. It must not throw.
+   *
+   * @returns an error code if the block is invalid
+   */
   check(block: ProposedBlock, proposer: Uint8Array): Promise<string | undefined>
-  /** This node's extension of its precommit at `height + 1`. */
+  /** Returns the vote extension for this node's precommit at `height + 1`. */
   extension(round: number, value: Uint8Array): Uint8Array
   isExtension(validator: Uint8Array, bytes: Uint8Array): boolean
-  /** Durable when it resolves: before the precommit of it. */
+  /** The block must be durable when the promise resolves, because the driver may then precommit it. */
   persist(block: ProposedBlock): Promise<void>
-  /** A block of `height + 1` persisted earlier, after a restart. */
+  /** Reads a persisted block of `height + 1`, for example after a restart. */
   read(value: Uint8Array): Promise<ProposedBlock | undefined>
-  /** Takes a decided block in: state, certificate and height in one durable step; then `height` has counted up. */
+  /** Stores a decided block with its state and certificate atomically and durably. `height` must then have advanced. */
   commit(block: ProposedBlock, certificate: CommitCertificate): Promise<void>
-  /** Two contradicting messages of one validator, signatures checked: proposed as evidence later. */
+  /** Receives two conflicting messages of one validator, with verified signatures, to propose as evidence later. */
   evidence(equivocation: Equivocation): void
 }
 
-/** To the other validators of the next height. Never blocks and never throws; bounded: what does not fit is lost. */
+/** Sends to the other validators. The methods must not block or throw, and drop what exceeds their bounded queues. */
 export interface Transport {
-  /** an engine's message to every other validator */
+  /** Broadcasts a message of the engine. */
   publish(height: number, bytes: Uint8Array): void
-  /** the block of a proposal, cut into parts, to every other validator */
+  /** Broadcasts the block of a proposal in parts. */
   publishBlock(height: number, round: number, block: ProposedBlock): void
-  /** asks validators for a block that a proposal or a quorum names and that never came */
+  /** Asks the validators for a block that a proposal or votes refer to, but that has not arrived. */
   requestBlock(height: number, value: Uint8Array): void
 }
 
-/** Time from outside, so that a whole mesh can run under a virtual clock. */
+/** The clock is injected so that tests can run a whole mesh in virtual time. */
 export interface Clock {
-  /** milliseconds, monotonic */
+  /** Returns monotonic time in milliseconds. */
   now(): number
-  /** Runs once after `ms`, 0 for as soon as what is already due has run. @returns what cancels it */
+  /**
+   * Calls `run` once after `ms`. With 0, it runs after the callbacks that are already due.
+   *
+   * @returns a function that cancels the timer
+   */
   after(ms: number, run: () => void): () => void
 }
 
 export interface BftOptions {
-  /** how long a round waits for its proposal, and how much longer each round than the one before */
+  /** The proposal timeout of round 0, and its increase with each round. */
   readonly proposeMs: number
   readonly proposeStepMs: number
-  /** the same for the votes of either kind */
+  /** The prevote and precommit timeout of round 0, and its increase with each round. */
   readonly voteMs: number
   readonly voteStepMs: number
-  /** after which the last votes are sent again */
+  /** The time after which the latest votes are sent again. */
   readonly rebroadcastMs: number
-  /** after which a block that is named and did not come is asked for, and asked for again */
+  /** The time before a missing block is requested, and between requests. */
   readonly blockMs: number
-  /** for how long more than a third of the power must have been ahead before that is told, and how often it is */
+  /** How long more than a third of the power must be ahead before `onBehind` is called, and the time between calls. */
   readonly behindMs: number
-  /** the same where it is less than a third: they may have decided with a vote that others never got */
+  /** The same delay if fewer validators are ahead. They may have decided with a vote that the others missed. */
   readonly stuckMs: number
-  /** of one height that are named by proposals or votes, and that nothing names yet */
+  /** The limits, per height, on blocks that proposals or votes refer to, and on blocks that nothing refers to yet. */
   readonly maxBlocks: number
   readonly maxUnnamedBlocks: number
 }
 
-// A round of three messages fits ten times into the first timeouts on any continent; a block of 1 MiB needs longer.
+// The first timeouts leave ample room for three message delays between continents. A block of 1 MiB takes longer.
 export const BFT_OPTIONS: BftOptions = {
   proposeMs: 1_000,
   proposeStepMs: 500,
@@ -100,54 +118,54 @@ export const BFT_OPTIONS: BftOptions = {
   maxUnnamedBlocks: 4,
 }
 
-/** Least time from one decision to the start of the next height, ms; `idleEpochMs` while there is nothing new. */
+/** The minimum time from a decision to the start of the next height. `idleEpochMs` applies while nothing is new. */
 export interface Pace {
   readonly epochMs: number
   readonly idleEpochMs: number
 }
 
-/** What the driver tells who runs it; none of it may throw. Keys are raw ed25519 keys. */
+/** Notifications for the owner of the driver. The callbacks must not throw. Keys are raw ed25519 keys. */
 export interface BftEvents {
-  /** a round begins at this validator */
+  /** A round has begun on this validator. */
   onRound?(height: number, round: number, proposer: Uint8Array): void
-  /** An epoch that this validator decided is final. `ms`: from the start of the height here to the decision */
+  /** An epoch that this validator decided is final. `ms` is the time from the start of the height to the decision. */
   onDecided?(height: number, decision: { readonly round: number; readonly ms: number }): void
-  /** an epoch decided elsewhere is final here */
+  /** An epoch that was decided elsewhere is now final on this node. */
   onSynced?(height: number): void
-  /** Others decide `height`: what is before it is final there. A hint, not proven; at most once in `behindMs` */
+  /** Other validators claim to be deciding `height`. This unverified hint comes at most once per `behindMs`. */
   onBehind?(height: number): void
-  /** the engine trapped and is made anew from the log */
+  /** The engine trapped and is being rebuilt from the log. */
   onTrap?(cause: unknown): void
-  /** a message that no validator that keeps the rules sends, or that comes out of place */
+  /** A message was refused because it is invalid, or is for the wrong height or round. */
   onRefused?(code: EngineRefusalCode, from: Uint8Array): void
-  /** a message that was not looked at: of nobody in the set, of a height too far off, or one too many */
+  /** A message was dropped because its sender is not a validator, its height is too far off, or a buffer is full. */
   onDropped?(from: Uint8Array): void
-  /** a round ended here without the block of its proposer */
+  /** A round ended without its proposer's block having arrived. */
   onMissedProposal?(proposer: Uint8Array): void
-  /** the proposed block does not hold what it must */
+  /** A proposed block failed the application's check. */
   onInvalidBlock?(code: string, proposer: Uint8Array): void
-  /** this node was to propose and could not build a block: the round passes without one */
+  /** This node is the proposer but could not build a block, so the round has no proposal. */
   onProposalFailed?(round: number, cause: unknown): void
   onEquivocation?(equivocation: Equivocation): void
-  /** Disk or application failed: everything has stopped, nothing is sent any more, and it must not start by itself. */
+  /** The disk or the application failed. The driver has stopped and must not be restarted automatically. */
   onFatal(cause: unknown): void
 }
 
 export interface BftInit {
   /** CID of the genesis, 36 bytes */
   readonly mesh: Uint8Array
-  /** raw ed25519 seed of this node, 32 bytes, and its public key */
+  /** This node's raw ed25519 seed (32 bytes) and its public key. */
   readonly seed: Uint8Array
   readonly key: Uint8Array
-  /** a fresh instance each time: a trap spoils the one before */
+  /** Must return a fresh instance each time, because a trap corrupts the previous one. */
   readonly loadEngine: () => Promise<CreateEngine>
-  /** @throws for bytes that are no message */
+  /** @throws if the bytes are not a valid message */
   readonly decode: (bytes: Uint8Array) => BftMessage
-  /** @returns the key of who proposes in a round; as the engine has it */
+  /** Returns the key of a round's proposer. The result must match the engine's own choice. */
   readonly proposerOf: (validators: readonly Validator[], height: number, round: number) => Uint8Array
-  /** Whether the bytes of a block are those that its value names, whole: a peer may send others under its name. */
+  /** Checks that a block's bytes match its value, because a peer can send any bytes under that value. */
   readonly matches: (block: ProposedBlock) => boolean
-  /** as the policy of the next height has it; asked again at each wait */
+  /** Returns the pace from the policy of the next height. It is called again for each wait. */
   readonly pace: () => Pace
   readonly wal: Wal
   readonly application: Application

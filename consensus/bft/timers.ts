@@ -26,10 +26,10 @@ export class InterruptibleTimer {
   }
 }
 
-/** While there is nothing new to agree on, this is how often to look, ms; or once an epoch if that is longer. */
+/** An idle validator checks for new work at this interval, or every `epochMs` if that is longer. */
 const IDLE_LOOK_MS = 50
 
-/** @returns ms until the next height begins or this must be asked again; 0 for now */
+/** @returns the time in ms until the next height begins or the next check is due; 0 to begin now */
 export function untilBegin({ epochMs, idleEpochMs }: Pace, waitedMs: number, isBusy: boolean): number {
   const wholeMs = isBusy ? epochMs : Math.max(epochMs, idleEpochMs)
   if (waitedMs >= wholeMs) return 0
@@ -67,7 +67,7 @@ export class Timeouts {
   }
 }
 
-/** In ms; longer in each round, so that in some round all messages arrive in time (arXiv 1807.04938 §3). */
+/** Timeouts grow with each round, so that eventually all messages arrive in time (arXiv 1807.04938 §3). */
 function durationOf({ kind, round }: Timeout, options: BftOptions): number {
   if (kind === 'rebroadcast') return options.rebroadcastMs
   if (kind === 'propose') return options.proposeMs + options.proposeStepMs * round

@@ -7,12 +7,12 @@ import { LostEntries } from './lost-entries.ts'
 import { nextChanges, successor } from './reconcile.ts'
 
 const READ_RETRY_TICKS = 3
-/** Half of what the engine takes in one input; the other half is for the envelopes of many small messages. */
+/** Half of the engine's input limit. The other half leaves room for the envelopes of many small messages. */
 const STEP_BYTES = 1 << 20
-/** Of one message, at most. */
+/** An upper bound on the encoding overhead of one message. */
 const ENVELOPE_BYTES = 96
 
-/** One member of a cell: proposals, reads and leadership for its users, on top of the driver that runs the engine. */
+/** One Raft member. It offers proposals, reads and leadership transfer on top of the driver that runs the engine. */
 export class Cell {
   readonly #init: CellInit
   readonly #options: CellOptions
@@ -24,7 +24,7 @@ export class Cell {
   #isScheduled = false
   #isStopped = false
   #cancelTick = () => {}
-  /** called when another member leads, or this one stops */
+  /** Called when another member becomes the leader, or when this member stops. */
   #onSucceeded = () => {}
 
   private constructor(init: CellInit) {
@@ -43,7 +43,11 @@ export class Cell {
     })
   }
 
-  /** Reads the log, brings the state machine up to its snapshot and begins to tick. @throws as the log does */
+  /**
+   * Reads the log, installs its snapshot if the state machine is behind, and starts ticking.
+   *
+   * @throws if the log cannot be read
+   */
   static async start(init: CellInit): Promise<Cell> {
     const cell = new Cell(init)
     await cell.#driver.begin()
@@ -55,7 +59,7 @@ export class Cell {
     return this.#driver.status
   }
 
-  /** In force as far as this member knows. */
+  /** The latest configuration that this member knows. */
   get configuration(): Configuration {
     return this.#driver.configuration
   }
@@ -64,20 +68,21 @@ export class Cell {
     return this.#driver.applied
   }
 
-  /** Whether entries are missing here that this member once had: it was put back from an older copy, and catches up. */
+  /** Whether this member was restored from an older copy and still lacks entries that it once acknowledged. */
   get hasLostEntries(): boolean {
     return this.#lost.areMissing(this.status)
   }
 
-  /** Of the newest durable one. */
+  /** The index of the newest durable snapshot. */
   get snapshotIndex(): number {
     return this.#driver.snapshot.index
   }
 
   /**
-   * Proposes a command; any member may. It is sent again until its time is over, and applied once however often.
+   * Proposes a command, on the leader or on a follower. The command is resent until the timeout, so the state machine
+   * must deduplicate it.
    *
-   * @throws CodedError E_NO_QUORUM when it was surely not applied, E_OUTCOME_UNKNOWN when nobody knows, E_CELL_BUSY
+   * @throws CodedError E_NO_QUORUM if it was certainly not applied, E_OUTCOME_UNKNOWN if it may have been, E_CELL_BUSY
    */
   async propose(id: string, command: Uint8Array, timeoutMs: number): Promise<Applied> {
     this.#refuseStopped()
@@ -86,7 +91,11 @@ export class Cell {
     return result
   }
 
-  /** Resolves when the local state holds all that was committed at the call. @throws CodedError E_NO_QUORUM */
+  /**
+   * Resolves when the local state includes every entry that was committed before the call.
+   *
+   * @throws CodedError E_NO_QUORUM
+   */
   async read(timeoutMs: number): Promise<void> {
     this.#refuseStopped()
     const done = this.#reads.add(this.#init.clock.now() + timeoutMs)
@@ -94,7 +103,11 @@ export class Cell {
     return done
   }
 
-  /** Messages of other members, in order. @returns what to wait for before there are more, while the disk is behind */
+  /**
+   * Queues messages from other members, in order.
+   *
+   * @returns a promise while the disk is behind; the caller must await it before delivering more (backpressure)
+   */
   receive(messages: readonly InMessage[]): void | Promise<void> {
     if (!this.#driver.isRunning) return
     this.#inbox.push(...messages)
@@ -110,13 +123,15 @@ export class Cell {
     this.#driver.snapshotSent(id, ok)
   }
 
-  /** Hands leadership to a member, the fittest when none is named. Does nothing when this one does not lead. */
+  /** Transfers leadership, by default to the most up-to-date voter. It does nothing on a follower. */
   transfer(to?: number): void {
     const target = to ?? successor(this.status, this.configuration, this.#init.id)
     if (target !== undefined) this.#driver.give({ type: 'transfer', to: target })
   }
 
-  /** Before a stop: a leader hands over, if another member can lead, and waits at most `ms` for it. */
+  /**
+   * Transfers leadership before a shutdown, if another voter can take it, and waits at most `ms` for the new leader.
+   */
   async handOver(ms: number): Promise<void> {
     if (this.#isStopped || this.status.role !== 'leader') return
     if (successor(this.status, this.configuration, this.#init.id) === undefined) return
@@ -128,14 +143,18 @@ export class Cell {
     cancel()
   }
 
-  /** Takes a snapshot now. @returns the index of the last one */
+  /**
+   * Takes a snapshot now.
+   *
+   * @returns the index of the newest snapshot
+   */
   async snapshot(): Promise<number> {
     this.#refuseStopped()
     await this.#driver.takeSnapshot()
     return this.snapshotIndex
   }
 
-  /** Idempotent. Resolves when disk and state machine are at rest. */
+  /** Stops the member and waits for pending writes and applies. It is safe to call more than once. */
   async stop(): Promise<void> {
     this.#halt()
     await this.#driver.stop()
@@ -164,7 +183,7 @@ export class Cell {
     this.#proposals.expire(now)
     this.#reads.expire(now)
     if (!this.#driver.isRunning) return
-    // Its time stands still: it must not stand for election.
+    // A member that has lost entries gets no ticks, so that it cannot start an election.
     if (!this.hasLostEntries) this.#driver.give({ type: 'tick' })
     this.#proposals.retry(now, retryMs)
     // A new leader does not answer reads before its first entry is committed.
@@ -174,7 +193,7 @@ export class Cell {
     this.#schedule()
   }
 
-  /** What a joiner itself is fetching does not help it; others finish theirs first. */
+  /** Takes a snapshot for new members that cannot use the current one, unless another member is still fetching it. */
   #includeJoiners(): void {
     const needy = withoutSnapshot(this.status, this.#driver.snapshot)
     const isOthersFetch = this.#driver.fetching.some((id) => !needy.has(id))
@@ -186,12 +205,12 @@ export class Cell {
     const changes = nextChanges(this.#init.desired(), this.configuration, this.status)
     if (changes.length === 0) return
     const isLeaving = changes.some(({ kind, id }) => kind === 'learner' && id === this.#init.id)
-    // A leader hands over before it goes: nobody waits for an election.
+    // A leader transfers leadership before it is demoted, so that the cell need not wait for an election timeout.
     if (isLeaving && successor(this.status, this.configuration, this.#init.id) !== undefined) return this.transfer()
     this.#driver.give({ type: 'change', changes, context: new Uint8Array() })
   }
 
-  /** Everything that came since the last turn goes to the engine together. */
+  /** Schedules one turn, which passes all queued messages, proposals and reads to the engine in batches. */
   #schedule(): void {
     if (this.#isScheduled || this.#isStopped) return
     this.#isScheduled = true
@@ -208,7 +227,7 @@ export class Cell {
     if (this.status.leader === 0) return
     for (let batch = this.#proposals.nextBatch(); batch.length > 0; batch = this.#proposals.nextBatch()) {
       const taken = this.#driver.give({ type: 'propose', commands: batch.map(({ command }) => command) })
-      // While nobody can take them they wait: the next tick tries again.
+      // If the engine refuses the proposals, they stay queued and the next tick tries again.
       if (!taken) break
       this.#proposals.sent(batch, this.#init.clock.now())
     }
@@ -227,7 +246,7 @@ export class Cell {
     this.#init.events.onStatus?.(status)
     if (status.leader === 0 || status.leader === before?.leader) return
     if (status.leader !== this.#init.id) this.#onSucceeded()
-    // What went to the leader before may be lost with it.
+    // Requests that were forwarded to the previous leader may be lost, so they are sent again.
     this.#proposals.retry(this.#init.clock.now(), 0)
     this.#reads.retry(this.#init.clock.now(), 0)
     this.#schedule()
@@ -242,7 +261,7 @@ export class Cell {
   }
 
   #startSnapshot(): void {
-    // A failure has stopped the member already.
+    // The driver has already stopped the member if the snapshot failed.
     this.#driver.takeSnapshot().catch(() => undefined)
   }
 
@@ -251,7 +270,7 @@ export class Cell {
   }
 }
 
-/** Messages in order, as many at a time as one input of the engine holds. */
+/** Splits messages, in order, into batches that each fit into one engine input. */
 function batches(messages: InMessage[]): InMessage[][] {
   if (messages.length === 1) return [messages]
   const all: InMessage[][] = []
@@ -268,7 +287,9 @@ function batches(messages: InMessage[]): InMessage[][] {
   return all
 }
 
-/** Members that joined after the last snapshot and need one: they take none that they are no part of. */
+/**
+ * Finds lagging members that joined after the last snapshot. Raft rejects a snapshot that does not list its receiver.
+ */
 function withoutSnapshot({ progress }: EngineStatus, { index, configuration }: SnapshotMeta): ReadonlySet<number> {
   const { voters, learners, learnersNext } = configuration
   const members = new Set([...voters, ...learners, ...learnersNext])

@@ -13,35 +13,36 @@ import type {
 import type { Applied, CellInit, CellOptions, LogStart } from './ports.ts'
 import { ApplyQueue, WriteQueue, type Flush } from './queues.ts'
 
-/** A member that traps twice within this time would go on trapping: it stops. */
+/** A second trap within this time would probably keep recurring, so the member stops. */
 const TRAP_AGAIN_MS = 10_000
-/** No new snapshot is taken while a member fetches the last one, but no longer than this: the log would grow for ever. */
+/** Automatic snapshots wait while a member fetches the last one. This limit keeps the log from growing forever. */
 const FETCH_MS = 120_000
 
 export interface DriverEvents {
   onStatus(status: EngineStatus, before: EngineStatus | undefined): void
-  /** a read may go on as soon as `index` is applied */
+  /** The read may proceed as soon as `index` is applied. */
   onRead(context: Uint8Array, index: number): void
   onApplied(applied: readonly Applied[]): void
-  /** whether somebody here waits for what is applied */
+  /** Whether a local proposal or read is waiting for entries to be applied. */
   isAwaited(): boolean
-  /** everything has stopped */
+  /** The driver has stopped because of a failure. */
   onFatal(cause: unknown): void
 }
 
 type DriverInit = Pick<CellInit, 'id' | 'loadEngine' | 'log' | 'transport' | 'machine' | 'clock' | 'seed' | 'events'>
 
 /**
- * Does what the engine says, in the order of docs/consensus.md, "The driver": messages of a leader go out at once;
- * entries, votes and acks are made durable first, many at a time, while the engine goes on; then entries are applied.
+ * Carries out the engine's effects in the order that docs/consensus.md describes under "The driver". A leader's
+ * messages are sent at once. Entries and votes are persisted in batches, while the engine keeps running, before the
+ * messages that depend on them are sent. Committed entries are then applied.
  */
 export class Driver {
   status!: EngineStatus
-  /** in force as the engine has it */
+  /** The engine's current configuration. */
   configuration!: Configuration
-  /** up to where the engine has been told of the state machine */
+  /** The last applied index that was reported to the engine. */
   applied = 0
-  /** the newest that is durable here */
+  /** The newest snapshot that is durable on this member. */
   snapshot!: SnapshotMeta
   readonly #init: DriverInit
   readonly #options: CellOptions
@@ -49,18 +50,18 @@ export class Driver {
   #state: 'starting' | 'running' | 'stopped' = 'starting'
   #engine!: Engine
   #writes!: WriteQueue
-  /** bytes of entries that the disk does not have yet */
+  /** The size in bytes of the entries that are not durable yet. */
   #unwritten = 0
   #applying = new ApplyQueue()
   #appliedTerm = 0
-  /** when members were offered a snapshot that they may still be fetching, ms */
+  /** The time, in ms, at which each member was offered a snapshot that it may still be fetching. */
   readonly #offered = new Map<number, number>()
   #taking: Promise<void> | undefined
-  /** a snapshot waits for the end of a turn: no other may begin */
+  /** True while a snapshot waits for the current apply turn to end. No new turn may begin meanwhile. */
   #isTurnHeld = false
-  /** called when a snapshot has become durable, or the driver stops */
+  /** Called when a snapshot has become durable, or when the driver stops. */
   #onSnapshot = () => {}
-  /** of the write and the turn of the state machine under way, and of a start after a trap; none ever rejects */
+  /** The log write, the apply turn and the rebuild that are in progress. These promises never reject. */
   #writing: Promise<void> | undefined
   #turning: Promise<void> | undefined
   #rebuilding: Promise<void> | undefined
@@ -77,7 +78,11 @@ export class Driver {
     return this.#state === 'running'
   }
 
-  /** Makes an engine of what the log and the state machine hold. @throws as these do */
+  /**
+   * Creates the engine from the log and the state machine.
+   *
+   * @throws if either of them fails
+   */
   async begin(): Promise<void> {
     const { log, machine, id, loadEngine } = this.#init
     const [start, createEngine] = [await log.read(), await loadEngine()]
@@ -99,12 +104,12 @@ export class Driver {
     this.give(isAlone ? { type: 'campaign' } : { type: 'unreachable', id })
   }
 
-  /** Resolves when disk and state machine are at rest. */
+  /** Stops the engine and waits for pending writes and applies. */
   async stop(): Promise<void> {
     this.#end()
     await this.#settled()
     await this.#rebuilding
-    // Its failure was told already.
+    // A failed snapshot has already been reported through `onFatal`.
     await this.#taking?.catch(() => undefined)
   }
 
@@ -114,19 +119,19 @@ export class Driver {
     this.#onSnapshot()
   }
 
-  /** Resolves when the disk has made room; undefined while there is some. */
+  /** The write to wait for while too many bytes are unwritten; undefined if the disk keeps up. */
   get room(): Promise<void> | undefined {
     return this.#unwritten > this.#options.maxUnwrittenBytes ? this.#writing : undefined
   }
 
-  /** @returns whether the engine took it */
+  /** @returns whether the engine accepted the input */
   give(input: EngineInput): boolean {
     const effects = this.#input(input)
     if (effects !== undefined) this.#take(effects)
     return effects !== undefined
   }
 
-  /** @returns undefined when the engine refused it, trapped, or does not run */
+  /** @returns undefined if the engine refused the input, trapped, or is not running */
   #input(input: EngineInput): EngineEffects | undefined {
     if (this.#state !== 'running') return undefined
     try {
@@ -137,7 +142,11 @@ export class Driver {
     }
   }
 
-  /** Takes a snapshot after the turn under way. Resolves when it is durable. @throws as the state machine does */
+  /**
+   * Takes a snapshot after the current apply turn, and resolves when it is durable.
+   *
+   * @throws if the state machine fails
+   */
   takeSnapshot(): Promise<void> {
     this.#taking ??= this.#takeSnapshot().finally(() => (this.#taking = undefined))
     return this.#taking
@@ -152,7 +161,7 @@ export class Driver {
     if (machine.applied <= this.snapshot.index) return this.#apply()
     const at = { term: this.#appliedTerm, configuration: machine.configuration }
     const taken = machine.snapshot()
-    // Entries that come meanwhile are applied while it is written.
+    // New entries are applied while the snapshot is being written.
     this.#apply()
     try {
       await this.#keepSnapshot({ ...(await taken), ...at })
@@ -171,7 +180,7 @@ export class Driver {
     if (this.snapshot.index < meta.index) await durable.promise
   }
 
-  /** Does what follows: send, persist, apply, answer reads. */
+  /** Carries out the effects of one input: it sends, persists, applies and answers reads. */
   #take(effects: EngineEffects): void {
     const { messages, committed, reads, refused, configuration } = effects
     for (const message of messages) this.#send(message)
@@ -183,11 +192,11 @@ export class Driver {
     if (refused > 0) this.#init.events.onRefused?.(refused)
     this.#noteStatus(effects.status)
     this.#flush()
-    // The leader waits for the word that a write is durable: what nobody here waits for is applied after that.
+    // The leader is waiting for our acknowledgement, so applying waits for the write unless a local caller needs it.
     if (this.#writing === undefined || this.#events.isAwaited()) this.#apply()
   }
 
-  /** Members that are fetching a snapshot: its blocks must stay meanwhile, for FETCH_MS at most. */
+  /** The members that are fetching a snapshot. Its blocks must be kept meanwhile, for at most FETCH_MS. */
   get fetching(): number[] {
     const since = this.#init.clock.now() - FETCH_MS
     const { progress } = this.status
@@ -213,7 +222,7 @@ export class Driver {
     this.#events.onStatus(status, before)
   }
 
-  /** The engine must know of a change before it is told that it was applied. */
+  /** Passes committed configuration changes to the engine, which must see them before they are reported as applied. */
   #configure(committed: readonly CommittedEntry[]): Map<number, Configuration> {
     const configured = new Map<number, Configuration>()
     for (const { kind, index, data } of committed) {
@@ -224,7 +233,7 @@ export class Driver {
     return configured
   }
 
-  /** Persist before send: messages go out when the disk has what they promise. */
+  /** Persists before sending: a message is sent only when the state that it promises is durable. */
   #flush(): void {
     if (this.#writing !== undefined || this.#state !== 'running' || this.#writes.isEmpty) return
     const flush = this.#writes.take()
@@ -253,7 +262,9 @@ export class Driver {
     this.#apply()
   }
 
-  /** A durable snapshot may be sent to others, and all but the last entries before it be forgotten. */
+  /**
+   * Lets the engine send a durable snapshot to others and compact the log, except for the last `keepEntries` entries.
+   */
   #offer(meta: SnapshotMeta): void {
     this.snapshot = meta
     this.#onSnapshot()
@@ -279,7 +290,7 @@ export class Driver {
     this.#apply()
   }
 
-  /** After a trap only the disk can be trusted: makes the engine anew from it. */
+  /** Rebuilds the engine from the disk, because its memory cannot be trusted after a trap. */
   #rebuild(cause: unknown): void {
     const now = this.#init.clock.now()
     const isAgain = now - this.#trappedAt < TRAP_AGAIN_MS
@@ -305,14 +316,18 @@ export class Driver {
   }
 }
 
-/** What an engine begins with, of what the log and the state machine hold. @param seed - another one for each engine */
+/**
+ * Builds an engine's initial state from the log and the state machine.
+ *
+ * @param seed - must differ for each engine
+ */
 function engineStart(
   { id, machine }: Pick<CellInit, 'id' | 'machine'>,
   { electionTicks, heartbeatTicks }: CellOptions,
   { hardState, snapshot, entries }: LogStart,
   seed: number,
 ): EngineStart {
-  // What is applied was committed, though the log may have been told of a lesser commit index.
+  // Every applied entry was committed, even if the log stored a lower commit index.
   const commit = Math.max(hardState.commit, machine.applied)
   return {
     id,
@@ -327,7 +342,7 @@ function engineStart(
   }
 }
 
-/** Term of the entry at an index of a start, for a snapshot that is taken there. */
+/** Returns the term of the entry at `index`, which a snapshot at that index must record. */
 function termAt({ snapshot, entries }: LogStart, index: number): number {
   return entries[index - snapshot.index - 1]?.term ?? snapshot.term
 }

@@ -2,26 +2,27 @@ import type { EngineStatus, InMessage } from '../../wasm/raft/types.ts'
 import { MESSAGE, numbersOf, withCommit } from '../../wasm/raft/messages.ts'
 
 /**
- * Entries that this member acknowledged and no longer has: its directory was put back from an older copy. A leader counts
- * them as here and says in its heartbeats that they are committed, which the engine takes for nonsense. Without this the
- * member would hear of no leader for good; and with its vote somebody who lacks these entries, too, could come to lead.
+ * Tracks entries that this member acknowledged and then lost, because its directory was restored from an older copy.
+ * The leader still counts them as replicated, so its heartbeats carry a commit index that the engine would reject.
+ * Without this class the member would never accept a leader, and its vote could elect a candidate that also lacks the
+ * entries.
  */
 export class LostEntries {
-  /** up to where this member once had all entries */
+  /** The highest index that this member is known to have acknowledged. */
   #had = 0
 
-  /** Whether some are still to come: until then this member must not stand for election. */
+  /** Whether lost entries are still missing. The member must not start an election until it has them again. */
   areMissing({ lastIndex }: Pick<EngineStatus, 'lastIndex'>): boolean {
     return lastIndex < this.#had
   }
 
-  /** @returns the message as the engine can take it; undefined for one that this member must not answer yet */
+  /** @returns the message in a form that the engine accepts; undefined if this member must not answer it yet */
   admit(message: InMessage, status: EngineStatus): InMessage | undefined {
     if (!isWatched(message.bytes)) return message
     const { type, term, index, commit } = numbersOf(message.bytes)
     if (type === MESSAGE.heartbeat && commit > status.lastIndex && isOfLeader(message, term, status)) {
       this.#had = Math.max(this.#had, commit)
-      // What the old copy has beyond its own commit index may have been replaced since.
+      // Entries beyond the restored commit index may have been overwritten since, so they must not be committed.
       return { ...message, bytes: withCommit(message.bytes, status.commit) }
     }
     if (!this.areMissing(status)) return message
@@ -30,7 +31,7 @@ export class LostEntries {
   }
 }
 
-/** Most messages are appends and their answers: they are not looked into. */
+/** Most messages are appends and their responses, which need not be decoded. */
 function isWatched(bytes: Uint8Array): boolean {
   return (Object.values(MESSAGE) as number[]).includes(bytes[1] ?? 0)
 }

@@ -9,68 +9,76 @@ import type {
 } from '../../wasm/raft/types.ts'
 import type { DesiredMember } from './reconcile.ts'
 
-/** What one flush makes durable, all or nothing. */
+/** One atomic write to the log. */
 export interface LogWrite {
-  /** replaces whatever the log has from the first one's index on */
+  /** These entries replace all stored entries from the index of the first one onward. */
   readonly entries: readonly Entry[]
   readonly hardState: HardState | undefined
-  /** takes the place of everything before and at its index; entries after it stay when they follow on it, else they go */
+  /** The snapshot replaces all entries up to its index. Later entries are kept only if they continue from it. */
   readonly snapshot: SnapshotMeta | undefined
 }
 
 /** What a log holds when it is opened. */
 export interface LogStart {
   readonly hardState: HardState
-  /** index 0 and an empty root when there was none */
+  /** Without a snapshot, the index is 0 and the root is empty. */
   readonly snapshot: SnapshotMeta
-  /** contiguous, from the snapshot's index + 1 */
+  /** The entries are contiguous and begin right after the snapshot. */
   readonly entries: readonly Entry[]
 }
 
-/** The durable log of a member. A failed write is never tried again: it stops the member. */
+/** The durable log of a member. A failed write is never retried; it stops the member. */
 export interface Log {
   read(): Promise<LogStart>
-  /** Durable when it resolves. One at a time; @throws on any failure of the disk */
+  /**
+   * The write must be durable when the promise resolves. The driver makes one call at a time.
+   *
+   * @throws on any disk failure
+   */
   append(write: LogWrite): Promise<void>
 }
 
-/** Sends to members; a message that cannot be sent is lost. */
+/** Sends messages to other members. It may lose messages, because Raft retransmits them. */
 export interface Transport {
-  /** Never blocks and never throws; bounded: what does not fit is dropped. */
+  /** Must not block or throw. A message that does not fit into the bounded queue is dropped. */
   send(to: number, message: Uint8Array, snapshot: SnapshotMeta | undefined): void
 }
 
-/** What became of an entry. */
+/** The result of applying an entry. */
 export interface Applied {
   readonly index: number
-  /** id of its command; undefined for an empty entry or a change */
+  /** The id of the entry's command; undefined for an empty entry or a configuration change. */
   readonly commandId: string | undefined
   readonly result: unknown
 }
 
-/** The deterministic state machine, durable in its own time: after a crash it says how far it got. */
+/** The state machine must be deterministic. It may persist lazily, but must report its applied index after a crash. */
 export interface StateMachine {
-  /** up to where everything is applied; what the log has beyond is applied again */
+  /** The last applied index. After a restart, the driver applies all later entries again. */
   readonly applied: number
-  /** in force at `applied` */
+  /** The configuration as of `applied`. */
   readonly configuration: Configuration
   /**
-   * Applies committed entries in order, each once, in one transaction with its index.
+   * Applies committed entries in order and exactly once, atomically with the new applied index.
    *
-   * @param configured - by index, the configuration that each `change` entry led to
+   * @param configured - the configuration that results from each `change` entry, by index
    */
   apply(entries: readonly CommittedEntry[], configured: ReadonlyMap<number, Configuration>): Promise<readonly Applied[]>
-  /** The state at `applied` as synced blocks under one root; the same state always has the same root. */
+  /** Writes the state at `applied` as synced blocks under one root. Equal states must have equal roots. */
   snapshot(): Promise<{ readonly index: number; readonly root: Uint8Array }>
-  /** Takes a leader's state in place of its own; its blocks are here and synced. */
+  /** Replaces the state with a leader's snapshot. The caller must have fetched and synced its blocks. */
   install(meta: SnapshotMeta): Promise<void>
 }
 
-/** Time from outside, so that a whole cell can run under a virtual clock. */
+/** The clock is injected so that tests can run a whole cell in virtual time. */
 export interface Clock {
-  /** milliseconds, monotonic */
+  /** Returns monotonic time in milliseconds. */
   now(): number
-  /** Runs once after `ms`, 0 for as soon as what is already due has run. @returns what cancels it */
+  /**
+   * Calls `run` once after `ms`. With 0, it runs after the callbacks that are already due.
+   *
+   * @returns a function that cancels the timer
+   */
   after(ms: number, run: () => void): () => void
 }
 
@@ -78,18 +86,18 @@ export interface CellOptions {
   readonly tickMs: number
   readonly electionTicks: number
   readonly heartbeatTicks: number
-  /** entries applied after which a snapshot is taken */
+  /** The number of applied entries between two snapshots. */
   readonly snapshotEvery: number
-  /** entries before a snapshot that stay in memory for members that lag */
+  /** The number of entries before a snapshot that stay in memory for lagging members. */
   readonly keepEntries: number
-  /** after which a command or a read that got no answer is sent again */
+  /** The time after which an unanswered command or read is sent again. */
   readonly retryMs: number
-  /** of entries that wait for the disk, above which {@link Cell.receive} has the others wait */
+  /** Above this many unwritten bytes, {@link Cell.receive} applies backpressure. */
   readonly maxUnwrittenBytes: number
 }
 
-// Heartbeats every 80 ms and elections after 0.8 to 1.6 s: writes go on about 1.3 s after a leader died, while a pause of
-// half a second (a slow disk, a busy machine) costs nobody its leader.
+// Heartbeats are sent every 80 ms and the election timeout is 0.8 to 1.6 s. Writes therefore resume soon after a leader
+// fails, while a pause of half a second (a slow disk, a busy machine) causes no election.
 export const CELL_OPTIONS: CellOptions = {
   tickMs: 80,
   electionTicks: 10,
@@ -97,39 +105,39 @@ export const CELL_OPTIONS: CellOptions = {
   snapshotEvery: 20_000,
   keepEntries: 5_000,
   retryMs: 2_500,
-  // More than a leader that keeps the rules has on its way to one member.
+  // This is more than a correct leader ever has in flight to one member.
   maxUnwrittenBytes: 8 << 20,
 }
 
-/** What a cell tells who runs it; none of it may throw. */
+/** Notifications for the owner of a cell. The callbacks must not throw. */
 export interface CellEvents {
-  /** role, leader or term changed */
+  /** The role, the leader or the term has changed. */
   onStatus?(status: EngineStatus): void
   onApplied?(applied: readonly Applied[]): void
-  /** the engine trapped and was made anew from the log */
+  /** The engine trapped and is being rebuilt from the log. */
   onTrap?(cause: unknown): void
-  /** entries are missing that this member once had: it was put back from an older copy */
+  /** This member lacks entries that it once acknowledged, because it was restored from an older copy. */
   onLost?(): void
-  /** messages that no member that keeps the rules sends */
+  /** The engine refused messages that a correct member would not send. */
   onRefused?(count: number): void
-  /** The disk or the state machine failed: the member has stopped and must not be started again by itself. */
+  /** The disk or the state machine failed. The member has stopped and must not be restarted automatically. */
   onFatal(cause: unknown): void
 }
 
 export interface CellInit {
-  /** this member's raft id */
+  /** This member's Raft id. */
   readonly id: number
-  /** a fresh instance each time: a trap spoils the one before */
+  /** Must return a fresh instance each time, because a trap corrupts the previous one. */
   readonly loadEngine: () => Promise<CreateEngine>
   readonly log: Log
   readonly transport: Transport
   readonly machine: StateMachine
   readonly clock: Clock
-  /** of this start: seeds the elections' timeouts, whole and under 2^53 */
+  /** Seeds the election timeouts. It must be an integer below 2^53 that differs at each start. */
   readonly seed: number
-  /** of this start, so that no two questions of reads are ever the same; 8 bytes or more */
+  /** At least 8 bytes that differ at each start, so that no read context is ever reused. */
   readonly nonce: Uint8Array
-  /** members as the applied state has them */
+  /** Returns the members according to the applied state. */
   readonly desired: () => readonly DesiredMember[]
   readonly events: CellEvents
   readonly options?: Partial<CellOptions>

@@ -5,21 +5,21 @@ interface Pending {
   readonly id: string
   readonly command: Uint8Array
   readonly deadline: number
-  /** when the engine last took it; undefined while it never did */
+  /** When the engine last accepted the command; undefined if it never did. */
   sentAt: number | undefined
   isQueued: boolean
   readonly resolve: (applied: Applied) => void
   readonly reject: (error: CodedError) => void
 }
 
-/** Commands in flight at once; what comes beyond is refused. */
+/** The limit on commands in flight. Further commands are refused. */
 const MAX_PROPOSALS = 8192
-/** Commands are given to the engine together up to this; one entry holds one command. */
+/** The limits of one batch of commands for the engine. Each command still becomes its own entry. */
 const MAX_BATCH_BYTES = 1 << 19
 const MAX_BATCH = 512
 const NONE: readonly Pending[] = []
 
-/** Commands that wait for their results. Each carries an id, so one that is proposed again is applied once. */
+/** Commands that wait for their results. Each has an id, so that a retried command is applied only once. */
 export class Proposals {
   readonly #pending = new Map<string, Pending>()
   #unsent: Pending[] = []
@@ -28,7 +28,7 @@ export class Proposals {
     return this.#pending.size === 0
   }
 
-  /** @throws CodedError E_CELL_BUSY when too many wait */
+  /** @throws CodedError E_CELL_BUSY if too many commands are pending */
   add(id: string, command: Uint8Array, deadline: number): Promise<Applied> {
     const known = this.#pending.get(id)
     if (known !== undefined) throw new CodedError('E_CELL_BUSY', `the command ${id} is already under way`)
@@ -42,7 +42,7 @@ export class Proposals {
     return promise
   }
 
-  /** Commands to hand to the engine now; {@link sent} tells that it took them. */
+  /** Returns the next commands for the engine. The caller must call {@link sent} if the engine accepts them. */
   nextBatch(): readonly Pending[] {
     if (this.#unsent.length === 0) return NONE
     const batch: Pending[] = []
@@ -63,7 +63,7 @@ export class Proposals {
     this.#unsent.splice(0, batch.length)
   }
 
-  /** @param result - of an applied entry; others' commands are nobody's here */
+  /** Resolves the proposal of an applied entry. Commands that other members proposed are ignored. */
   applied(result: Applied): void {
     const pending = result.commandId === undefined ? undefined : this.#pending.get(result.commandId)
     if (pending === undefined) return
@@ -71,7 +71,7 @@ export class Proposals {
     pending.resolve(result)
   }
 
-  /** Proposes again what has waited for too long: it may have been lost on its way to a leader. */
+  /** Queues unanswered commands again, because they may have been lost on the way to the leader. */
   retry(now: number, afterMs: number): void {
     for (const pending of this.#pending.values()) {
       if (pending.isQueued || now - (pending.sentAt ?? now) < afterMs) continue
@@ -80,7 +80,7 @@ export class Proposals {
     }
   }
 
-  /** Ends those whose time is over. */
+  /** Fails the commands whose deadline has passed. */
   expire(now: number): void {
     for (const pending of this.#pending.values()) if (pending.deadline <= now) this.#fail(pending)
   }

@@ -9,35 +9,34 @@ import type {
 } from '../../wasm/raft/types.ts'
 import type { Applied, LogStart, LogWrite, StateMachine } from './ports.ts'
 
-/** Readies that wait for the disk, merged into one write: that is the group commit. */
+/** Several readies (batches of engine output) merged into one write. This is the group commit. */
 export interface Flush {
-  /** of the last ready */
+  /** The number of the last ready. */
   readonly number: number
-  /** undefined when nothing of it has to reach the disk */
+  /** Undefined if nothing has to be written. */
   readonly write: LogWrite | undefined
-  /** to be sent when all of it is durable */
+  /** These messages may be sent only when the write is durable. */
   readonly messages: readonly OutMessage[]
-  /** a leader's snapshot, to be installed when it is durable */
+  /** A leader's snapshot, which is installed once it is durable. */
   readonly install: SnapshotMeta | undefined
-  /** a snapshot of this node's own, to be offered to others when it is durable */
+  /** A local snapshot, which is offered to other members once it is durable. */
   readonly own: SnapshotMeta | undefined
 }
 
 type Ready = Pick<EngineEffects, 'number' | 'entries' | 'hardState' | 'snapshot' | 'persistedMessages'>
 
-/** What a member has to make durable, in the order of the engine. */
+/** Collects what a member must persist, in the order in which the engine produced it. */
 export class WriteQueue {
   #number = 0
   #entries: Entry[] = []
   #hardState: HardState | undefined
   #install: SnapshotMeta | undefined
   #own: SnapshotMeta | undefined
-  /** index of the newest snapshot that was ever given here: an older one is ignored */
+  /** The index of the newest snapshot so far. An older local snapshot is ignored. */
   #newest: number
   #messages: OutMessage[] = []
   #durable: Pick<HardState, 'term' | 'vote'>
 
-  /** @param start - what the log holds */
   constructor({ hardState, snapshot }: Pick<LogStart, 'hardState' | 'snapshot'>) {
     this.#newest = snapshot.index
     this.#durable = hardState
@@ -65,14 +64,14 @@ export class WriteQueue {
     this.#messages.push(...ready.persistedMessages)
   }
 
-  /** A snapshot of this node's own takes the place of the log up to it; it belongs to no ready. */
+  /** Queues a local snapshot, which replaces the log up to its index and belongs to no ready. */
   pushOwnSnapshot(meta: SnapshotMeta): void {
     if (meta.index <= this.#newest) return
     this.#newest = meta.index
     this.#own = meta
   }
 
-  /** Takes all that waits. */
+  /** Empties the queue into one flush. */
   take(): Flush {
     const flush = {
       number: this.#number,
@@ -90,7 +89,7 @@ export class WriteQueue {
     return flush
   }
 
-  // The commit index alone may be lost in a crash: it waits for a write that has to be made anyway.
+  // Raft tolerates losing the commit index in a crash, so it is written only together with other changes.
   #write(): LogWrite | undefined {
     const { term, vote } = this.#hardState ?? this.#durable
     const isVoteNew = term !== this.#durable.term || vote !== this.#durable.vote
@@ -101,12 +100,12 @@ export class WriteQueue {
   }
 }
 
-/** Entries for one turn of the state machine, or a leader's snapshot that takes its place. */
+/** The entries for one turn of the state machine, or a leader's snapshot that replaces the state. */
 type Work =
   | { readonly entries: CommittedEntry[]; readonly configured: Map<number, Configuration> }
   | { readonly install: SnapshotMeta }
 
-/** Greatest number of entries that one transaction applies. */
+/** Batches of entries are merged into one turn up to this size. */
 const MAX_TURN = 4096
 
 /** Feeds the state machine in the order of the log, one turn at a time. */
@@ -114,7 +113,6 @@ export class ApplyQueue {
   #work: Work[] = []
   #busy = false
 
-  /** Whether a turn can be taken now. */
   get isReady(): boolean {
     return !this.#busy && this.#work.length > 0
   }
@@ -130,12 +128,16 @@ export class ApplyQueue {
     }
   }
 
-  /** Drops what waits: the snapshot contains it. */
+  /** Queues a snapshot and drops the queued entries, because the snapshot includes them. */
   pushInstall(install: SnapshotMeta): void {
     this.#work = [{ install }]
   }
 
-  /** @returns what the next turn applied, and the term at its end */
+  /**
+   * Runs the next turn.
+   *
+   * @returns the results, and the term of the last entry
+   */
   async turn(machine: StateMachine): Promise<{ applied: readonly Applied[]; term: number }> {
     const work = this.#work.shift()!
     this.#busy = true

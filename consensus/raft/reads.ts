@@ -6,7 +6,7 @@ interface Waiting {
   readonly deadline: number
   readonly resolve: () => void
   readonly reject: (error: CodedError) => void
-  /** `open`: a question must be asked; `answered`: the index that must be applied is known */
+  /** An `open` read still needs a read index. An `answered` read waits for that index to be applied. */
   state: 'open' | 'answered' | 'ended'
 }
 
@@ -16,12 +16,12 @@ interface Asked {
   isRetried: boolean
 }
 
-/** Reads in flight at once; what comes beyond is refused. */
+/** The limit on reads in flight. Further reads are refused. */
 export const MAX_READS = 8192
 
 /**
- * Linearizable reads by read index (Raft §6.4): a read may look at the local state once everything that was committed when
- * it was asked is applied here. Reads that come together share one question.
+ * Linearizable reads with ReadIndex (Raft dissertation §6.4). A read may use the local state once this member has
+ * applied every entry that was committed when the read began. Concurrent reads share one request to the leader.
  */
 export class Reads {
   readonly #nonce: Uint8Array
@@ -29,10 +29,10 @@ export class Reads {
   #size = 0
   #new: Waiting[] = []
   readonly #asked = new Map<string, Asked>()
-  /** answered, by the index that has to be applied */
+  /** The answered reads, with the index that must be applied first. */
   readonly #indexed: { readonly index: number; waiting: Waiting[] }[] = []
 
-  /** @param nonce - of this start of this member: a question's context must never come twice */
+  /** @param nonce - must differ at each start, so that a request context is never reused */
   constructor(nonce: Uint8Array) {
     this.#nonce = nonce
   }
@@ -41,7 +41,7 @@ export class Reads {
     return this.#size === 0
   }
 
-  /** @throws CodedError E_CELL_BUSY when too many wait */
+  /** @throws CodedError E_CELL_BUSY if too many reads are pending */
   add(deadline: number): Promise<void> {
     if (this.#size >= MAX_READS) {
       throw new CodedError('E_CELL_BUSY', `${MAX_READS} reads wait already`, { hint: 'try again in a moment' })
@@ -52,7 +52,7 @@ export class Reads {
     return promise
   }
 
-  /** @returns the context to ask with, undefined when nobody wants to read */
+  /** @returns the context for a new ReadIndex request; undefined if no read needs one */
   ask(now: number): Uint8Array | undefined {
     if (this.#new.length === 0) return undefined
     const context = new Uint8Array(this.#nonce.length + 8)
@@ -84,8 +84,8 @@ export class Reads {
   }
 
   /**
-   * Asks again, under a new context, what got no answer: a leader without a committed entry of its term gives none. The
-   * answer to the first question, if it still comes, is as good: it may only be slow.
+   * Repeats unanswered requests under a new context. A leader does not answer until it has committed an entry in its
+   * term. A late answer to the first request is still valid.
    */
   retry(now: number, afterMs: number): void {
     for (const asked of this.#asked.values()) {
@@ -123,7 +123,7 @@ export class Reads {
     one.resolve()
   }
 
-  /** A read that was asked for twice is in two lists, and fails once. */
+  /** A retried read is in two lists, but must fail only once. */
   #fail(one: Waiting): void {
     if (one.state === 'ended') return
     one.state = 'ended'

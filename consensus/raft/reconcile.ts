@@ -1,20 +1,21 @@
 import type { Change, Configuration, EngineStatus } from '../../wasm/raft/types.ts'
 
-/** Who ought to be a member, as the agreed state has it. */
+/** A member according to the agreed state. The leader changes the Raft configuration to match. */
 export interface DesiredMember {
   readonly id: number
   readonly isRemoved: boolean
 }
 
-/** A learner this close to the leader's log has caught up. */
+/** A learner within this many entries of the leader's log has caught up. */
 const CAUGHT_UP = 64
 
 /**
- * The next step of a leader towards the members that the state names: new ones become learners, learners that have caught
- * up become voters. A removed voter first becomes a learner, so that it still hears of it (it may stop then, and a cell of
- * two needs both to decide it), and then goes. Several at once are one joint change.
+ * Returns the leader's next configuration changes towards the desired members. New members become learners, and
+ * learners that have caught up become voters. A removed voter is demoted to a learner before it is dropped, so that it
+ * still learns of its removal: it may stop then, and a cell of two needs both members to commit the change. Several
+ * changes are made together by joint consensus.
  *
- * @returns no changes when all is as it should be, when one is under way, or when this node does not lead
+ * @returns no changes if the configuration matches, if a joint change is in progress, or on a follower
  */
 export function nextChanges(
   desired: readonly DesiredMember[],
@@ -38,7 +39,7 @@ export function nextChanges(
   })
 }
 
-/** @returns the voter, other than this one, that holds most of the log and answers; undefined when nobody does */
+/** @returns the other active voter with the longest matching log; undefined if there is none */
 export function successor(status: EngineStatus, configuration: Configuration, self: number): number | undefined {
   const candidates = status.progress.filter(
     ({ id, active }) => id !== self && active && configuration.voters.includes(id),

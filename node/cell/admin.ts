@@ -102,12 +102,12 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (!isKnown) throw unknownMember(peerId)
     const by = membership.self.peerId
     // Once revoked it is hung up on, and of two that decide together it can no longer give its vote away.
-    if (isMember) await this.#takeVote(peerId, reason)
+    if (isMember) await this.#removeVoter(peerId, reason)
     await commands.submit({ type: 'certificate-revoke', peerId, by, reason })
   }
 
   async leave(): Promise<void> {
-    await this.#takeVote(this.#init.membership.self.peerId, 'left')
+    await this.#removeVoter(this.#init.membership.self.peerId, 'left')
   }
 
   async setLabel(peerId: string, key: string, value: string | null): Promise<void> {
@@ -156,7 +156,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     return memberByRaftId(this.#tree, status.leader)?.peerId ?? ''
   }
 
-  async #takeVote(peerId: string, reason: string): Promise<void> {
+  async #removeVoter(peerId: string, reason: string): Promise<void> {
     const { cell, commands } = this.#init.running()
     if (this.#members().length > 1) await this.#init.release(peerId)
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })

@@ -6,7 +6,7 @@ import type { CellMachine } from './machine.ts'
 import { standing } from './membership-queries.ts'
 
 /** What was not committed is said again no later than this. */
-const AGAIN_MS = 5_000
+const RETRY_MS = 5_000
 
 export interface LeaderTasksInit {
   machine: Pick<CellMachine, 'tree' | 'markedIndex' | 'markedRoot'>
@@ -32,7 +32,7 @@ export class LeaderTasks {
   }
 
   /** From here on by itself too: in a cell where nothing is written nobody else would try again. */
-  start(cell: Leading, everyMs = AGAIN_MS): void {
+  start(cell: Leading, everyMs = RETRY_MS): void {
     this.run(cell)
     this.#timer = setInterval(() => this.run(cell), everyMs).unref()
   }
@@ -64,7 +64,7 @@ export class LeaderTasks {
     const { machine, founder } = this.#init
     if (founder === undefined || this.#isFounding || standing(machine.tree).length > 0) return
     this.#isFounding = true
-    void this.#say({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
+    void this.#submit({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
   }
 
   /** Who votes now is told so in the state. */
@@ -72,7 +72,7 @@ export class LeaderTasks {
     for (const { id, status } of standing(this.#init.machine.tree)) {
       if (status !== 'joining' || !voters.includes(id) || this.#promoting.has(id)) continue
       this.#promoting.add(id)
-      void this.#say({ type: 'member-promoted', raftId: id }).then(() => this.#promoting.delete(id))
+      void this.#submit({ type: 'member-promoted', raftId: id }).then(() => this.#promoting.delete(id))
     }
   }
 
@@ -82,11 +82,11 @@ export class LeaderTasks {
     const index = machine.markedIndex
     if (index <= this.#checkpointed) return
     this.#checkpointed = index
-    void this.#say({ type: 'checkpoint', index, root: machine.markedRoot() })
+    void this.#submit({ type: 'checkpoint', index, root: machine.markedRoot() })
   }
 
   /** What is lost with a leadership the next leader says. */
-  async #say(request: Request): Promise<void> {
+  async #submit(request: Request): Promise<void> {
     await this.#init.commands.submit(request).catch((error: unknown) => {
       this.#init.log.debug('a word of the leader was not committed', { type: request.type, reason: messageOf(error) })
     })

@@ -18,7 +18,7 @@ import {
 import type { Head, LogIdentity } from './log-records.ts'
 
 /** Entries under a snapshot that one batch deletes: to delete 100 000 at once takes a second, and nobody reads them. */
-const FORGOTTEN_PER_BATCH = 1000
+const DELETED_PER_BATCH = 1000
 
 export interface LogOwner {
   meshId: string
@@ -158,7 +158,7 @@ export class DurableLog implements Log {
 
   #forget(): Write[] {
     const { from, to } = this.#covered
-    const end = Math.min(to, from + FORGOTTEN_PER_BATCH - 1)
+    const end = Math.min(to, from + DELETED_PER_BATCH - 1)
     this.#covered = { from: end + 1, to }
     return removals(from, end)
   }
