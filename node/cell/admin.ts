@@ -31,13 +31,13 @@ export interface CellAdminInit {
   stores: Pick<CellStores, 'blocks'>
   /** Undefined while this node has no raft id. */
   cell: () => Cell | undefined
-  /** @throws {CodedError} the reason why this node takes no part */
+  /** @throws {CodedError} if this node is not taking part in its cell */
   running: () => { cell: Cell; commands: Commands }
-  /** Resolves when a member may lose its vote; never rejects. */
+  /** Resolves when the chain no longer needs the member's vote. It must not reject. */
   release: (peerId: string) => Promise<unknown>
 }
 
-/** What is asked of the cell through this node. */
+/** The administrative operations on the cell, as run through this node. */
 export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 'status' | 'observe'> {
   readonly #init: CellAdminInit
 
@@ -101,7 +101,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     const isKnown = isMember || isLeftBehind(this.#tree, peerId) || membership.member(peerId) !== undefined
     if (!isKnown) throw unknownMember(peerId)
     const by = membership.self.peerId
-    // Once revoked it is hung up on, and of two that decide together it can no longer give its vote away.
+    // Remove the voter before revoking it, or a two-node cell loses quorum.
     if (isMember) await this.#removeVoter(peerId, reason)
     await commands.submit({ type: 'certificate-revoke', peerId, by, reason })
   }
@@ -118,10 +118,14 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     await this.#init.running().commands.submit({ type: 'member-drain', peerId, on })
   }
 
-  /** Lets a node into the cell. @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN, or as the state machine refuses */
+  /**
+   * Admits a node to the cell.
+   *
+   * @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN, or a refusal of the state machine
+   */
   async admit(peer: PeerId, incarnation: Uint8Array): Promise<{ raftId: number; members: Addressee[] }> {
     const { commands } = this.#init.running()
-    // The first to join gets the founder's id, and its vote.
+    // The first member to join gets the founder's id and vote, so the founder must join before anyone else.
     if (this.#members().length === 0)
       throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
     if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString())
@@ -129,7 +133,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }
 
-  /** An earlier release would redeem void tickets, and would not stop for the next generation. */
+  /** Refuses earlier releases, which would redeem void tickets and would not stop for the next generation. */
   #requireCurrent(peerId: string): void {
     const heads = this.#init.headsOf(peerId)
     if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')

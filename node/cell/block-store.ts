@@ -8,7 +8,7 @@ import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import type { Database } from '../storage/database.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 
-/** A follower may still fetch the last but one while the last is made. */
+/** Two snapshots are kept, because a follower may still be fetching the older one while the newer one is taken. */
 export const KEPT_SNAPSHOTS = 2
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
@@ -36,13 +36,13 @@ export interface KeptSnapshot {
 }
 
 /**
- * Blocks of the cell's snapshots, durable when `put` resolves. A block that is here says nothing of those below it, since
- * who fetches stores parents first; what the kept snapshots reach is whole.
+ * Stores the blocks of the cell's snapshots. A stored block does not imply that its children are stored, because a
+ * fetch stores parents first. Only the blocks that are reachable from a kept snapshot are known to be complete.
  */
 export class SnapshotBlocks {
   readonly #blocks: Sublevel
   readonly #meta: Sublevel
-  /** what the kept snapshots reached at the last sweep, and nothing after a damage: it is all there */
+  /** The blocks that the kept snapshots reached at the last sweep. The set is emptied when damage is found. */
   #reached: ReadonlySet<string> | undefined
   #holders = 0
   #sweeping: Promise<number> | undefined
@@ -54,8 +54,9 @@ export class SnapshotBlocks {
   }
 
   /**
-   * @param incarnation - of the log beside it: an index of another log's snapshot says nothing here
-   * @throws {CodedError} E_CELL_BLOCK_CORRUPT when it is of another: begin an empty one in its place
+   * Ties the store to its log, because snapshot indexes from another log are meaningless.
+   *
+   * @throws {CodedError} E_CELL_BLOCK_CORRUPT if it belongs to another log; the caller should create a new store
    */
   async bind(incarnation: Uint8Array): Promise<void> {
     const bound = await this.#meta.get(LOG_KEY)
@@ -66,7 +67,7 @@ export class SnapshotBlocks {
     })
   }
 
-  /** All or nothing, synced. */
+  /** Stores the blocks atomically and durably. */
   put(blocks: readonly SnapshotBlock[]): Promise<void> {
     return this.#blocks.batch(blocks.map(({ cid, bytes }) => ({ type: 'put', key: cid.bytes, value: bytes })))
   }
@@ -75,7 +76,7 @@ export class SnapshotBlocks {
     return this.#blocks.has(cid.bytes)
   }
 
-  /** @throws {CodedError} E_CELL_BLOCK_CORRUPT: fetch it again, or make a new snapshot */
+  /** @throws {CodedError} E_CELL_BLOCK_CORRUPT; the caller should fetch the block again or take a new snapshot */
   async get(cid: CID): Promise<Uint8Array | undefined> {
     const bytes = await this.#blocks.get(cid.bytes).catch((error: unknown) => {
       throw error instanceof CodedError && error.code === 'E_STORAGE_CORRUPT' ? this.#damaged(cid, error) : error
@@ -85,8 +86,8 @@ export class SnapshotBlocks {
   }
 
   /**
-   * Tells what a new snapshot need not bring, with all that is below it: what the kept ones reach. While these are not
-   * whole it is nothing, so that the new one makes good what was lost.
+   * Returns a test for subtrees that a new snapshot need not write, because a kept snapshot has them. If the kept
+   * snapshots are damaged, nothing passes the test, so the new snapshot rewrites the lost blocks.
    */
   async known(): Promise<(cid: CID) => boolean> {
     this.#reached ??= await this.#whole().catch(unlessBroken)
@@ -94,16 +95,16 @@ export class SnapshotBlocks {
     return (cid) => reached.has(nameOf(cid))
   }
 
-  /** Ascending by index, two at most. */
+  /** Returns the kept snapshots, at most two, oldest first. */
   async snapshots(): Promise<KeptSnapshot[]> {
     const record = await this.#meta.get(ROOTS_KEY)
     const kept = record === undefined ? [] : rootsCodec.decode(record)
     return kept.map(({ index, root }) => ({ index, root: CID.decode(root) }))
   }
 
-  /** Keeps a snapshot whose blocks are all here, and forgets all but the last `most`; durable when it resolves. */
+  /** Durably records a snapshot and forgets all but the last `most`. The caller must have stored all of its blocks. */
   keep(snapshot: KeptSnapshot, most: 1 | typeof KEPT_SNAPSHOTS = KEPT_SNAPSHOTS): Promise<void> {
-    // One after the other: of two that read the roots at once, the later would forget the earlier.
+    // Calls are serialised, because two concurrent updates of the roots would lose one of them.
     const kept = this.#keeping.then(() => this.#keep(snapshot, most))
     this.#keeping = kept.catch(() => undefined)
     return kept
@@ -117,7 +118,7 @@ export class SnapshotBlocks {
     await this.#meta.put(ROOTS_KEY, record)
   }
 
-  /** Nothing is swept until the release: for who writes or fetches a snapshot, and counts on what `has` told. */
+  /** Prevents sweeps until the returned function is called. Hold the store while writing or fetching a snapshot. */
   async hold(): Promise<() => void> {
     while (this.#sweeping !== undefined) await this.#sweeping.catch(() => undefined)
     this.#holders++
@@ -131,8 +132,8 @@ export class SnapshotBlocks {
   /**
    * Deletes the blocks that no kept snapshot reaches.
    *
-   * @returns how many; undefined when somebody holds the store, then nothing was done
-   * @throws {CodedError} E_CELL_BLOCK_MISSING | E_CELL_BLOCK_CORRUPT: a kept snapshot is not whole, nothing was deleted
+   * @returns the number of deleted blocks; undefined if the store is held or already being swept
+   * @throws {CodedError} E_CELL_BLOCK_MISSING or E_CELL_BLOCK_CORRUPT if a kept snapshot is damaged; nothing is deleted
    */
   async sweep(): Promise<number | undefined> {
     if (this.#holders > 0 || this.#sweeping !== undefined) return undefined
@@ -146,15 +147,18 @@ export class SnapshotBlocks {
 
   async #sweep(): Promise<number> {
     const dead: Uint8Array[] = []
-    // Should it be broken, a new snapshot brings all.
+    // If the walk fails, the set stays empty and the next snapshot writes every block.
     this.#reached = new Set()
     this.#reached = await this.#whole((key) => dead.push(key))
-    // In one batch: half a sweep could leave a block whose children are gone.
+    // One batch is used, because a partial sweep could leave a block whose children are gone.
     await this.#blocks.batch(dead.map((key) => ({ type: 'del', key })))
     return dead.length
   }
 
-  /** @returns what the kept snapshots reach. @throws when something of it is not here */
+  /**
+   * @returns the blocks that the kept snapshots reach
+   * @throws if one of them is missing
+   */
   async #whole(onOther: (key: Uint8Array) => void = () => undefined): Promise<Set<string>> {
     const reached = await this.#reachable((await this.snapshots()).map(({ root }) => root))
     let found = 0
@@ -166,7 +170,7 @@ export class SnapshotBlocks {
     return reached
   }
 
-  /** Leaves are not read, which are fifteen of sixteen blocks. */
+  /** Walks the inner nodes only. Leaves have no links, and they are most of the blocks. */
   async #reachable(open: CID[]): Promise<Set<string>> {
     const seen = new Set(open.map(nameOf))
     for (let cid = open.pop(); cid !== undefined; cid = open.pop()) {
@@ -199,7 +203,11 @@ export class SnapshotBlocks {
   }
 }
 
-/** What a block links to. @throws when it is none of a state */
+/**
+ * Returns the links of a block.
+ *
+ * @throws if it is not a block of the state tree
+ */
 export function linksOf(bytes: Uint8Array): CID[] {
   return linksOfNode(bytes).links
 }
@@ -209,7 +217,7 @@ function matches(cid: CID, bytes: Uint8Array): boolean {
   return code === SHA2_256 && hash('sha256', bytes, 'buffer').equals(digest)
 }
 
-/** As latin1: a text of 32 characters takes a fifth of the memory of an array. */
+/** Returns the digest as a latin1 string, which takes much less memory than a byte array. */
 function nameOf({ multihash: { digest } }: CID): string {
   return nameOfKey(digest)
 }
@@ -218,7 +226,7 @@ function nameOfKey(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1', key.byteLength - DIGEST_BYTES)
 }
 
-/** Whether a kept snapshot was found not to be whole. */
+/** Whether the error means that a kept snapshot is damaged or incomplete. */
 export function isBroken(error: unknown): boolean {
   return BROKEN.has(codeOf(error))
 }

@@ -2,23 +2,23 @@ import { timeOfCommand } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { proposedIn } from '../../wasm/raft/proposals.ts'
 
-/** A clock that is further ahead than this is wrong; those of the others must not follow it. */
+/** A clock that is further ahead than this is considered wrong, and must not advance the cell's time. */
 export const MAX_AHEAD_MS = 60_000
 
 /**
- * The state's time is that of its leader, made monotone: were a command taken from a member whose clock is years ahead,
- * no ticket would ever be good again and every timed pin be over.
+ * Checks the timestamps of forwarded commands. The state's time never goes back, so one command from a clock that is
+ * years ahead would expire every ticket and every timed pin for good.
  *
- * @param message - of the engine
- * @param now - the leader's time, Unix milliseconds
- * @returns by how many milliseconds a forwarded command is too far ahead of it; 0 when none is
+ * @param message - a Raft message
+ * @param now - the leader's time, in Unix milliseconds
+ * @returns how far ahead the latest command is, in ms; 0 if all are within the limit
  */
 export function aheadBy(message: Uint8Array, now: number): number {
   const ahead = Math.max(0, ...proposedIn(message).map((command) => timeOfCommand(command) - now))
   return ahead > MAX_AHEAD_MS ? ahead : 0
 }
 
-/** Each member tells its time every 30 seconds. */
+/** Members report their time every 30 seconds, so this spans three reports. */
 const REMEMBERED_MS = 100_000
 
 /** How far the clocks of the other members are ahead of this node's own. */
@@ -26,12 +26,16 @@ export class MemberClocks {
   readonly #heard = new Map<number, { aheadMs: number; at: number }>()
   readonly #refusedAt = new Map<number, number>()
 
-  /** @param aheadMs - of the time that a member tells */
+  /** Records how far ahead a member's reported time is. */
   heard(raftId: number, aheadMs: number, now: number): void {
     this.#heard.set(raftId, { aheadMs, at: now })
   }
 
-  /** @returns whether it is the first time in a while that a command of this member is refused */
+  /**
+   * Records a refused command.
+   *
+   * @returns whether it is this member's first refusal in a while
+   */
   refused(raftId: number, aheadMs: number, now: number): boolean {
     const isNew = !isRecent(this.#refusedAt.get(raftId), now)
     this.#refusedAt.set(raftId, now)
@@ -39,7 +43,7 @@ export class MemberClocks {
     return isNew
   }
 
-  /** @returns by how much this node's own clock is ahead of more than half of the voters, or below 0 behind them; else 0 */
+  /** @returns how far this clock is ahead of a majority of the voters (negative if behind); 0 if within the limit */
   ownAheadMs(voters: readonly number[], now: number): number {
     const offs = voters
       .map((raftId) => this.#heard.get(raftId))
@@ -55,7 +59,11 @@ function isRecent(at: number | undefined, now: number): boolean {
   return at !== undefined && now - at < REMEMBERED_MS
 }
 
-/** Before this node asks for a change. @throws {CodedError} E_CELL_CLOCK */
+/**
+ * Keeps a node whose clock is ahead from proposing a change.
+ *
+ * @throws {CodedError} E_CELL_CLOCK
+ */
 export function refuseAhead(ownAheadMs: number): void {
   if (ownAheadMs <= 0) return
   const minutes = Math.round(ownAheadMs / 60_000)

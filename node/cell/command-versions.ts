@@ -3,31 +3,31 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import { certifiedName, standing } from './membership-queries.ts'
 
-/** Among the heads of a node's status. */
+/** The keys under which the versions appear in the `heads` of a node's status. */
 const HEAD = 'commands'
 const MEMBERS_HEAD = 'member-commands'
 /** The limit of the status protocol. */
 const MAX_HEAD_CHARS = 128
-/** The version that a member knows which announces none. */
+/** The version that is assumed for a member that announces none. */
 const UNANNOUNCED = 2
 
-/** What a node's status says of the commands that it knows; nothing while it knows no more than it would without. */
+/** Announces this node's command version in its status, unless peers would assume that version anyway. */
 export function announcedHeads({ version }: CommandTable): Record<string, string> {
   return version > UNANNOUNCED ? { [HEAD]: String(version) } : {}
 }
 
 export interface CommandVersionsInit {
-  /** Keeps what a member has announced, so that one that is away does not hold up the others. */
+  /** Stores each member's announced version, so that an offline member does not block new commands. */
   store: Pick<Sublevel, 'get' | 'put'>
-  /** Of the status of a connected peer. */
+  /** Returns the `heads` from the status of a connected peer. */
   headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
   tree: () => Tree
   self: string
 }
 
 /**
- * Which commands the members of the cell know, as each of them announced it last. Members pass this on to each other, so
- * that a node also knows it of a member that it has never met.
+ * Tracks the command version that each member last announced. Members pass these versions on, so a node also learns the
+ * version of a member that it has never met.
  */
 export class CommandVersions {
   readonly #init: CommandVersionsInit
@@ -38,9 +38,10 @@ export class CommandVersions {
   }
 
   /**
-   * Call this with each status of a full node of the cell, also before it is a member: it may be gone by then.
+   * Call this for each status from a full node of the cell, even before it is a member, because it may be offline
+   * later.
    *
-   * @returns the version that the peer knows; undefined if neither this node nor a connected member has heard it
+   * @returns the peer's version; undefined if neither this node nor a connected member has heard it
    */
   async of(peerId: string): Promise<number | undefined> {
     const { store, headsOf } = this.#init
@@ -73,7 +74,7 @@ export class CommandVersions {
   }
 
   /**
-   * A member stops at an entry of the log that it does not know, so nobody may propose one to it.
+   * Checks that all members know a command version. A member halts at a log entry that it does not understand.
    *
    * @throws {CodedError} E_MEMBER_OUTDATED, naming the first member that does not know the version
    */

@@ -9,7 +9,7 @@ import { storageError } from '../storage/storage-error.ts'
 
 const FILE = 'diverged'
 
-/** Why a node cannot go on after `entry`. */
+/** Explains why this node cannot apply `entry`. */
 export function haltOf(halt: Halt, entry: CommittedEntry, marks: readonly Mark[]): CodedError {
   const what = `this node cannot apply entry ${entry.index} of its cell as the others do, and stops`
   if (halt === 'E_STATE_DIVERGED') return new CodedError(halt, `${what}: ${differenceOf(entry, marks)}`)
@@ -30,9 +30,9 @@ function differenceOf({ data }: CommittedEntry, marks: readonly Mark[]): string 
 }
 
 /**
- * Durable when it resolves: a node that a difference has stopped must not forget it with its memory.
+ * Records a divergence durably, so that a restart cannot bring the diverged node back.
  *
- * @returns what to stop with
+ * @returns the error to stop with
  */
 export async function noteDivergence(directory: string, message: string): Promise<CodedError> {
   await writeFileDurable(join(directory, FILE), `${message}\n`)
@@ -49,7 +49,7 @@ export async function refuseDiverged(directory: string): Promise<void> {
   if (message !== undefined) throw diverged(directory, message.trim())
 }
 
-/** With the way on: from a wrong state, or past a wrong leader. */
+/** The hint covers both cases: this node's state is wrong, or the leader's is. */
 function diverged(directory: string, message: string): CodedError {
   return new CodedError('E_STATE_DIVERGED', message, {
     hint:

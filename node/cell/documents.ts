@@ -17,7 +17,7 @@ export interface CellView {
   tree: Tree
   self: Member
   raftId: number
-  /** peer ids */
+  /** The peer ids of the connected peers. */
   connected: ReadonlySet<string>
   problem: CodedError | undefined
 }

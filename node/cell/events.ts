@@ -7,7 +7,7 @@ import type { Parts } from '../host/node-context.ts'
 type Seen = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'problem'>
 type Change = { change: string } & Record<string, unknown>
 
-/** Tells watchers who leads the cell, who comes and goes, and what is wrong. */
+/** Publishes events for changes of leader, changes of membership, and problems. */
 export function publishCellEvents(
   cell: Pick<CellService, 'status' | 'observe'>,
   events: Pick<EventLog, 'publish'>,
@@ -39,7 +39,7 @@ function* changesOf(before: Seen, now: Seen): Generator<Change> {
   }
 }
 
-/** Who has a number in the log alone has not joined yet: its peer id is not known. */
+/** Omits members that have a Raft id but no known peer id, because they have not joined yet. */
 function membersOf({ voters, learners }: Seen): Set<string> {
   return new Set([...voters, ...learners].filter((peerId) => !peerId.startsWith('raft id ')))
 }

@@ -9,13 +9,16 @@ const FOUNDED = 'founded'
 
 type Place = Pick<CellServiceInit['membership'], 'genesis' | 'self'>
 
-/** The first founder that the genesis names of a cell begins it. */
+/** Whether this node is its cell's first full founder in the genesis. That node creates the cell. */
 export function isFirstOfGenesis({ genesis, self }: Place): boolean {
   const operator = genesis.operators.find(({ cell }) => cell === self.cell)
   return operator?.founders.find(({ role }) => role === 'full')?.peerId === self.peerId
 }
 
-/** Of a cell that the genesis does not know, the first member that the record names: until the cell says itself who its members are. */
+/**
+ * Whether this node creates a cell that was added after the genesis. The first member that the chain lists does so,
+ * unless the cell has already attested its own members.
+ */
 export function isFirstOfRecord({ genesis, self }: Place, { operators }: Pick<MeshState, 'operators'>): boolean {
   if (genesis.operators.some(({ cell }) => cell === self.cell)) return false
   const operator = operators.find(({ cell }) => cell === self.cell)
@@ -24,8 +27,8 @@ export function isFirstOfRecord({ genesis, self }: Place, { operators }: Pick<Me
 }
 
 /**
- * Whether this node has no memory at all and was not set up just now: of a directory that was lost only the key and the
- * genesis may have been put back. The cell may have gone on, so its members are asked before it is begun anew.
+ * Whether this node has no state although its genesis is old. Its directory may have been lost and only the key and the
+ * genesis restored. The cell may still exist, so the node must ask its members before it creates the cell again.
  */
 export async function mayBeForgotten(
   { store, membership }: Pick<CellServiceInit, 'store'> & { membership: Pick<Place, 'genesis'> },
@@ -36,10 +39,10 @@ export async function mayBeForgotten(
 }
 
 /**
- * Whether this node begins its cell, or once began it and has its log still; all others join. A founder that lost its log
- * joins too: its cell has gone on without it.
+ * Whether this node creates its cell now, or created it and still has its log. All other nodes join. A founder that
+ * lost its log joins too, because its cell has continued without it.
  *
- * @param isFirst - of its cell, as genesis or record name it
+ * @param isFirst - whether the genesis or the chain lists this node first in its cell
  */
 export async function isFounder(
   { store }: Pick<CellServiceInit, 'store'>,
@@ -49,7 +52,8 @@ export async function isFounder(
   if (!isFirst) return false
   if (log.raftId === 0 && (await store.get(FOUNDED)) === undefined) await log.setRaftId(FOUNDER_RAFT_ID)
   if (log.raftId === 0) return false
-  // After the id, and at every start: a crash between both must not leave a founder that never found its cell.
+  // The marker is written after the id, and at every start. In the other order, a crash between the two writes would
+  // leave a founder that never creates its cell.
   await store.put(FOUNDED, new Uint8Array([1]))
   return log.raftId === FOUNDER_RAFT_ID
 }

@@ -9,7 +9,7 @@ import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
 import * as route from './routes.ts'
 
-/** What a node answers about its cell; the cell itself is started by `node.ts`. */
+/** Serves the cell's routes, metrics, events and checks. The cell itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { cell } = node.operations
   if (node.cell !== undefined) {

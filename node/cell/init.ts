@@ -11,23 +11,23 @@ export interface CellServiceInit {
   membership: Pick<Membership, 'meshId' | 'self' | 'genesis' | 'member' | 'members'>
   /** `<data>/cell` */
   directory: string
-  /** Remembers that this node once founded its cell: a log that is new then was lost. */
+  /** Records that this node founded its cell. An empty log then means that the log was lost. */
   store: Pick<Sublevel, 'get' | 'put'>
-  /** All that the cell can agree on, with the commands of features. */
+  /** All commands of the cell, including those of features. */
   commands: CommandTable
-  /** Of the status of a connected peer. */
+  /** Returns the `heads` from the status of a connected peer. */
   headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
-  /** The time that commands carry, Unix milliseconds; the machine's clock unless told. */
+  /** The timestamp for commands, in Unix milliseconds. It defaults to the machine's clock. */
   now?: () => number
   log: NodeLog
   judge: (peer: PeerId, verdict: Verdict) => unknown
-  /** The state is agreed on from here on: admission asks it. */
+  /** Called once the cell runs, so that admission can consult the agreed state. */
   onRecord: (record: CellRecord) => void
-  /** A key whose membership was taken back: hang up. */
+  /** Called for a revoked peer. The node must close its connections to that peer. */
   onRevoked: (peerId: string) => void
-  /** The cell was recovered without this node, which has written that down: the node stops. */
+  /** Called when this node has recorded that the cell was recovered without it. The node must stop. */
   onSuperseded: (error: unknown) => void
-  /** The disk failed or the state diverged: the node stops. */
+  /** Called when the disk fails or the state diverges. The node must stop. */
   onFatal: (error: unknown) => void
   /** The machine's time, Unix milliseconds. */
   system?: () => number

@@ -13,9 +13,9 @@ export interface JoinInit {
   members: () => PeerId[]
   signal: AbortSignal
   log: Log
-  /** Why it takes so long; undefined when an attempt begins to go well. */
+  /** Reports why the node has not joined yet. */
   onProblem: (problem: CodedError) => void
-  /** What is told while no member is connected, where that is no fault. */
+  /** The problem to report while no member is connected, if that is expected. */
   alone?: CodedError
 }
 

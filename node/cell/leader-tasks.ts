@@ -5,7 +5,7 @@ import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './machine.ts'
 import { standing } from './membership-queries.ts'
 
-/** What was not committed is said again no later than this. */
+/** The leader retries its uncommitted commands at this interval. */
 const RETRY_MS = 5_000
 
 export interface LeaderTasksInit {
@@ -18,7 +18,7 @@ export interface LeaderTasksInit {
 
 type Leading = Pick<Cell, 'status' | 'configuration'>
 
-/** What the leader says for all. */
+/** The commands that only the leader proposes: founding, promotions and checkpoints. */
 export class LeaderTasks {
   readonly #init: LeaderTasksInit
   readonly #promoting = new Set<number>()
@@ -31,7 +31,7 @@ export class LeaderTasks {
     this.#init = init
   }
 
-  /** From here on by itself too: in a cell where nothing is written nobody else would try again. */
+  /** Runs the tasks now and periodically, because nothing else would trigger a retry in an idle cell. */
   start(cell: Leading, everyMs = RETRY_MS): void {
     this.run(cell)
     this.#timer = setInterval(() => this.run(cell), everyMs).unref()
@@ -48,7 +48,7 @@ export class LeaderTasks {
     this.#checkpoint()
   }
 
-  /** After each turn of the state machine. Only `run` reads all members: that is needed when they have changed. */
+  /** Called after each apply turn. It avoids `run`, which reads all members, unless they have changed. */
   applied(cell: Leading): void {
     if (this.#haveMembersChanged) this.run(cell)
     else if (cell.status.role === 'leader') this.#checkpoint()
@@ -59,7 +59,9 @@ export class LeaderTasks {
     this.#haveMembersChanged = true
   }
 
-  /** A cell begins without a member; its founder votes already, under the id that the first to join gets. */
+  /**
+   * Adds the founder to the state. A new cell has no members, but its founder already votes under the first Raft id.
+   */
   #found(): void {
     const { machine, founder } = this.#init
     if (founder === undefined || this.#isFounding || standing(machine.tree).length > 0) return
@@ -67,7 +69,7 @@ export class LeaderTasks {
     void this.#submit({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
   }
 
-  /** Who votes now is told so in the state. */
+  /** Records in the state which joining members have become voters. */
   #promote(voters: readonly number[]): void {
     for (const { id, status } of standing(this.#init.machine.tree)) {
       if (status !== 'joining' || !voters.includes(id) || this.#promoting.has(id)) continue
@@ -76,7 +78,7 @@ export class LeaderTasks {
     }
   }
 
-  /** Lets every member compare its state with the leader's: one that differs stops. */
+  /** Proposes the leader's state root, so that every member can compare its own. A member that differs stops. */
   #checkpoint(): void {
     const { machine } = this.#init
     const index = machine.markedIndex
@@ -85,7 +87,7 @@ export class LeaderTasks {
     void this.#submit({ type: 'checkpoint', index, root: machine.markedRoot() })
   }
 
-  /** What is lost with a leadership the next leader says. */
+  /** Failures are only logged. If leadership is lost, the next leader takes over these tasks. */
   async #submit(request: Request): Promise<void> {
     await this.#init.commands.submit(request).catch((error: unknown) => {
       this.#init.log.debug('a word of the leader was not committed', { type: request.type, reason: messageOf(error) })

@@ -29,7 +29,7 @@ export async function* leaveCell(
   }
 }
 
-/** Who cannot be asked may well repair: then waiting tells. */
+/** Whether the leader repairs pins. If it cannot be asked, assume that it does; the drain's timeout covers the rest. */
 async function leaderRepairs({ membership, network, config }: LeaveParts, { status }: CellService): Promise<boolean> {
   if (status.leader === null) return true
   if (status.leader === membership.self.peerId) return config.pins.repair

@@ -20,7 +20,7 @@ export const IDENTITY_KEY = encoder.encode('identity')
 export const SNAPSHOT_KEY = encoder.encode('snapshot')
 export const HEAD_KEYS = [encoder.encode('head'), encoder.encode('head-again')] as const
 
-/** What is on disk beside the entries. */
+/** Everything in the log's store except the entries. */
 export interface LogState {
   readonly identity: LogIdentity
   readonly head: Head
@@ -38,7 +38,7 @@ export async function readState(meta: Sublevel, entries: Sublevel): Promise<LogS
   const [identity, snapshot, one, two] = records
   if (records.every((record) => record === undefined) && (await isEmpty(entries))) return undefined
   if (identity === undefined || snapshot === undefined || one === undefined || two === undefined) {
-    // They are written in one batch: a store that has some of them was not left so by us.
+    // These records are written in one batch, so even a crash cannot leave only some of them.
     throw corruptLog('it is half-written, some of its first records are missing')
   }
   checkVersion(identity)
@@ -52,7 +52,7 @@ export async function readState(meta: Sublevel, entries: Sublevel): Promise<LogS
 }
 
 /**
- * Proves the entries: each follows on the one before, the first on the snapshot, and they end as the head says.
+ * Reads the entries and verifies that they form a chain from the snapshot to the last entry that the head records.
  *
  * @throws {CodedError} E_CELL_LOG_CORRUPT
  */
@@ -60,7 +60,7 @@ export async function readEntries(store: Sublevel, head: Head): Promise<Entry[]>
   const entries: Entry[] = []
   let previousTerm = head.snapshotTerm
   await reading(async () => {
-    // What lies before is covered by the snapshot and not yet deleted.
+    // Earlier entries are covered by the snapshot and are waiting to be deleted.
     for await (const [key, value] of store.entries({ gte: entryKey(head.snapshotIndex + 1) })) {
       const index = head.snapshotIndex + 1 + entries.length
       checkPlace(indexOfKey(key), index, head.last)
@@ -78,8 +78,8 @@ export async function readEntries(store: Sublevel, head: Head): Promise<Entry[]>
   return entries
 }
 
-/** @returns why no Raft log can look like this, undefined when one can */
-export function findNonsense(head: Head): string | undefined {
+/** @returns the Raft invariant that the head violates; undefined if there is none */
+export function findViolation(head: Head): string | undefined {
   const { last, lastTerm, term, commit, snapshotIndex, snapshotTerm } = head
   if (last < snapshotIndex) return `it ends at ${last}, before its snapshot at ${snapshotIndex}`
   if (lastTerm < snapshotTerm) return `its last term ${lastTerm} is before the snapshot’s ${snapshotTerm}`
@@ -104,8 +104,8 @@ function checkHead({ head, snapshot }: LogState, again: Head): void {
   if (snapshot.index !== head.snapshotIndex || snapshot.term !== head.snapshotTerm) {
     throw corruptLog(`its snapshot is at ${snapshot.index}, its head says ${head.snapshotIndex}`)
   }
-  const nonsense = findNonsense(head)
-  if (nonsense !== undefined) throw corruptLog(nonsense)
+  const violation = findViolation(head)
+  if (violation !== undefined) throw corruptLog(violation)
 }
 
 function checkPlace(found: number, index: number, last: number): void {
@@ -120,7 +120,7 @@ async function isEmpty(store: Sublevel): Promise<boolean> {
   })
 }
 
-/** The database’s own advice, to restore a backup, is the one thing that must not be done with a Raft log. */
+/** Replaces the database's advice to restore a backup, because a restored Raft log could vote twice. */
 async function reading<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read()

@@ -3,9 +3,9 @@ import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { marked, unmarked } from '../storage/mark.ts'
 
-/** Version of what is written here, apart from the database's own; a newer one is refused. */
+/** The version of the log format, which is separate from the database's version. A newer one is refused. */
 export const LOG_VERSION = 1
-/** An entry's data; the engine is asked for less. */
+/** The limit on an entry's data. It is above anything that the engine is given. */
 export const MAX_ENTRY_BYTES = 8_388_608
 const MAX_MEMBERS = 1024
 const MAX_ROOT_BYTES = 128
@@ -29,30 +29,30 @@ const identitySchema = z.strictObject({
   incarnation: bytes(16),
 })
 
-/** Whose log it is; never changes. */
+/** Identifies the owner of the log. It never changes. */
 export type LogIdentity = z.infer<typeof identitySchema>
 
 const headSchema = z.strictObject({
-  /** batches written so far */
+  /** The number of batches written so far. */
   sequence: count,
   raftId: count,
   term: count,
   vote: count,
   commit: count,
-  /** entries on disk are snapshotIndex + 1 to last */
+  /** The log holds the entries from `snapshotIndex + 1` to `last`. */
   last: count,
   lastTerm: count,
   snapshotIndex: count,
   snapshotTerm: count,
 })
 
-/** All that is not an entry, in two copies: what a lost or resurrected record would contradict. */
+/** The log's metadata, stored twice. It reveals a record that was lost, or an old record that reappeared. */
 export type Head = z.infer<typeof headSchema>
 
 const entrySchema = z.strictObject({
   index: z.int().min(1),
   term: count,
-  /** By Raft's log matching, index and term of an entry tell everything before it: one that fell out shows here. */
+  /** Reveals a lost write: by Raft's Log Matching property, an index and a term identify all earlier entries. */
   previousTerm: count,
   kind: z.enum(['normal', 'change']),
   data: bytes(MAX_ENTRY_BYTES),
@@ -65,7 +65,7 @@ const snapshotSchema = z.strictObject({
   root: bytes(MAX_ROOT_BYTES),
 })
 
-/** A record as it lies on disk: dag-cbor, then a mark over key and body. */
+/** The format of a stored record: dag-cbor, followed by a checksum over the key and the body. */
 export interface RecordFormat<T> {
   encode(key: Uint8Array, value: T): Uint8Array
   /** @throws {CodedError} E_CELL_LOG_CORRUPT naming the record */
@@ -92,7 +92,7 @@ export function indexOfKey(key: Uint8Array): number {
   return Number(Buffer.from(key.buffer, key.byteOffset, 8).readBigUInt64BE())
 }
 
-/** The one way on from a damaged log: a node that forgot a vote or an entry may not vote under its old id. */
+/** The only remedy for a damaged log. A node that has forgotten a vote or an entry must not vote under its old id. */
 export const REJOIN_HINT =
   'nothing was changed, and this node does not vote. If the cell has a quorum without this node, move cell away (a ' +
   'directory of this node) and start again: the node then joins its cell under a new id. Otherwise, as when it is the only voter, ' +

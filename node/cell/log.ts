@@ -4,7 +4,7 @@ import type { Log, LogStart, LogWrite } from '../../consensus/raft/ports.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Database } from '../storage/database.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
-import { findNonsense, HEAD_KEYS, IDENTITY_KEY, readEntries, readState, SNAPSHOT_KEY } from './log-read.ts'
+import { findViolation, HEAD_KEYS, IDENTITY_KEY, readEntries, readState, SNAPSHOT_KEY } from './log-read.ts'
 import type { LogState } from './log-read.ts'
 import {
   entryFormat,
@@ -17,7 +17,7 @@ import {
 } from './log-records.ts'
 import type { Head, LogIdentity } from './log-records.ts'
 
-/** Entries under a snapshot that one batch deletes: to delete 100 000 at once takes a second, and nobody reads them. */
+/** Compacted entries are deleted a few at a time, because deleting 100 000 in one batch takes a second. */
 const DELETED_PER_BATCH = 1000
 
 export interface LogOwner {
@@ -29,9 +29,9 @@ export interface LogOwner {
 /** One synced batch. */
 export interface LogFlush {
   entries: number
-  /** keys and values */
+  /** The size of the keys and values. */
   bytes: number
-  /** from the call until it was on disk */
+  /** The time from the call until the batch was durable. */
   durationMs: number
 }
 
@@ -41,8 +41,8 @@ export interface LogInit extends LogOwner {
 }
 
 /**
- * The durable Raft log (adr/0001-what-is-torn-and-what-is-lost.md): entries under their big-endian index; and a head,
- * in two copies, that every batch writes anew and that says what must be there.
+ * The durable Raft log (adr/0001-what-is-torn-and-what-is-lost.md). Entries are stored under their big-endian index.
+ * Every batch also rewrites both copies of the head, which records what the log must contain.
  */
 export class DurableLog implements Log {
   readonly #init: LogInit
@@ -51,9 +51,9 @@ export class DurableLog implements Log {
   readonly #identity: LogIdentity
   #head: Head
   #snapshot: SnapshotMeta
-  /** of the entries after the snapshot */
+  /** The terms of the entries after the snapshot. */
   #terms: number[] = []
-  /** entries on disk that a snapshot stands for, to be deleted with the next batches */
+  /** The range of stored entries that a snapshot covers. The next batches delete them. */
   #covered = { from: 1, to: 0 }
 
   private constructor(init: LogInit, stores: { meta: Sublevel; entries: Sublevel }, state: LogState) {
@@ -66,7 +66,7 @@ export class DurableLog implements Log {
   }
 
   /**
-   * Opens the log, making it with a new incarnation where there is none.
+   * Opens the log, or creates it with a new incarnation.
    *
    * @throws {CodedError} E_CELL_LOG_CORRUPT, E_CELL_LOG_FOREIGN, E_DATA_VERSION
    */
@@ -81,17 +81,17 @@ export class DurableLog implements Log {
     return log
   }
 
-  /** Made with the store and durable: the cell gives one raft id to it, for ever. */
+  /** A random value that is stored when the log is created. The cell assigns each incarnation one permanent Raft id. */
   get incarnation(): Uint8Array {
     return this.#identity.incarnation
   }
 
-  /** 0 while the cell has given none. */
+  /** The id is 0 until the cell has assigned one. */
   get raftId(): number {
     return this.#head.raftId
   }
 
-  /** The last one; index 0 before the first. */
+  /** The latest snapshot. Its index is 0 if there is none. */
   get snapshot(): SnapshotMeta {
     return this.#snapshot
   }
@@ -115,16 +115,16 @@ export class DurableLog implements Log {
     await this.#flush({ ...this.#head, raftId }, [], [])
   }
 
-  /** @throws {CodedError} E_CELL_LOG_ORDER (nothing was written) or the database's error, then and ever after */
+  /** @throws {CodedError} E_CELL_LOG_ORDER (nothing was written), or a database error, after which all writes fail */
   async append(write: LogWrite): Promise<void> {
     const next = new LogChange(this.#head, this.#terms)
     if (write.snapshot !== undefined) next.install(write.snapshot)
     if (write.entries.length > 0) next.append(write.entries)
     if (write.hardState !== undefined) Object.assign(next.head, write.hardState)
-    // The engine may tell a commit later than what was applied and snapshot.
+    // The engine's commit index may reach the log later than a snapshot that already includes it.
     next.head.commit = Math.max(next.head.commit, next.head.snapshotIndex)
-    const nonsense = next.head.term < this.#head.term ? 'its term goes back' : findNonsense(next.head)
-    if (nonsense !== undefined) throw outOfOrder(nonsense)
+    const violation = next.head.term < this.#head.term ? 'its term goes back' : findViolation(next.head)
+    if (violation !== undefined) throw outOfOrder(violation)
     this.#terms = next.terms()
     if (write.snapshot !== undefined) this.#cover(write.snapshot.index)
     if (write.snapshot !== undefined) this.#snapshot = write.snapshot
@@ -132,7 +132,7 @@ export class DurableLog implements Log {
     await this.#flush(next.head, meta, next.writes, write.entries.length)
   }
 
-  /** Writes the head once more: damage of the last record that matters then has a later one behind it, and shows. */
+  /** Writes the head once more at shutdown, so that damage to the last real write is not mistaken for a torn write. */
   async finish(): Promise<void> {
     await this.#flush(this.#head, [], [])
   }
@@ -163,7 +163,7 @@ export class DurableLog implements Log {
     return removals(from, end)
   }
 
-  /** Takes the new head at once, so that the next call builds on it while this one is on its way to the disk. */
+  /** Updates the head in memory first, so that the next call builds on it while this write is in flight. */
   async #flush(head: Head, meta: Write[], entries: Write[], count = 0): Promise<void> {
     this.#head = { ...head, sequence: head.sequence + 1 }
     const heads = HEAD_KEYS.map((key): Write => ({ type: 'put', key, value: headFormat.encode(key, this.#head) }))
@@ -219,7 +219,7 @@ class LogChange {
     Object.assign(head, { last: start + entries.length - 1, lastTerm: previousTerm })
   }
 
-  /** Only once nothing is refused any more: the terms as they were are cut and go on, not copied. */
+  /** Modifies the log's array of terms in place. Call it only after the change has passed every check. */
   terms(): number[] {
     this.#terms.length = this.#kept ?? this.#terms.length
     for (const term of this.#added) this.#terms.push(term)

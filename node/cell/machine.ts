@@ -26,12 +26,12 @@ import type { StateStore } from './state-store.ts'
 
 export type { Changes }
 
-/** Of the blocks that one batch writes. */
+/** Snapshot blocks are written in batches of about this size. */
 const BATCH_BYTES = 1_048_576
-/** From when a leader's snapshot is here until it is installed, at the longest: one turn of the log and the state. */
+/** The longest time for which a fetched snapshot is protected from sweeps while it waits to be installed. */
 const OFFER_MS = 600_000
 
-/** The agreed state in memory, mirrored on disk a little later, and its snapshots as blocks. */
+/** The cell's state machine. The state lives in memory, is mirrored to disk lazily, and is snapshotted as blocks. */
 export class CellMachine implements StateMachine {
   readonly #store: StateStore
   readonly #mirror: WriteBehind
@@ -41,7 +41,7 @@ export class CellMachine implements StateMachine {
   readonly #onDiverged: (message: string) => Promise<CodedError | undefined>
   readonly #commands: CommandTable | undefined
   #state: State
-  /** a leader's snapshot that is fetched and waits to be installed */
+  /** A leader's snapshot that has been fetched and waits to be installed. */
   #offer: { readonly index: number; readonly release: () => void; readonly timer: NodeJS.Timeout } | undefined
 
   private constructor(init: MachineInit, state: State) {
@@ -79,7 +79,7 @@ export class CellMachine implements StateMachine {
     return this.#state.marks.at(-1)?.index ?? 0
   }
 
-  /** The state's root there, as others must have it. */
+  /** The state root at `markedIndex`, which must be the same on all members. */
   markedRoot(): Uint8Array {
     return root(this.#state.marks.at(-1)!.tree).bytes
   }
@@ -102,12 +102,12 @@ export class CellMachine implements StateMachine {
 
   async #take({ state, changes }: Batch): Promise<void> {
     const { tree, applied } = state
-    // What a cell begins with is not the change of any entry: the mirror takes it with the first.
+    // No entry writes the initial state, so the first write to the mirror includes the whole tree.
     await this.#mirror.push(applied.index, this.#mirror.isEmpty ? entries(tree) : changes)
     this.#state = state
   }
 
-  /** What came before is kept: once the note is lifted, the next start goes on from there, past the checkpoint. */
+  /** Keeps the entries before the halt. If the divergence marker is removed, the node resumes past the checkpoint. */
   async #halted(batch: Batch, halt: Halt, entry: CommittedEntry): Promise<CodedError> {
     const error = haltOf(halt, entry, batch.state.marks)
     const told = halt === 'E_STATE_DIVERGED' ? await this.#onDiverged(error.message) : undefined
@@ -130,7 +130,7 @@ export class CellMachine implements StateMachine {
       await this.#blocks.sweep()
     } catch (error) {
       if (!isBroken(error)) throw error
-      // Nobody needs the damaged one any more, and blocks that it shares with this one are written again.
+      // Drop the damaged older snapshot. The blocks that it shares with the new one are written again.
       await this.#keep(tree, index, 1)
       await this.#blocks.sweep()
     }
@@ -138,8 +138,8 @@ export class CellMachine implements StateMachine {
   }
 
   /**
-   * A leader's snapshot is here: nothing is swept before it is installed, left behind, followed by another, or refused,
-   * which nobody tells but `heldMs`.
+   * Protects a fetched snapshot from sweeps until it is installed, overtaken by the state, or replaced by another. The
+   * engine does not report that it has refused a snapshot, so the hold also ends after `heldMs`.
    */
   offered(index: number, release: () => void, heldMs = OFFER_MS): void {
     this.#endOffer()
@@ -180,7 +180,11 @@ export class CellMachine implements StateMachine {
     this.#onReplaced()
   }
 
-  /** Resolves when the disk has all that was applied. @throws what a write has failed with */
+  /**
+   * Resolves when all applied changes are written.
+   *
+   * @throws the error of a failed write
+   */
   async close(): Promise<void> {
     await this.#mirror.settled()
   }
@@ -195,7 +199,7 @@ export class CellMachine implements StateMachine {
     }
   }
 
-  /** What a kept snapshot has is not written again. */
+  /** Writes the tree's blocks, except those that a kept snapshot already has. */
   async #write(tree: Tree): Promise<void> {
     let batch: Block[] = []
     let bytes = 0
@@ -212,15 +216,19 @@ export class CellMachine implements StateMachine {
 }
 
 export interface MachineInit {
-  /** All that the cell can agree on; without it what every cell can. */
+  /** The cell's commands. The default is the core commands, without those of features. */
   commands?: CommandTable
   state: StateStore
   blocks: SnapshotBlocks
-  /** Of each turn: keys with their new values, null for what is gone. */
+  /** Called after each turn with the changed keys and their values. A deleted key has the value null. */
   onChanges: (changes: Changes) => void
-  /** A leader's state took the place of this one: anything may have changed, and be gone. */
+  /** Called when a snapshot has replaced the state. Any key may have changed or been deleted. */
   onReplaced: () => void
-  /** Makes a note of it that outlives this process. @returns what to stop with */
+  /**
+   * Must record the divergence durably.
+   *
+   * @returns the error to stop with
+   */
   onDiverged?: (message: string) => Promise<CodedError>
 }
 
@@ -228,7 +236,7 @@ function missing(cid: CID): never {
   throw new CodedError('E_CELL_BLOCK_MISSING', `block ${cid.toString()} of a snapshot is not here`)
 }
 
-/** The log counts on this snapshot, and its own state is behind it: under this id the node has no way on. */
+/** The log depends on this snapshot and the local state is older, so the node cannot continue under its Raft id. */
 function unlessBroken(error: unknown): never {
   if (!isBroken(error)) throw error
   throw new CodedError(codeOf(error), `the state of the cell cannot be read here: ${messageOf(error)}`, {

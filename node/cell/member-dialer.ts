@@ -4,7 +4,7 @@ import type { Service } from '../host/service.ts'
 
 const LOOK_EVERY_MS = 500
 const DIAL_TIMEOUT_MS = 10_000
-/** The time between two attempts at a member that has just gone, and at one that has been missing for RECENT_MS. */
+/** A member is redialled quickly at first, and more slowly once it has been missing for RECENT_MS. */
 const RETRY_SOON_MS = 1_000
 const RETRY_AFTER_MS = 5_000
 const RECENT_MS = 15_000
@@ -16,8 +16,8 @@ export interface MemberDialerInit {
 }
 
 /**
- * Connects the members of a cell with each other. Those who came in through the same one know only that one: without it
- * they would be a majority that cannot vote.
+ * Keeps all members of a cell connected to each other. Members that joined through the same node know only that node,
+ * and could not elect a leader if it failed.
  */
 export function createMemberDialer({ libp2p, members }: MemberDialerInit): Service {
   const abort = new AbortController()

@@ -28,7 +28,7 @@ import type { CellRecord } from '../membership/cell-record.ts'
 import type { Commands } from './commands.ts'
 import type { CellState } from './types.ts'
 
-/** Within the handshake's own limit of 10 s. */
+/** This must be shorter than the handshake's timeout of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
 /** The nonce of a ticket ends with this many bytes of the id of its series. */
 const TICKET_MARK_BYTES = 6
@@ -47,7 +47,7 @@ function ticketSeries(tree: Tree): Uint8Array | undefined {
   return reset !== undefined && reset.index > (generation?.index ?? 0) ? reset.series : generation?.id
 }
 
-/** What admission asks of the cell's agreed state. */
+/** Gives admission its view of the cell's agreed state. */
 export function cellRecord(
   state: Pick<CellState, 'tree' | 'applied' | 'read'>,
   commands: Commands,
@@ -112,21 +112,21 @@ function isTicketCode(code: string): code is TicketCode {
   return TICKET_CODES.has(code as TicketCode)
 }
 
-/** Those who are or become members; who was removed has no part in it any more. */
+/** Returns the voters and the joining members, but not the removed ones. */
 export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter' })[] {
   return [...members(tree)].filter(
     (member): member is CellMember & { status: 'joining' | 'voter' } => member.status !== 'removed',
   )
 }
 
-/** Whom messages are for: those who stand, and those who were removed until the configuration is without them. */
+/** Returns the recipients of Raft messages. A removed member is included until it leaves the configuration. */
 export function addressees(tree: Tree, configuration: Configuration): CellMember[] {
   return [...members(tree)].filter(({ id, status }) => status !== 'removed' || counts(configuration, id))
 }
 
 /**
- * The least raft id that a peer may speak as: an id that was removed has no say once the configuration is without it,
- * another incarnation of the peer gets a greater one.
+ * Returns the lowest Raft id that a peer may use. A removed id is refused once it has left the configuration. A new
+ * incarnation of the peer always gets a higher id.
  */
 export function leastId(tree: Tree, configuration: Configuration, peerId: string): number {
   const member = memberOf(tree, peerId)
@@ -142,7 +142,7 @@ export function hasVote({ voters, votersOutgoing }: Configuration, id: number): 
   return voters.includes(id) || votersOutgoing.includes(id)
 }
 
-/** As its committed certificate has it; empty for whoever came in without one. */
+/** Returns the name in a peer's committed certificate, or an empty string if it has none. */
 export function certifiedName(tree: Tree, peerId: string): string {
   const committed = certificateOf(tree, peerId)?.certificate
   return committed === undefined ? '' : certificateCodec.decode(committed).name
@@ -154,10 +154,10 @@ export function certifiedRights(genesis: Genesis, tree: Tree, peerId: string): r
   return (founderOf(genesis, peerId) ?? (committed && certificateCodec.decode(committed)))?.rights ?? []
 }
 
-/** Who is to be in the configuration, and who is in it though nobody holds the id any more. */
+/** Returns the members that belong in the configuration, and marks all other ids in it as removed. */
 export function desiredMembers(tree: Tree, configuration: Configuration | undefined): DesiredMember[] {
   const held = standing(tree)
-  // Before its founder has joined, a cell has no member, and the founder's vote.
+  // Until the founder has joined, the state has no members, but the founder must keep its vote.
   if (held.length === 0) return []
   const { voters = [], learners = [] } = configuration ?? {}
   const gone = [...voters, ...learners].filter((id) => !held.some((member) => member.id === id))

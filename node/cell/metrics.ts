@@ -2,12 +2,12 @@ import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 
-/** From a fast disk's flush to the longest election. */
+/** The buckets range from a flush on a fast disk to the longest election. */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 
 type Read = (status: CellStatusDocument) => number
 
-/** What an operator's dashboard shows of the cell: what happens as it happens, the rest at each scrape. */
+/** Registers the cell's metrics. Events are counted as they happen, and the rest is read at each scrape. */
 export function observeCell(metrics: Metrics, cell: Pick<CellService, 'status' | 'observe'>): void {
   observeWork(metrics, cell)
   const gauges = gaugesOf(metrics)

@@ -11,9 +11,9 @@ import { corruptLog } from './log-records.ts'
 import type { StateStore } from './state-store.ts'
 
 export interface CellStoresInit extends LogOwner {
-  /** `<store>/cell`; three databases in it, so that damage of one is not damage of all */
+  /** The directory `<store>/cell`. It holds three databases, so that damage to one does not affect the others. */
   directory: string
-  /** Called once when the disk failed or the log is damaged: stop the cell, nothing is tried again. */
+  /** Called once if the disk fails or the log is damaged. The caller must stop the cell and must not retry. */
   onFatal: (error: CodedError) => void
   onFlush?: NonNullable<LogInit['onFlush']>
 }
@@ -22,7 +22,7 @@ export interface CellStores {
   readonly log: DurableLog
   readonly blocks: SnapshotBlocks
   readonly state: StateStore
-  /** Why a mirror was put aside and begun empty: snapshot blocks, or the state (install the snapshot when it is ahead). */
+  /** The errors for which the block store or the state store was set aside and recreated empty. */
   readonly renewed: readonly CodedError[]
   /** Waits for accepted writes. Idempotent. */
   close(): Promise<void>
@@ -36,7 +36,7 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
   await refuseDiverged(init.directory)
   const opened: Database[] = []
   const renewed: CodedError[] = []
-  // Until all is open, a failure is thrown and nobody is left to stop.
+  // While the stores are being opened, failures are thrown instead of being reported through `onFatal`.
   let listening = false
   const fatal = (error: CodedError) => {
     if (listening) init.onFatal(error)
@@ -58,7 +58,7 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
     const state = await mirror('state', (database) => openStateBeside(log, database, init.peerId))
     listening = true
     const finish = async () => {
-      // Refused when the disk has failed or all is closed: then there is nothing to finish.
+      // This fails if the disk has failed or the stores are closed. There is nothing to finish in either case.
       await log.finish().catch(() => undefined)
       await close()
     }
@@ -88,7 +88,7 @@ interface MirrorInit {
   fatal: (error: CodedError) => void
 }
 
-/** Damage of a mirror is no loss: it is put aside for who wants to look at it, and an empty one begun. */
+/** Opens a store that can be rebuilt. A damaged one is set aside for inspection and replaced with an empty one. */
 async function openMirror<T>(mirror: MirrorInit, open: (database: Database) => Promise<T>): Promise<T> {
   const directory = join(mirror.init.directory, mirror.name)
   try {
@@ -130,7 +130,7 @@ function isDamage(error: unknown): error is CodedError {
   return error instanceof CodedError && DAMAGE.has(error.code)
 }
 
-/** The database advises to restore a backup, which for a Raft log would mean to vote twice. */
+/** Replaces the database's advice to restore a backup, because a restored Raft log could vote twice. */
 function asLogError(error: CodedError): CodedError {
   return error.code === 'E_STORAGE_CORRUPT' ? corruptLog(error.message, error) : error
 }

@@ -10,7 +10,7 @@ import type { Parts } from '../host/node-context.ts'
 type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
 type Names = (peerId: string) => string
 
-/** The cell as the node's faces see it: names for peer ids, and a clear word where there is none. */
+/** The cell's operations for the API. They resolve names to peer ids, and explain when this node has no cell. */
 export function createCellOperations(parts: CellParts): CellOperations {
   const cell = (): CellService => {
     if (parts.cell === undefined) throw notInCell(parts)
@@ -61,7 +61,7 @@ function outdatedPeers({ membership, network }: CellParts): GrantDocument['needU
   return outdated.map(({ peerId, name }) => ({ peerId, name }))
 }
 
-/** One on a node of a cell, none on another. */
+/** Returns one summary if this node has a cell, and none otherwise. */
 export function cellSummaries(parts: CellParts): CellSummary[] {
   if (parts.cell === undefined) return []
   const nameOf = namesOf(parts)
@@ -83,7 +83,7 @@ export function cellSummaries(parts: CellParts): CellSummary[] {
   ]
 }
 
-/** Why the cell does not work here; empty where it does, or where there is none. */
+/** Returns the reasons why the cell is not working on this node. A node without a cell has none. */
 export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
   if (cell === undefined) return []
   const { cell: name, role, leader, problem } = cell.status
@@ -92,7 +92,7 @@ export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
   return [role === 'none' ? `this node has not joined cell ${name} yet` : `cell ${name} has no leader`]
 }
 
-/** @returns a name that is known, else the peer id itself */
+/** @returns a function that gives a peer's name, or its peer id if the name is unknown */
 export function namesOf({ membership }: Pick<Parts, 'membership'>): Names {
   return (peerId) => membership.member(peerId)?.name ?? peerId
 }
@@ -104,7 +104,7 @@ function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {
 }
 
 /**
- * @param text - a peer id, which need not be known here, or a name: of the cell, else of the mesh
+ * @param text - any peer id, or a name, which is looked up first in the cell and then in the mesh
  * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT
  */
 async function find(cell: CellService, { membership }: CellParts, text: string): Promise<string> {
@@ -137,7 +137,7 @@ function itself(): CodedError {
   )
 }
 
-/** For nodes whose role takes no part in a cell: which nodes to ask. */
+/** The error for a node whose role has no cell. Its hint names the nodes to ask instead. */
 export function notInCell({ membership }: Pick<Parts, 'membership'>): CodedError {
   const { role, cell } = membership.self
   const full = membership.members().filter((member) => member.role === 'full' && member.cell === cell)

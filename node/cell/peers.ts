@@ -9,22 +9,22 @@ export interface CellPeersInit extends Pick<CellServiceInit, 'membership'> {
   machine: () => CellMachine
 }
 
-/** Who of the mesh is of this cell, and under which raft ids, as its state has it. */
+/** Tells which peers belong to this cell, and under which Raft ids, according to the agreed state. */
 export class CellPeers {
   readonly #init: CellPeersInit
-  /** of members, until something about them changes */
+  /** A cache, which is cleared when the membership changes. */
   readonly #leastIds = new Map<string, number>()
 
   constructor(init: CellPeersInit) {
     this.#init = init
   }
 
-  /** Told when something about the members has changed. */
+  /** Must be called whenever the membership changes. */
   changed(): void {
     this.#leastIds.clear()
   }
 
-  /** A full node of this cell that nobody has put out. */
+  /** Whether the peer is an admitted full node of this cell. */
   isOfCell(peer: PeerId): boolean {
     const { membership } = this.#init
     const member = membership.member(peer)
@@ -35,7 +35,7 @@ export class CellPeers {
     return revocationOf(this.#init.machine().tree, peer.toString()) !== undefined
   }
 
-  /** The least raft id under which a message of this peer is taken; asked for each message that comes. */
+  /** Returns the lowest Raft id that this peer may use. It is called for every incoming message. */
   leastIdOf(peer: PeerId): number | undefined {
     if (!this.isOfCell(peer)) return undefined
     const peerId = peer.toString()

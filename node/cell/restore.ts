@@ -4,10 +4,10 @@ import type { SnapshotBlocks } from './block-store.ts'
 import type { CellMachine } from './machine.ts'
 
 /**
- * Blocks that were lost, with a store that was begun anew, are written again: members fetch what the log offers.
+ * Rewrites the snapshot's blocks after the block store was recreated, because other members may fetch them.
  *
  * @param offered - the log's snapshot
- * @returns whether they were lost; when the state has gone on since, the log needs another snapshot
+ * @returns whether they were lost; if the state has advanced since, the log then needs a new snapshot
  */
 export async function restoreOffer(
   { index, root }: SnapshotMeta,

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { count, errorDocument, isoTime, names } from '../http/shapes.ts'
 
-/** Of this node: `none` while it has no raft id yet. */
+/** This node's role, which is `none` until it has a Raft id. */
 const cellRole = z.enum(['leader', 'follower', 'candidate', 'learner', 'none'])
 const problem = errorDocument
   .nullable()
@@ -86,7 +86,7 @@ export const cellSummary = z
     problem,
   })
   .meta({ id: 'CellSummary' })
-/** The cell of a node in its status: people, not peer ids. */
+/** The cell in a node's status. It lists names instead of peer ids. */
 export type CellSummary = z.output<typeof cellSummary>
 
 export const grantDocument = member

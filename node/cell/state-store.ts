@@ -9,23 +9,23 @@ import type { Sublevel, Write } from '../storage/sublevel.ts'
 export const STATE_VERSION = 1
 const STAMP_KEY = 'stamp'
 const GENERATIONS = ['a', 'b'] as const
-/** Keys and values of one batch of `replaceAll`: of larger ones the garbage grows old, and a node with it by 300 MB. */
+/** The batch size of `replaceAll`. Larger batches survive minor garbage collections and inflate the heap. */
 const CHUNK_BYTES = 131_072
 /**
- * When LevelDB begins a new log file (after 4 MiB), it does not sync the one before: a power cut can then lose the end
- * of that one and keep the new one. Each batch marks one of these slots with its number, so that one that fell out
- * shows. A batch takes 100 bytes of those 4 MiB or more, so that no lost one is overwritten by what came after.
+ * LevelDB does not sync the previous log file when it starts a new one (after 4 MiB). A power cut can therefore lose
+ * the end of the old file and keep the new one. To reveal such a gap, each batch writes its number into one of these
+ * slots. A batch takes at least 100 bytes, so the slots cannot wrap around within one log file and hide a lost batch.
  */
 const SLOTS = 65_536
 const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_TREE_ENTRY'])
 
 const stampSchema = z.strictObject({
   version: z.literal(STATE_VERSION),
-  /** of the log that it belongs to */
+  /** The incarnation of the log that this state belongs to. */
   incarnation: z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === 16),
   generation: z.enum(GENERATIONS),
   sequence: z.int().min(0),
-  /** batches up to here need no slot */
+  /** Batches up to this number were superseded by `replaceAll`, so their slots are not checked. */
   since: z.int().min(0),
   applied: z.int().min(0),
 })
@@ -36,13 +36,13 @@ export type StateEntry = readonly [key: string, value: Uint8Array]
 
 export interface StateChange {
   readonly applied: number
-  /** keys of printable ASCII; undefined deletes */
+  /** Keys are printable ASCII. The value undefined deletes a key. */
   readonly changes: Iterable<readonly [key: string, value: Uint8Array | undefined]>
 }
 
 /**
- * The state machine's entries on disk, so that a start need not apply everything again. A mirror: what a power cut or
- * a bad disk takes from it comes back from the last snapshot and the log.
+ * Mirrors the state machine on disk, so that a restart need not replay the whole log. Anything that the mirror loses in
+ * a power cut or to a bad disk is rebuilt from the last snapshot and the log.
  */
 export class StateStore {
   readonly #database: Database
@@ -61,8 +61,8 @@ export class StateStore {
   }
 
   /**
-   * @param incarnation - of the log beside it
-   * @throws {CodedError} E_CELL_STATE_CORRUPT: begin an empty one in its place
+   * @param incarnation - the incarnation of this node's log
+   * @throws {CodedError} E_CELL_STATE_CORRUPT; the caller should create a new store
    */
   static async open(database: Database, incarnation: Uint8Array): Promise<StateStore> {
     const record = await reading(() => database.sublevel('cell-state').get(STAMP_KEY))
@@ -73,7 +73,7 @@ export class StateStore {
     return store
   }
 
-  /** @returns that of the log which the stored state belongs to; undefined for an empty store */
+  /** @returns the incarnation of the log that the stored state belongs to; undefined for an empty store */
   static async incarnationIn(database: Database): Promise<Uint8Array | undefined> {
     const record = await reading(() => database.sublevel('cell-state').get(STAMP_KEY))
     return record && decodeStamp(record).incarnation
@@ -83,12 +83,20 @@ export class StateStore {
     return this.#stamp.applied
   }
 
-  /** Reads all of it. @throws {CodedError} E_CELL_STATE_CORRUPT: begin an empty one in its place */
+  /**
+   * Verifies the whole state by reading it.
+   *
+   * @throws {CodedError} E_CELL_STATE_CORRUPT; the caller should create a new store
+   */
   async prove(): Promise<void> {
     this.#proven = await this.#read()
   }
 
-  /** All of it; what was proven is not read again. @throws {CodedError} E_CELL_STATE_CORRUPT */
+  /**
+   * Returns the whole state, reusing the tree that `prove` has read.
+   *
+   * @throws {CodedError} E_CELL_STATE_CORRUPT
+   */
   async tree(): Promise<Tree> {
     const tree = this.#proven ?? (await this.#read())
     this.#proven = undefined
@@ -112,7 +120,7 @@ export class StateStore {
     }
   }
 
-  /** In the order of the calls, whole or not at all; durable with a later `flush`. */
+  /** Writes each change atomically and in call order. A change is durable only after a later `flush`. */
   async apply(change: StateChange): Promise<void> {
     const writes: Write[] = []
     for (const [key, value] of change.changes) {
@@ -121,16 +129,16 @@ export class StateStore {
     await this.#commit({ ...this.#stamp, applied: change.applied }, writes, false)
   }
 
-  /** Syncs what was applied before the call; that a power cut took some of it all the same (SLOTS) shows at the next start. */
+  /** Syncs the earlier changes. If a power cut still loses some (see SLOTS), the next start detects it. */
   async flush(): Promise<void> {
     await this.#commit(this.#stamp, [], true)
   }
 
-  /** A crash in the middle leaves the old state or the new one. No `apply` while it runs. */
+  /** Replaces the state atomically. The caller must not call `apply` until it resolves. */
   async replaceAll(applied: number, entries: AsyncIterable<StateEntry> | Iterable<StateEntry>): Promise<void> {
     const from = this.#stamp.generation
     const generation = from === 'a' ? 'b' : 'a'
-    // What a crash in the middle left of an earlier try.
+    // An earlier attempt may have crashed and left entries behind.
     await clear(this.#generations[generation])
     await fill(this.#generations[generation], entries)
     const since = this.#stamp.sequence
@@ -177,7 +185,7 @@ async function fill(store: Sublevel, entries: AsyncIterable<StateEntry> | Iterab
     writes.push({ type: 'put', key, value })
     bytes += key.length + value.byteLength
     if (bytes < CHUNK_BYTES) continue
-    // Each synced: a sync of the last would not reach those in LevelDB's earlier log files.
+    // Every batch is synced, because syncing only the last one would not cover LevelDB's earlier log files.
     await store.batch(writes)
     writes = []
     bytes = 0

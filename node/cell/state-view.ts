@@ -9,7 +9,7 @@ export interface StateViewInit {
   machine: () => CellMachine
   /** Undefined while this node has no raft id. */
   cell: () => Cell | undefined
-  /** @throws {CodedError} the reason why this node takes no part */
+  /** @throws {CodedError} if this node is not taking part in its cell */
   running: () => { cell: Cell; commands: Commands }
 }
 

@@ -25,13 +25,17 @@ export interface TransportInit {
   stores: CellStores
   /** Undefined while this node has no raft id. */
   cell: () => Cell | undefined
-  /** The raft id of a full node of this cell, 0 while it has none; undefined for strangers. */
+  /** Returns the lowest Raft id that a full node of this cell may use (0 if it has none); undefined for other peers. */
   raftIdOf: (peer: PeerId) => number | undefined
-  /** The blocks of a leader's snapshot are here, and held. */
+  /** Called when a leader's snapshot has been fetched. Its blocks are protected from sweeps until `release`. */
   offered: (index: number, release: () => void) => void
-  /** A member's command was refused, for its clock is that far ahead of this one. */
+  /** Called when a member's command was refused because its clock is `aheadMs` ahead. */
   clockAhead: (raftId: number, aheadMs: number) => void
-  /** Lets a node into the cell. @returns its raft id and those of all */
+  /**
+   * Admits a node to the cell.
+   *
+   * @returns its Raft id and the ids of all members
+   */
   admit: (peer: PeerId, incarnation: Uint8Array) => Promise<{ raftId: number; members: Addressee[] }>
   /** The machine's time, Unix milliseconds. */
   system?: () => number
@@ -46,7 +50,7 @@ export function cellStreams(libp2p: Libp2p): OpenStream {
   return (peer, signal) => openStream(libp2p, peer, RAFT_PROTOCOL, { signal })
 }
 
-/** Who handed something on within this is told at once what was committed: its own clients wait for it. */
+/** A member that forwarded a request within this time is told of commits at once, because its clients are waiting. */
 const ASKING_MS = 1_000
 
 /** The cell's messages, snapshots and requests over `/kairos/raft/1.0.0`. */
@@ -66,7 +70,7 @@ export function createTransport(init: TransportInit): RaftTransport {
     },
     isLazy: (to, message) => isCommitNotice(message) && !isAsking(to),
     deliver(message) {
-      // Ids that were learned and forgotten since are no loss.
+      // This bounds the map. Clearing it only delays a few commit notices.
       if (askedAt.size > MAX_MEMBERS) askedAt.clear()
       if (isForwarded(message.bytes)) {
         const aheadMs = aheadBy(message.bytes, (init.system ?? machineTime)())

@@ -1,16 +1,16 @@
 import { Pause } from '../../protocols/shared/pause.ts'
 import type { StateStore } from './state-store.ts'
 
-/** What is applied within this goes to the disk together: a write of each turn was a tenth of a member's work. */
+/** Changes within this time are written together, because a write for each turn costs too much CPU. */
 const PACE_MS = 250
-/** Keys that may wait; then the state machine does. */
+/** Above this many unwritten keys, the state machine waits for the disk (backpressure). */
 const MAX_WAITING = 16_384
 
 export type Changes = ReadonlyMap<string, Uint8Array | null>
 
 /**
- * Writes the state behind the state machine: the log is durable before anything is applied, so what is not written yet
- * is applied again after a crash, and nobody has to wait for it.
+ * Writes the state lazily. This is safe because an entry is durable in the log before it is applied, so unwritten
+ * changes are applied again after a crash.
  */
 export class WriteBehind {
   readonly #store: StateStore
@@ -18,7 +18,7 @@ export class WriteBehind {
   #waiting = new Map<string, Uint8Array | null>()
   #writing: Promise<void> | undefined
   #pushed = 0
-  /** those who wait for it: then there is no pause */
+  /** The callers that wait in `settled`. While there are any, writes are not delayed. */
   #settling: { readonly upTo: number; readonly resolve: () => void }[] = []
   readonly #pause = new Pause()
   #failure: { cause: unknown } | undefined
@@ -27,12 +27,12 @@ export class WriteBehind {
     this.#store = store
   }
 
-  /** Nothing was ever written or waits to be. */
+  /** Whether nothing has been written or queued yet. */
   get isEmpty(): boolean {
     return this.#store.applied === 0 && this.#applied === undefined && this.#writing === undefined
   }
 
-  /** @throws what an earlier write has failed with */
+  /** @throws the error of an earlier failed write */
   async push(applied: number, changes: Iterable<readonly [string, Uint8Array | null]>): Promise<void> {
     this.#rethrow()
     this.#applied = applied
@@ -42,7 +42,11 @@ export class WriteBehind {
     if (this.#waiting.size > MAX_WAITING) await this.settled()
   }
 
-  /** Resolves when the store has what was pushed before the call. @throws what a write has failed with */
+  /**
+   * Resolves when the store has everything that was pushed before the call.
+   *
+   * @throws the error of a failed write
+   */
   async settled(): Promise<void> {
     if (this.#writing !== undefined) {
       const { promise, resolve } = Promise.withResolvers<void>()
