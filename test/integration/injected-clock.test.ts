@@ -3,8 +3,8 @@ import { createLog, loadConfig, resolvePaths, startNode } from '../../node/index
 import { kairosHere } from '../helpers/here.ts'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 
-/** Any further ahead, the founder would take its genesis for an old one and wait for members that it has forgotten. */
-const AHEAD_MS = 30_000
+/** After 10 minutes a founder takes its genesis for a used one, and waits for members that it may have forgotten. */
+const AHEAD_MS = 300_000
 const DAY_MS = 86_400_000
 
 describe('a node with an injected clock', () => {
