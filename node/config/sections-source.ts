@@ -30,7 +30,7 @@ export const kairos = z
       .gt(0)
       .lt(1)
       .default(0.95)
-      .describe('I_c: a transducer collapses at |T|² ≥ this and is released 0.05 below it.'),
+      .describe('I_c: a transducer collapses at |T|² ≥ this and is released below 0.90/0.95 of it.'),
     omega: positive(2, 'ω, angular frequency of the reference oscillator, rad/s of signal time.'),
   })
   .prefault({})
