@@ -1,9 +1,12 @@
 import { expect } from 'chai'
+import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
+import { request } from 'node:http'
 import { join } from 'node:path'
 import { Checkout } from '../helpers/checkout.ts'
 import type { NodeHere } from '../helpers/here.ts'
 import { ROOT } from '../helpers/kairos.ts'
+import { freePort } from '../helpers/ports.ts'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 import { until } from '../helpers/libp2p-pair.ts'
 
@@ -13,6 +16,8 @@ async function exampleFiles(): Promise<[path: string, text: string][]> {
   return [...page.matchAll(/```ts\n\/\/ (node\/\S+)\n(.*?)```/gs)].map(([, path, text]) => [path!, text!])
 }
 
+const GUEST_TOKEN = 'a-token-for-guests'
+
 describe('the feature that docs/features.md adds', () => {
   let checkout: Checkout
   let stage: Stage
@@ -20,6 +25,8 @@ describe('the feature that docs/features.md adds', () => {
   let here: typeof import('../helpers/here.ts')
   let running: NodeHere | undefined
   let other: NodeHere | undefined
+  let boardPort: number
+  const read = async (name: string) => (await readFile(stage.path('node', name), 'utf8')).trim()
   const run = (...args: string[]) => here.kairosHere(['--path', stage.path('node'), ...args])
   const kairos = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(...args)
@@ -39,6 +46,9 @@ describe('the feature that docs/features.md adds', () => {
     here = (await import(checkout.path('test/helpers/here.ts'))) as typeof here
     await kairos('init', '--profile', 'test')
     await kairos('config', 'set', 'notes.max_chars', '20')
+    await kairos('config', 'set', 'notes.guest_token', GUEST_TOKEN)
+    boardPort = await freePort()
+    await kairos('config', 'set', 'notes.port', String(boardPort))
     running = await here.runHere(stage.path('node'))
   })
   after(async () => {
@@ -72,13 +82,46 @@ describe('the feature that docs/features.md adds', () => {
   })
 
   it('is in the OpenAPI document, the metrics and the findings of the doctor', async () => {
-    const read = async (name: string) => (await readFile(stage.path('node', name), 'utf8')).trim()
     const headers = { authorization: `Bearer ${await read('api.token')}` }
     const url = await read('api')
     const get = async (path: string) => (await fetch(`${url}${path}`, { headers })).text()
-    expect(await get('/api/v1/openapi.json')).to.include('"/api/v1/notes/set"')
+    expect(await get('/api/v1/openapi.json')).to.include('"/api/v1/notes/{key}"')
     expect(await get('/metrics')).to.match(/^kairos_notes_kept_count 1$/m)
     expect(await get('/api/v1/doctor')).to.include('"check":"notes","ok":true')
+  })
+
+  it('has a verb for a route with a parameter in its path', async () => {
+    expect(await kairos('note', 'get', 'door')).to.equal('is dry\n')
+  })
+
+  it('admits a caller of its own, limits what it may do, and has the journal name it', async () => {
+    const asGuest = async (...args: string[]) => (await run('--token', GUEST_TOKEN, ...args)).code
+    expect(await asGuest('note', 'set', 'guests', 'were here')).to.equal(0)
+    expect(await asGuest('note', 'set', 'door', 'is mine')).to.equal(8)
+    let calls = ''
+    await until(async () => (calls = await kairos('journal', 'ls', '--kind', 'call')).includes('E_READ_ONLY'))
+    expect(calls).to.include('PUT /api/v1/notes/{key} {"subject":"door","caller":"owner","outcome":"ok"}')
+    expect(calls).to.include('{"subject":"guests","caller":"guest","outcome":"ok"}')
+    expect(calls).to.include('{"subject":"door","caller":"guest","outcome":"E_READ_ONLY"}')
+  })
+
+  it('answers any website on its own port, by calling a route within the process', async () => {
+    const answer = await fetch(`http://127.0.0.1:${boardPort}/door`, { headers: { origin: 'https://app.example' } })
+    expect(await answer.json()).to.deep.equal({ key: 'door', text: 'is dry' })
+    expect(answer.headers.get('access-control-allow-origin')).to.equal('*')
+    expect((await fetch(`http://127.0.0.1:${boardPort}/api/v1/status`)).status).to.equal(404)
+  })
+
+  it('upgrades a connection', async () => {
+    const headers = { authorization: `Bearer ${await read('api.token')}`, connection: 'Upgrade', upgrade: 'note-feed' }
+    const sent = request(`${await read('api')}/api/v1/note-feed`, { headers, agent: false })
+    const [, socket, head] = await once(sent.end(), 'upgrade')
+    let lines = String(head)
+    socket.on('data', (chunk) => (lines += chunk))
+    await kairos('note', 'set', 'window', 'is shut')
+    await until(() => lines.endsWith('window\n'))
+    socket.destroy()
+    expect(lines).to.match(/^door\n/)
   })
 
   it('uses the service of another feature', async () => {
