@@ -42,16 +42,17 @@ function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf:
   if (reason === undefined && leader !== null) {
     const message = `led by ${nameOf(leader)} in term ${term}`
     if (hasQuorum) return good('cell', message)
-    return warning('cell', `${message}; this node is connected to no majority of voters`, 'see kairos peers')
+    return warning('cell', `${message}; this node is not connected to a quorum of voters`, 'see kairos peers')
   }
   const message = reason ?? 'no leader'
-  if (problem !== null) return bad('cell', message, problem.hint ?? 'see the code in the list of errors, and the log')
+  if (problem !== null)
+    return bad('cell', message, problem.hint ?? 'look up the code in the list of errors, and check the log')
   if (role === 'none')
-    return bad('cell', message, 'start a member of the cell, and see with kairos peers whether this node reaches it')
+    return bad('cell', message, 'start a member of the cell, and check with kairos peers that this node reaches it')
   return bad(
     'cell',
     message,
-    'start the other voters of kairos members --stale: the cell works with a majority of them',
+    'start the other voters that kairos members --stale lists: the cell needs a majority of them',
   )
 }
 
@@ -71,19 +72,19 @@ function learners(members: CellMemberRow[], now: number): Finding {
   const late = members.filter(({ status, since }) => {
     return status === 'joining' && now - Date.parse(since) > LONGEST_CATCH_UP_MS
   })
-  if (late.length === 0) return good('cell learners', 'none waits for its vote')
+  if (late.length === 0) return good('cell learners', 'no member is waiting to become a voter')
   const who = late.map(({ name, behind }) => `${name}${behind === null ? '' : ` (${behind} entries behind)`}`)
   return bad(
     'cell learners',
     `${who.join(', ')} joined over a minute ago and has no vote yet`,
-    'start it and see its log: it must reach the leader; one that is gone: kairos members rm NAME',
+    'start it and check its log, because it must reach the leader; if it is gone, run kairos members rm NAME',
   )
 }
 
 /** Only a leader knows; a warning, since one that has just started counts as silent too. */
 function silent(members: CellMemberRow[]): Finding {
   const quiet = members.filter(({ isActive, counts }) => isActive === false && counts === 'voter')
-  if (quiet.length === 0) return good('cell answers', 'no voter is known to be silent')
+  if (quiet.length === 0) return good('cell answers', 'no voter is known to be unresponsive')
   const names = quiet.map(({ name }) => name).join(', ')
   return warning('cell answers', `${names} does not answer the leader`, 'start it, or kairos members rm NAME')
 }
@@ -94,7 +95,7 @@ function lag({ status: { commitIndex, appliedIndex } }: CellService): Finding {
   return bad(
     'cell state',
     `${behind} committed entries are not applied here`,
-    'the disk or the processor is too slow for what the cell writes: see kairos_cell_log_flush_duration_seconds',
+    'the disk or the CPU is too slow for the cell’s writes: see kairos_cell_log_flush_duration_seconds',
   )
 }
 
@@ -104,7 +105,7 @@ function log({ status: { appliedIndex, snapshotIndex } }: CellService): Finding 
   return bad(
     'cell log',
     `${length} entries since the last snapshot: the log grows`,
-    'try kairos cell snapshot; should that fail, its error says why',
+    'run kairos cell snapshot; if that fails, its error gives the reason',
   )
 }
 
@@ -120,11 +121,11 @@ function flushes({ status: { counters } }: CellService): Finding {
 
 function messages({ status: { counters } }: CellService): Finding {
   const { refusedMessages } = counters
-  if (refusedMessages <= MOST_REFUSED) return good('cell messages', 'members keep the rules')
+  if (refusedMessages <= MOST_REFUSED) return good('cell messages', 'no member has violated the protocol')
   return warning(
     'cell messages',
     `${refusedMessages} messages of members were refused since the start`,
-    'see the log: a member of another release, one that is damaged, or one whose clock is more than a minute ahead',
+    'check the log: a member may run another release, be damaged, or have a clock that is more than a minute ahead',
   )
 }
 
@@ -133,19 +134,19 @@ function engine({ status: { counters } }: CellService): Finding {
   return bad(
     'cell engine',
     `trapped ${counters.traps} time${counters.traps === 1 ? '' : 's'} and was rebuilt from the log; nothing is lost`,
-    'a defect: report it with kairos doctor --bundle FILE; a restart of the node clears this',
+    'this is a bug: report it with kairos doctor --bundle FILE; restarting the node clears this finding',
   )
 }
 
 function stores({ status: { renewed, wasRestored } }: CellService): Finding {
   if (wasRestored && renewed.length === 0) {
-    const remedy = 'it catches up by itself; what it alone knew is lost: see Backup in the manual'
-    return warning('cell stores', 'this node was put back from an older copy of its directory', remedy)
+    const remedy = 'the node catches up automatically, but data that only it had is lost: see Backup in the manual'
+    return warning('cell stores', 'this node was restored from an older copy of its directory', remedy)
   }
-  if (renewed.length === 0) return good('cell stores', 'were whole when the node started')
+  if (renewed.length === 0) return good('cell stores', 'were intact when the node started')
   return bad(
     'cell stores',
-    `${renewed.join('; ')}; begun anew from the log and the cell`,
-    'the disk may be failing: check it; the damaged files lie beside the new ones',
+    `${renewed.join('; ')}; rebuilt from the log and the cell`,
+    'the disk may be failing, so check it; the damaged files are kept next to the new ones',
   )
 }

@@ -174,7 +174,7 @@ function forgotten(): CodedError {
     'E_OUTCOME_UNKNOWN',
     'the cell no longer knows the command: it may or may not have been applied',
     {
-      hint: 'look whether it took effect before you try again',
+      hint: 'check whether it took effect before you try again',
     },
   )
 }

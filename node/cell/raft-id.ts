@@ -66,6 +66,6 @@ function waits(): CodedError {
   return new CodedError(
     'E_NO_QUORUM',
     `this node was set up a while ago and has no data: it begins its cell ${seconds} s after its start, unless a member of it answers`,
-    { hint: 'wait; if it had data that were lost, start another member of the cell meanwhile' },
+    { hint: 'wait; if this node has lost its data, start another member of the cell meanwhile' },
   )
 }

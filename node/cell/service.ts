@@ -263,7 +263,7 @@ export class NodeCell implements CellService {
         onApplied: () => this.#cell && this.#duties?.applied(this.#cell),
         onTrap: (cause) => {
           this.#counters.traps += 1
-          this.#log.error('the Raft engine trapped; it is made anew from the log', { reason: messageOf(cause) })
+          this.#log.error('the Raft engine trapped and is being rebuilt from the log', { reason: messageOf(cause) })
         },
         onLost: () => this.#catchUp(),
         onRefused: (count) => (this.#counters.refusedMessages += count),
@@ -391,7 +391,7 @@ export class NodeCell implements CellService {
     if (cell !== undefined && commands !== undefined && this.#problem === undefined) return { cell, commands }
     const reason = this.#problem?.message ?? 'this node is not a member of its cell yet'
     throw new CodedError('E_NO_QUORUM', reason, {
-      hint: this.#problem?.hint ?? '`kairos cell status` tells how far it is',
+      hint: this.#problem?.hint ?? '`kairos cell status` shows its progress',
     })
   }
 }

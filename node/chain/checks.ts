@@ -36,12 +36,12 @@ export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: 
 
 function growth({ height, behind, problem, finalizedMs }: ChainSummary): Finding {
   if (problem !== null) {
-    const remedy = problem.hint ?? 'see the code in the list of errors, and the log'
+    const remedy = problem.hint ?? 'look up the code in the list of errors, and check the log'
     return bad('record', `${problem.message} (${problem.code})`, remedy)
   }
   if (behind > LARGEST_LAG) {
-    const remedy = 'wait while it catches up; should that not get less, see kairos peers and the log'
-    return bad('record', `at epoch ${height}, ${behind} behind what others tell`, remedy)
+    const remedy = 'wait while the node catches up; if the gap does not shrink, check kairos peers and the log'
+    return bad('record', `at epoch ${height}, ${behind} behind its peers`, remedy)
   }
   const pace = finalizedMs === null ? '' : `, final after ${Math.round(finalizedMs.p50)} ms`
   return good('record', `at epoch ${height}${pace}`)
@@ -53,18 +53,18 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
   const absent = silent.reduce((sum, { power }) => sum + power, 0)
   const names = silent.map(({ name, peerId }) => name || peerId).join(', ')
-  if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be away')
+  if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be offline')
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
-  if (absent * 3 < total) return warning('record quorum', message, 'start it, or see with kairos peers why not')
+  if (absent * 3 < total)
+    return warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected')
   const remedy =
-    'start validators: epochs need more than two thirds of the power; nothing is lost meanwhile; if they are gone for good, see kairos chain recover'
+    'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile. If they are permanently gone, see kairos chain recover'
   return bad('record quorum', `no quorum of validators: ${message}`, remedy)
 }
 
 function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
-  const remedy =
-    'this key can no longer connect: set the node up anew in another directory, and join it with a new ticket'
-  if (out.includes(self)) return bad('record key', 'this node contradicted itself and was put out for good', remedy)
+  const remedy = 'this key can no longer connect: set up a new node in another directory, and join with a new ticket'
+  if (out.includes(self)) return bad('record key', 'this node voted twice and was permanently removed', remedy)
   const revocation = revoked.find(({ peerId }) => peerId === self)
   if (revocation === undefined) return good('record key', 'counts')
   return bad('record key', `was revoked by cell ${revocation.cell} in epoch ${revocation.height}`, remedy)
@@ -73,9 +73,9 @@ function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
 function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (operators >= OPERATORS_FOR_ONE_FAULT)
-    return good('record operators', `${count}; ${toleratedFaults} of them may lie`)
-  const remedy = 'with four operators of like weight one may: kairos validators move operator'
-  return warning('record operators', `${count}: none of them may lie`, remedy)
+    return good('record operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
+  const remedy = 'four operators of equal weight tolerate one; add operators with kairos validators move operator'
+  return warning('record operators', `${count}: none of them may be Byzantine`, remedy)
 }
 
 /** The time of an epoch is the median of its validators' clocks. */
@@ -91,7 +91,7 @@ function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, 
   const isSilent = age > LARGEST_OFFSET_MS + 3 * state.policy.idleEpochMs
   // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
   if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('record clock', 'agrees with the validators')
-  const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: it is ahead, or nothing becomes final`
+  const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: either the clock is ahead, or the chain has stalled`
   return bad('record clock', message, `${remedy}; see kairos validators for who is connected`)
 }
 
@@ -106,7 +106,7 @@ function trust(
   const days = Math.floor(state.policy.trustingMs / 86_400_000)
   return warning(
     'record trust',
-    `rests on a genesis that is older than the trusting period of ${days} days`,
+    `trust rests on a genesis that is older than the trusting period of ${days} days`,
     `compare epoch ${height} (${cid}) with operators that you trust, then kairos config set mesh.checkpoint ${height}:${cid}`,
   )
 }
@@ -116,17 +116,17 @@ function engine({ counters: { traps } }: ChainSummary): Finding {
   return bad(
     'record engine',
     `trapped ${traps} time${traps === 1 ? '' : 's'} and was rebuilt from its log; nothing is lost`,
-    'a defect: report it with kairos doctor --bundle FILE; a restart of the node clears this',
+    'this is a bug: report it with kairos doctor --bundle FILE; restarting the node clears this finding',
   )
 }
 
 function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSummary): Finding {
   const contradicted = evidence === 0 ? '' : `; ${evidence} times a validator contradicted itself`
   if (refusedMessages <= FIRST_REFUSED + MOST_REFUSED * rounds && evidence === 0)
-    return good('record messages', 'validators keep the rules')
+    return good('record messages', 'no validator has violated the protocol')
   return warning(
     'record messages',
     `${refusedMessages} messages of peers were refused since the start${contradicted}`,
-    'kairos_mesh_messages_refused_total says why; kairos epoch ls shows evidence, kairos validators who was put out',
+    'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
   )
 }

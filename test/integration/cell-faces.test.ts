@@ -135,7 +135,7 @@ describe('the cell on the command line, with real nodes', () => {
       check: 'cell',
       ok: false,
       message: 'cell home has no leader',
-      remedy: 'start the other voters of kairos members --stale: the cell works with a majority of them',
+      remedy: 'start the other voters that kairos members --stale lists: the cell needs a majority of them',
     })
     for (const name of ['two', 'three']) await start(name)
     await voting(...FULL)

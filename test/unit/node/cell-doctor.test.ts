@@ -33,7 +33,7 @@ describe('doctor on the cell', () => {
       'a damaged store',
       'cell stores',
       [{ renewed: ['the stored state is damaged'] }],
-      /is damaged; begun anew/,
+      /is damaged; rebuilt/,
       /disk may be failing/,
     ],
     ['a log that grows', 'cell log', [{ appliedIndex: 300_000 }], /299990 entries .* grows/, /kairos cell snapshot/],

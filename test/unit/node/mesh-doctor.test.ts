@@ -51,7 +51,13 @@ describe('doctor on the chain', () => {
     ['a third that is away', 'record quorum', [{}, set('alpha-2')], /no quorum .*33 %/, /start validators/],
     ['a clock behind', 'record clock', [{}, set(), { now: NOW - 60_000 }], /59 s behind/, /NTP/],
     ['a clock ahead, or silence', 'record clock', [{}, set(), later], /121 s old .* ahead, or/, /NTP.*validators/],
-    ['its own key put out', 'record key', [{}, { ...set(), out: [ALPHA_1] }], /put out/, /new ticket/],
+    [
+      'its own key permanently removed',
+      'record key',
+      [{}, { ...set(), out: [ALPHA_1] }],
+      /permanently removed/,
+      /new ticket/,
+    ],
     [
       'its own key revoked',
       'record key',
@@ -92,7 +98,7 @@ describe('doctor on the chain', () => {
     ]
     for (const { ok, message, remedy } of warnings)
       expect([ok, remedy === undefined], message).to.deep.equal([true, false])
-    expect(warnings[0]?.message).to.equal('3 operators: none of them may lie')
+    expect(warnings[0]?.message).to.equal('3 operators: none of them may be Byzantine')
   })
 
   it('asks for a checkpoint once the genesis is older than the trusting period, and not before or with one', async () => {
