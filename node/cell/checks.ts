@@ -8,16 +8,20 @@ import type { Parts } from '../host/node-context.ts'
 
 /** A joiner fetches a snapshot and its log well within this. */
 const LONGEST_CATCH_UP_MS = 60_000
-/** Entries; applying takes microseconds each, so that a larger lag is no passing one. */
+/** Applying an entry takes microseconds, so a lag of more entries than this is not temporary. */
 const LARGEST_LAG = 10_000
-/** Entries since the last snapshot: one is taken every 20 000, or at the latest two minutes after a member began to fetch. */
+/** The limit on entries since the last snapshot. One is taken every 20 000, but a fetch can delay it by two minutes. */
 const LONGEST_LOG = 250_000
-/** A change of leader may refuse a few; a member that breaks the rules, or whose clock is wrong, tries for ever. */
-const MOST_REFUSED = 20
-/** A busy disk does it now and then. */
-const MOST_SLOW_FLUSHES = 20
+/** A change of leader can cause a few refusals. A faulty member, or one with a wrong clock, causes them continually. */
+const MAX_REFUSED = 20
+/** A busy disk causes an occasional slow flush. */
+const MAX_SLOW_FLUSHES = 20
 
-/** Known bad states of the cell; nothing where this node has none. @param links - what the voters say of their links */
+/**
+ * Checks the cell for known problems. A node without a cell has no findings.
+ *
+ * @param links - the links that the voters report
+ */
 export async function checkCell(
   parts: Pick<Parts, 'cell' | 'membership'>,
   links?: LinkMap,
@@ -25,7 +29,7 @@ export async function checkCell(
 ): Promise<Finding[]> {
   const { cell } = parts
   if (cell === undefined) return []
-  // A cell whose store is damaged has none to show; the first finding says so.
+  // A damaged store cannot list its members. The first finding reports the damage.
   const members = await cell.members({ stale: true }).catch(() => [])
   const nameOf = namesOf(parts)
   const { voters } = cell.status
@@ -62,7 +66,7 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
     const count = voters.length === 1 ? '1 voter' : `${voters.length} voters`
     return good('cell voters', `${count}; ${Math.max(0, spare)} of them may fail`)
   }
-  // A voter that leaves is a learner for a moment, too.
+  // A departing voter is briefly a learner too, but is no longer among the members.
   const isComing = members.some(({ peerId }) => learners.includes(peerId))
   const next = isComing ? 'a third one is catching up: wait for it' : 'invite a third full node'
   return warning('cell voters', '2 voters: when either fails the cell stops', next)
@@ -81,7 +85,7 @@ function learners(members: CellMemberRow[], now: number): Finding {
   )
 }
 
-/** Only a leader knows; a warning, since one that has just started counts as silent too. */
+/** Only the leader knows who is silent. This is only a warning, because a member that has just started looks silent. */
 function silent(members: CellMemberRow[]): Finding {
   const quiet = members.filter(({ isActive, counts }) => isActive === false && counts === 'voter')
   if (quiet.length === 0) return good('cell answers', 'no voter is known to be unresponsive')
@@ -111,7 +115,7 @@ function log({ status: { appliedIndex, snapshotIndex } }: CellService): Finding 
 
 function flushes({ status: { counters } }: CellService): Finding {
   const { slowFlushes } = counters
-  if (slowFlushes <= MOST_SLOW_FLUSHES) return good('cell disk', 'the log is written without delay')
+  if (slowFlushes <= MAX_SLOW_FLUSHES) return good('cell disk', 'the log is written without delay')
   return warning(
     'cell disk',
     `the log took over half a second to be written ${slowFlushes} times since the start`,
@@ -121,7 +125,7 @@ function flushes({ status: { counters } }: CellService): Finding {
 
 function messages({ status: { counters } }: CellService): Finding {
   const { refusedMessages } = counters
-  if (refusedMessages <= MOST_REFUSED) return good('cell messages', 'no member has violated the protocol')
+  if (refusedMessages <= MAX_REFUSED) return good('cell messages', 'no member has violated the protocol')
   return warning(
     'cell messages',
     `${refusedMessages} messages of members were refused since the start`,

@@ -14,20 +14,20 @@ import { clock } from '../host/monotonic-clock.ts'
 import { machineTime } from '../host/wall-clock.ts'
 
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 'id' | 'session' | 'time'> : never
-/** Bytes of whatever buffer. */
+/** Accepts byte arrays over any kind of buffer. */
 type Loose<T> = T extends Uint8Array ? Uint8Array : T extends object ? { [K in keyof T]: Loose<T[K]> } : T
-/** What a command asks for; who asks and when is added here. */
+/** A command without its version, id, session and time, which `Commands` adds. */
 export type Request = Loose<Distribute<Command>>
 
-/** What must hold before a command is proposed: all members know it, and this node knows the time. */
+/** The preconditions of a proposal: all members know the command, and this node's clock is right. */
 interface Conditions {
   /** @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK */
   require(version: number, type: string): Promise<void>
   readonly now?: (() => number) | undefined
 }
 
-/** Of one node at once. */
-const MAX_UNDER_WAY = 256
+/** The limit on this node's commands in flight. */
+const MAX_IN_FLIGHT = 256
 export const COMMAND_TIMEOUT_MS = 10_000
 const LATE_MS = 100
 
@@ -35,21 +35,21 @@ interface Session {
   readonly client: string
   readonly opened: number
   sequence: number
-  /** ascending */
-  readonly underWay: Set<number>
+  /** The sequence numbers of the commands in flight, in ascending order. */
+  readonly inFlight: Set<number>
   isForgotten: boolean
 }
 
-/** Proposes commands under a session of this process, so that each is applied once however often it is sent. */
+/** Proposes commands within a client session, so that each is applied only once, however often it is sent. */
 export class Commands {
   readonly #cell: Pick<Cell, 'applied' | 'read' | 'propose'>
   readonly #onCommit: (ms: number) => void
   readonly #table: CommandTable
   readonly #conditions: Conditions | undefined
   #session: Promise<Session> | undefined
-  #underWay = 0
+  #inFlight = 0
 
-  /** @param conditions - without them every member knows the whole table */
+  /** @param conditions - if omitted, every member is assumed to know all commands */
   constructor(
     cell: Pick<Cell, 'applied' | 'read' | 'propose'>,
     onCommit: (ms: number) => void,
@@ -67,16 +67,16 @@ export class Commands {
    * @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_CELL_BUSY, E_MEMBER_OUTDATED, E_CELL_CLOCK; or the code of the state machine's refusal
    */
   async submit(request: Request | FeatureRequest, timeoutMs = COMMAND_TIMEOUT_MS): Promise<Result & { ok: true }> {
-    if (this.#underWay >= MAX_UNDER_WAY) {
+    if (this.#inFlight >= MAX_IN_FLIGHT) {
       throw new CodedError('E_CELL_BUSY', 'too many commands of this node are under way', {
         hint: 'try again in a moment',
       })
     }
-    this.#underWay += 1
+    this.#inFlight += 1
     try {
       return accepted(await this.#propose(request, performance.now() + timeoutMs))
     } finally {
-      this.#underWay -= 1
+      this.#inFlight -= 1
     }
   }
 
@@ -101,13 +101,13 @@ export class Commands {
       session.isForgotten = true
       throw forgotten()
     } finally {
-      session.underWay.delete(sequence)
+      session.inFlight.delete(sequence)
     }
   }
 
   /**
-   * Members pass over an entry that they cannot read, and nobody answers. Reading takes longer than writing, so it is
-   * tried only when the answer is late.
+   * Proposes a command and waits for its result. Members skip an entry that they cannot decode, so it gets no result.
+   * Decoding is slower than encoding, so this node checks its own command only when the result is late.
    *
    * @throws {CodedError} E_INVALID_INPUT
    */
@@ -127,7 +127,7 @@ export class Commands {
     }
   }
 
-  /** Begins another session rather than to take over the slot of a command that is still under way. */
+  /** Allocates a sequence number. It opens a new session rather than reuse the slot of a command that is in flight. */
   async #begin(deadline: number): Promise<{ session: Session; sequence: number }> {
     for (;;) {
       const opening = (this.#session ??= this.#open(deadline - performance.now()))
@@ -136,29 +136,29 @@ export class Commands {
         throw error
       })
       const sequence = session.sequence + 1
-      const [oldest = sequence] = session.underWay
+      const [oldest = sequence] = session.inFlight
       if (!session.isForgotten && sequence < oldest + SESSION_WINDOW) {
         session.sequence = sequence
-        session.underWay.add(sequence)
+        session.inFlight.add(sequence)
         return { session, sequence }
       }
       this.#end(opening)
     }
   }
 
-  /** At what is agreed now: a session that says it was opened long ago counts as forgotten, as one of a joiner would. */
+  /** Opens a session after a linearizable read, because a session opened at a stale index would count as expired. */
   async #open(timeoutMs: number): Promise<Session> {
     await this.#cell.read(timeoutMs)
     return {
       client: randomBytes(12).toString('base64url'),
       opened: this.#cell.applied,
       sequence: 0,
-      underWay: new Set(),
+      inFlight: new Set(),
       isForgotten: false,
     }
   }
 
-  /** The next command begins another, unless one did already. */
+  /** Ends the session, unless it has been replaced already. The next command opens a new one. */
   #end(session: Promise<Session>): void {
     if (this.#session === session) this.#session = undefined
   }
@@ -168,7 +168,7 @@ function isForgotten(result: Result): boolean {
   return !result.ok && result.code === 'E_COMMAND_STALE'
 }
 
-/** Its first try may have been applied, and the result be forgotten since. */
+/** The first attempt may have been applied before the session expired, so the outcome is unknown. */
 function forgotten(): CodedError {
   return new CodedError(
     'E_OUTCOME_UNKNOWN',
@@ -184,7 +184,7 @@ function accepted(result: Result): Result & { ok: true } {
   throw new CodedError(result.code, refusalOf(result), { hint: hintOf(result) })
 }
 
-/** With what the refusal says of itself: which of many it is about, and what was wanted beside what there is. */
+/** Describes a refusal, with the item that caused it and the numbers of wanted and possible copies. */
 function refusalOf({ code, at, wants, has }: Result & { ok: false }): string {
   const meaning = ERRORS[code]?.meaning ?? 'The cell refused the command.'
   const lack = wants === undefined || has === undefined ? '' : ` It wants ${lackOf(wants, has)}.`

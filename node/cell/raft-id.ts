@@ -7,7 +7,7 @@ import type { CellServiceInit } from './init.ts'
 import { joinCell, type JoinInit } from './join.ts'
 import type { DurableLog } from './log.ts'
 
-/** Others dial a node that they lost every 30 s: by then a member of the cell would have answered. */
+/** Nodes redial a lost peer every 30 s, so any running member of the cell would have connected by this time. */
 const UNTIL_DIALLED_MS = 45_000
 
 export interface RaftIdentityInit extends Pick<CellServiceInit, 'membership' | 'store' | 'system'> {
@@ -15,13 +15,13 @@ export interface RaftIdentityInit extends Pick<CellServiceInit, 'membership' | '
   asking: Omit<JoinInit, 'incarnation' | 'signal'>
 }
 
-/** How this node comes to its raft id: from its log, by beginning the cell, or from the members. */
+/** Obtains this node's Raft id: from its log, by founding the cell, or by asking the members. */
 export class RaftIdentity {
   readonly #init: RaftIdentityInit
-  /** Aborts when this node need not join: its cell begins with it. */
+  /** Aborts when this node should found the cell instead of joining it. */
   readonly #first = new AbortController()
   #isJoining = false
-  /** Whether it begins the cell where no member answers in time. */
+  /** Whether this node founds the cell if no member answers in time. */
   #mayBegin = false
 
   constructor(init: RaftIdentityInit) {
@@ -55,7 +55,7 @@ export class RaftIdentity {
     return raftId
   }
 
-  /** Told of the mesh's record, as it goes on: where it names this node as the first of a cell, the cell begins. */
+  /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
   recorded(state: Pick<MeshState, 'operators'>): void {
     if (this.#isJoining && isFirstOfRecord(this.#init.membership, state)) this.#first.abort()
   }

@@ -37,7 +37,7 @@ import { cellStreams, createTransport } from './transport.ts'
 const HAND_OVER_MS = 1_000
 const SLOW_FLUSH_MS = 500
 
-/** This node's membership of its cell: durable stores, the wire, the engine and what the rest of the node asks. */
+/** This node's part in its cell. It connects the stores, the transport and the Raft engine, and serves the node. */
 export class NodeCell implements CellService {
   readonly name = 'cell'
   readonly observe: CellService['observe'] = {}
@@ -47,27 +47,29 @@ export class NodeCell implements CellService {
     cell: () => this.#cell,
     running: () => this.#running(),
   })
-  /** Whoever counts on a member's word sets this: asked before it loses its vote, while it can still be heard. */
+  /**
+   * Awaited before a member is removed, while it can still vote. The chain uses it to stop depending on that member.
+   */
   beforeRemoval: ((peerId: string) => Promise<unknown>) | undefined
   readonly #init: CellServiceInit
   readonly #log
   readonly #abort = new AbortController()
-  readonly #acquaintance
+  readonly #memberDialer
   readonly #peers
   readonly #versions
   readonly #generations
   readonly #counters = { leaderChanges: 0, traps: 0, refusedMessages: 0, slowFlushes: 0 }
   #stores!: CellStores
   #machine!: CellMachine
-  #verbs!: CellAdmin
+  #admin!: CellAdmin
   #transport!: RaftTransport
   #cell: Cell | undefined
   #commands: Commands | undefined
   #problem: CodedError | undefined
   #leader = 0
   #wasRestored = false
-  #duties: LeaderTasks | undefined
-  #beginning!: RaftIdentity
+  #leaderTasks: LeaderTasks | undefined
+  #identity!: RaftIdentity
   #joining: Promise<void> | undefined
   readonly #clocks = new MemberClocks()
   #isHandingOver = false
@@ -84,7 +86,7 @@ export class NodeCell implements CellService {
       tree: () => this.#machine.tree,
       self: membership.self.peerId,
     })
-    this.#acquaintance = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
+    this.#memberDialer = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
   }
 
   async start(): Promise<void> {
@@ -105,7 +107,7 @@ export class NodeCell implements CellService {
     })
     for (const error of this.#stores.renewed) this.#log.warn('a store of the cell is begun anew', { error })
     const { state, blocks, log } = this.#stores
-    this.#beginning = new RaftIdentity({ ...this.#init, log, asking: this.#asking() })
+    this.#identity = new RaftIdentity({ ...this.#init, log, asking: this.#joinOptions() })
     this.#machine = await CellMachine.open({
       commands: this.#init.commands,
       state,
@@ -114,9 +116,9 @@ export class NodeCell implements CellService {
       onReplaced: () => this.#replaced(),
       onDiverged: (message) => noteDivergence(directory, message),
     })
-    // Whoever follows the state from its beginning.
+    // Subscribers treat the state that was loaded from disk like an installed snapshot.
     this.state.tellReplaced()
-    this.#verbs = new CellAdmin({
+    this.#admin = new CellAdmin({
       ...this.#init,
       machine: this.#machine,
       stores: this.#stores,
@@ -140,19 +142,23 @@ export class NodeCell implements CellService {
     this.#transport.members(this.#peers.byId())
     this.#init.libp2p.addEventListener('peer:connect', this.#onConnect)
     this.#keepVersions()
-    await this.#acquaintance.start()
-    const raftId = await this.#beginning.known()
+    await this.#memberDialer.start()
+    const raftId = await this.#identity.known()
     if (raftId === undefined) this.#joining = this.#join()
     else await this.#run(raftId)
   }
 
-  /** Told of the mesh's record, as it goes on: where it names this node as the first of a cell, the cell begins. */
+  /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
   recorded(state: Pick<MeshState, 'operators'>): void {
-    this.#beginning.recorded(state)
+    this.#identity.recorded(state)
     this.#generations.recorded(state.operators)
   }
 
-  /** Told of each status of a peer: what a member announces is kept for when it is away. @param time - by its clock */
+  /**
+   * Called with each status of a peer, to record its generation, command version and clock.
+   *
+   * @param time - the time on the peer's clock
+   */
   heard(peerId: string, time: number): void {
     this.#generations.heard(peerId)
     if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
@@ -177,14 +183,14 @@ export class NodeCell implements CellService {
 
   async stop(): Promise<void> {
     this.#abort.abort()
-    await this.#acquaintance.stop()
+    await this.#memberDialer.stop()
     this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
     await this.#joining
-    this.#duties?.stop()
-    // Else the cell stands still until the others have noticed.
+    this.#leaderTasks?.stop()
+    // Without a handover, the cell would have no leader until the election timeout.
     await this.#cell?.handOver(HAND_OVER_MS)
     await this.#cell?.stop()
-    // What cannot be written any more has stopped the node already, and the log has it.
+    // A failed write has already stopped the node, and the Raft log still has the entries.
     await (this.#machine as CellMachine | undefined)?.close().catch(() => undefined)
     await (this.#transport as RaftTransport | undefined)?.stop()
     await (this.#stores as CellStores | undefined)?.close()
@@ -202,7 +208,7 @@ export class NodeCell implements CellService {
         raftId: this.#stores.log.raftId,
         problem: this.#problem,
       }),
-      leftBehind: this.#verbs.leftBehind(),
+      leftBehind: this.#admin.leftBehind(),
       stateRoot: rootOf(this.#machine.tree),
       wasRestored: this.#wasRestored,
       renewed: this.#stores.renewed.map(({ message }) => message),
@@ -210,16 +216,16 @@ export class NodeCell implements CellService {
     }
   }
 
-  readonly members: CellService['members'] = (options) => this.#verbs.members(options)
-  readonly transfer: CellService['transfer'] = (to) => this.#verbs.transfer(to)
-  readonly snapshot: CellService['snapshot'] = () => this.#verbs.snapshot()
-  readonly remove: CellService['remove'] = (peerId, reason) => this.#verbs.remove(peerId, reason)
-  readonly grant: CellService['grant'] = (peerId) => this.#verbs.grant(peerId)
-  readonly leave: CellService['leave'] = () => this.#verbs.leave()
-  readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#verbs.setLabel(peerId, key, value)
-  readonly drain: CellService['drain'] = (peerId, on) => this.#verbs.drain(peerId, on)
+  readonly members: CellService['members'] = (options) => this.#admin.members(options)
+  readonly transfer: CellService['transfer'] = (to) => this.#admin.transfer(to)
+  readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
+  readonly remove: CellService['remove'] = (peerId, reason) => this.#admin.remove(peerId, reason)
+  readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
+  readonly leave: CellService['leave'] = () => this.#admin.leave()
+  readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)
+  readonly drain: CellService['drain'] = (peerId, on) => this.#admin.drain(peerId, on)
 
-  #asking(): RaftIdentityInit['asking'] {
+  #joinOptions(): RaftIdentityInit['asking'] {
     const { libp2p } = this.#init
     return {
       open: cellStreams(libp2p),
@@ -229,16 +235,18 @@ export class NodeCell implements CellService {
     }
   }
 
-  /** A node that has not joined refuses in fixed words: two of them would else quote each other's refusals without end. */
+  /**
+   * A node that has not joined refuses with a fixed message. Otherwise two such nodes would quote each other forever.
+   */
   async #admit(peer: PeerId, incarnation: Uint8Array) {
     if (this.#cell === undefined)
       throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')
-    return this.#verbs.admit(peer, incarnation)
+    return this.#admin.admit(peer, incarnation)
   }
 
   async #join(): Promise<void> {
     try {
-      const raftId = await this.#beginning.join(this.#abort.signal)
+      const raftId = await this.#identity.join(this.#abort.signal)
       if (raftId !== undefined) await this.#run(raftId)
     } catch (error) {
       this.#init.onFatal(error)
@@ -260,7 +268,7 @@ export class NodeCell implements CellService {
       desired: () => desiredMembers(this.#machine.tree, this.#cell?.configuration),
       events: {
         onStatus: (status) => this.#noteStatus(status),
-        onApplied: () => this.#cell && this.#duties?.applied(this.#cell),
+        onApplied: () => this.#cell && this.#leaderTasks?.applied(this.#cell),
         onTrap: (cause) => {
           this.#counters.traps += 1
           this.#log.error('the Raft engine trapped and is being rebuilt from the log', { reason: messageOf(cause) })
@@ -280,21 +288,21 @@ export class NodeCell implements CellService {
     })
     const { peerId } = this.#init.membership.self
     const founder = id === FOUNDER_RAFT_ID ? { peerId, incarnation: log.incarnation } : undefined
-    this.#duties = new LeaderTasks({ machine: this.#machine, commands: this.#commands, log: this.#log, founder })
-    this.#duties.start(cell)
-    // What the log offers is of long ago, and the state has gone on. A failure has stopped the cell already.
+    this.#leaderTasks = new LeaderTasks({ machine: this.#machine, commands: this.#commands, log: this.#log, founder })
+    this.#leaderTasks.start(cell)
+    // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
     this.#init.onRecord(cellRecord(this.state, this.#commands, peerId))
-    // Admission knew nothing of the cell's word until now.
+    // Admission could not see the cell's revocations until now, so check the peers that are already connected.
     for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
   }
 
-  /** The leader looks how far this member is when there is a new entry, and the answer to a member that joins is one. */
+  /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */
   #catchUp(): void {
     this.#wasRestored = true
     this.#log.warn('this node was put back from an older copy: it catches up, and votes again after that', {})
-    const asking = { ...this.#asking(), onProblem: () => undefined }
+    const asking = { ...this.#joinOptions(), onProblem: () => undefined }
     void joinCell({ ...asking, incarnation: this.#stores.log.incarnation, signal: this.#abort.signal })
   }
 
@@ -305,7 +313,7 @@ export class NodeCell implements CellService {
     }
     this.#leader = leader
     this.#checkClock()
-    if (this.#cell !== undefined) this.#duties?.run(this.#cell)
+    if (this.#cell !== undefined) this.#leaderTasks?.run(this.#cell)
     this.observe.onChange?.()
   }
 
@@ -324,7 +332,7 @@ export class NodeCell implements CellService {
     return this.#clocks.ownAheadMs(this.#cell?.configuration.voters ?? [], performance.now())
   }
 
-  /** The time of the state is that of its leader: one whose clock is wrong hands over. */
+  /** The state takes its time from the leader, so a leader with a wrong clock transfers leadership. */
   #checkClock(): void {
     if (this.#cell?.status.role !== 'leader' || this.#isHandingOver) return
     const aheadMs = this.#ownAheadMs()
@@ -360,7 +368,7 @@ export class NodeCell implements CellService {
   #membersChanged(): void {
     this.#peers.changed()
     this.#keepVersions()
-    this.#duties?.membersChanged()
+    this.#leaderTasks?.membersChanged()
     this.#transport.members(this.#peers.byId())
     this.observe.onChange?.()
   }
@@ -385,7 +393,7 @@ export class NodeCell implements CellService {
     })
   }
 
-  /** @throws {CodedError} the reason why this node takes no part, E_NO_QUORUM */
+  /** @throws {CodedError} E_NO_QUORUM, with the reason why this node is not taking part */
   #running(): { cell: Cell; commands: Commands } {
     const [cell, commands] = [this.#cell, this.#commands]
     if (cell !== undefined && commands !== undefined && this.#problem === undefined) return { cell, commands }

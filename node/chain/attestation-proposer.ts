@@ -31,32 +31,32 @@ import type { CellState } from '../cell/types.ts'
 import type { Log } from '../telemetry/log.ts'
 import { standing } from '../cell/membership-queries.ts'
 
-/** Epochs after which an attestation that is not on the chain is proposed again. */
+/** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const PATIENCE = 4
-/** Between attestations that change only T, by the time of the epochs: each costs a log entry and signatures. */
+/** The minimum time between attestations that change only T, because each costs a log entry and signatures. */
 const T_PACE_MS = 900
-/** With fewer validators of equal power than that, nothing can be decided without every one of them. */
-const LEAST_TO_LOSE_ONE = 4
+/** With fewer validators of equal power, every one of them is needed for a quorum. */
+const MIN_VALIDATORS_FOR_ONE_FAULT = 4
 
 export interface ProposerInit {
   /** name of the cell */
   name: string
-  /** `attested`: the state that it last attested, while a member has it in memory */
+  /** `attested` is the state that the cell last attested, if this member still has it in memory. */
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit'> & { readonly attested?: Mark | undefined }
   mesh: { readonly state: MeshState }
   log: Pick<Log, 'debug'>
 }
 
-/** What an attestation is to say, but for the state of the cell. */
+/** A proposed attestation, without the cell's state root. */
 interface Proposed {
   readonly epoch: number
   readonly t: ComplexQ30 | null
-  /** of that epoch, Unix ms */
+  /** The time of that epoch, in Unix milliseconds. */
   readonly time: number
   readonly content: string
 }
 
-/** The leader's part: commits `epoch-attest` in the cell when the chain does not yet say what the cell would. */
+/** Runs on the cell's leader, and commits `epoch-attest` whenever the chain's view of the cell is out of date. */
 export class AttestationProposer {
   readonly #init: ProposerInit
   #mean: { readonly epoch: number; readonly t: ComplexQ30 | null } | undefined
@@ -72,7 +72,7 @@ export class AttestationProposer {
     this.#isStopped = true
   }
 
-  /** T_cell of an epoch that is final. */
+  /** Records T_cell for a final epoch. */
   note(epoch: number, t: ComplexQ30 | null): void {
     this.#mean = { epoch, t }
   }
@@ -101,7 +101,7 @@ export class AttestationProposer {
     this.propose()
   }
 
-  /** @returns undefined when the chain says it all, or an attestation that does is on its way */
+  /** @returns undefined if the chain is up to date, or an attestation that updates it is in flight */
   #due(): Proposed | undefined {
     const { cell, mesh, name } = this.#init
     const { state } = mesh
@@ -110,29 +110,29 @@ export class AttestationProposer {
     const facts = factsOf(name, cell.tree, state)
     if (t === undefined || operator === undefined || facts === undefined) return undefined
     const isSilent = state.height - (operator.attested?.epoch ?? 0) >= MAX_SILENCE
-    const shared = this.#unsaid(operator)
-    // A recovery may have brought the time back.
+    const shared = this.#unattestedChange(operator)
+    // The difference can be negative, because a recovery may have moved the chain's time back.
     const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < T_PACE_MS
-    const isSaid = shared === 0 && saysT(operator, t)
-    if (!isSilent && saysFacts(operator, facts) && (isEarly || isSaid)) return undefined
+    const isSaid = shared === 0 && hasAttestedT(operator, t)
+    if (!isSilent && hasAttestedFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))
-    const isOnItsWay = this.#proposed?.content === content && state.height < this.#proposed.epoch + PATIENCE
-    return isOnItsWay ? undefined : { epoch: state.height, t, time: state.time, content }
+    const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + PATIENCE
+    return isInFlight ? undefined : { epoch: state.height, t, time: state.time, content }
   }
 
   /**
-   * What other cells read is proved by the state that the cell has attested, so that must have it, and a member must have
-   * that state: after a start of the whole cell none does.
+   * Other cells verify shared data against the attested state. That state must include the latest change, and a member
+   * must have it in memory, which none does after the whole cell has restarted.
    *
-   * @returns index of the change that is to be attested; 0 where there is none
+   * @returns the index of the change that needs an attestation; 0 if there is none
    */
-  #unsaid({ attested }: Operator): number {
+  #unattestedChange({ attested }: Operator): number {
     const { cell } = this.#init
     const shared = sharedAt(cell.tree)
     return cell.attested !== undefined && shared <= (attested?.index ?? 0) ? 0 : shared
   }
 
-  /** A cell attests one T for an epoch: a new leader takes it from the cell's state. */
+  /** A cell attests only one T per epoch, so a new leader reuses the one in the cell's state. */
   #meanOf(epoch: number): ComplexQ30 | null | undefined {
     const said = attestedOf(this.#init.cell.tree)
     if (said?.epoch === epoch) return said.t
@@ -140,11 +140,11 @@ export class AttestationProposer {
   }
 }
 
-function saysT({ attested }: Operator, t: ComplexQ30 | null): boolean {
+function hasAttestedT({ attested }: Operator, t: ComplexQ30 | null): boolean {
   return attested !== undefined && attested.t?.[0] === t?.[0] && attested.t?.[1] === t?.[1]
 }
 
-function saysFacts({ members, validators, attested }: Operator, now: CellFacts): boolean {
+function hasAttestedFacts({ members, validators, attested }: Operator, now: CellFacts): boolean {
   const isUnchanged = isSameList(members, now.members) && isSameList(validators, now.validators)
   return attested !== undefined && now.revoked.length === 0 && isUnchanged
 }
@@ -157,11 +157,11 @@ function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): b
 export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation'>
 
 /**
- * The attestation of a cell at one entry of its log, for the epoch that the entry names: the same on every member.
+ * Builds the cell's attestation for one entry of its log. Every member must compute the same bytes.
  *
- * @param mark - the state with just that entry applied
- * @param state - the mesh's, after that epoch
- * @returns undefined where the chain does not have this generation of the cell, or the cell has no member to name
+ * @param mark - the cell's state right after that entry
+ * @param state - the chain's state after the epoch that the entry names
+ * @returns undefined if the chain does not have this generation of the cell, or the cell has no member to list
  */
 export function attestationOf(cell: string, { tree, index }: Mark, state: MeshState): Attestation | undefined {
   const attested = attestedOf(tree)
@@ -182,7 +182,7 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   if (operator === undefined || operator.generation !== generation) return undefined
   const others = state.operators.filter((one) => one !== operator)
   const known = state.revoked.filter((one) => one.cell === cell).map(({ subject }) => hex(subject))
-  // One key that the chain refuses, or one too many, and it refuses the whole attestation.
+  // The chain refuses the whole attestation if one key is unacceptable, or if there are too many keys.
   const taken = others.flatMap(({ members }) => members.map(hex))
   const members = membersOf(tree, state.height, operator, new Set([...known, ...taken, ...state.out.map(hex)]))
   const kept = byRaftId(members).slice(0, MAX_MEMBERS - taken.length)
@@ -191,25 +191,27 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   return {
     ...(generation === undefined ? {} : { generation }),
     members: keysOf(kept),
-    validators: keysOf(kept.slice(0, Math.min(room, state.policy.maxValidators, mostOf(kept.length, others.length)))),
+    validators: keysOf(
+      kept.slice(0, Math.min(room, state.policy.maxValidators, validatorLimit(kept.length, others.length))),
+    ),
     revoked: revokedOf(tree, new Set(known), Math.floor(MAX_REVOKED / state.operators.length)),
   }
 }
 
 /** A lone cell of two or three has one validator: with more, losing any one of them would stop the chain. */
-function mostOf(members: number, others: number): number {
-  return others === 0 && members < LEAST_TO_LOSE_ONE ? 1 : members
+function validatorLimit(members: number, others: number): number {
+  return others === 0 && members < MIN_VALIDATORS_FOR_ONE_FAULT ? 1 : members
 }
 
-/** `raftId` is the highest number for a member of the chain that has not joined its cell yet. */
+/** A member of the chain that has not joined its cell yet gets the highest `raftId`, so that it sorts last. */
 interface Candidate {
   readonly key: Uint8Array
   readonly raftId: number
 }
 
 /**
- * Voters of the cell, and those that the chain names and nobody removed: a founder that has not joined yet, or a member
- * that comes back under another raft id.
+ * Returns the cell's voters, and the members on the chain that were never removed: a founder that has not joined yet,
+ * or a member that is rejoining under a new Raft id.
  */
 function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: ReadonlySet<string>): Candidate[] {
   const voters = standing(tree).filter(({ status }) => status === 'voter')
@@ -224,9 +226,9 @@ function membersOf(tree: Tree, epoch: number, { members }: Operator, gone: Reado
 }
 
 /**
- * The earliest revocations of the cell that the chain does not have.
+ * Returns the cell's earliest revocations that the chain lacks.
  *
- * @param most - how many the chain keeps of one cell; it dropped the ones before these, and must not get them again
+ * @param most - how many the chain keeps per cell; it has dropped older ones, which must not be sent again
  */
 function revokedOf(tree: Tree, known: ReadonlySet<string>, most: number): Uint8Array[] {
   const all = [...revocations(tree)].sort((a, b) => a.time - b.time || (a.peerId < b.peerId ? -1 : 1))
@@ -243,10 +245,10 @@ function keysOf(members: readonly Pick<Candidate, 'key'>[]): Uint8Array[] {
 }
 
 /**
- * T_cell: the mean of what the members of a cell reported in one block. The same reports count as for T_global.
+ * Computes T_cell, the mean of the members' reports in one block. The same reports count as for T_global.
  *
- * @param before - the mesh's state before the block: who reports in it, and of which epoch
- * @returns floors of the means of both parts; null when none of them counts
+ * @param before - the chain's state before the block, which determines the reporters and the epoch
+ * @returns the means of both parts, rounded down; null if no report counts
  */
 export function cellMean(
   cell: string,
@@ -262,7 +264,7 @@ export function cellMean(
     if (report === undefined || report.epoch !== before.height) continue
     const author = hex(report.author)
     if (!members.has(author) || !reporters.has(author)) continue
-    // Of a member with two reports for one epoch neither counts.
+    // If a member has two reports for one epoch, neither counts.
     said.set(author, said.has(author) ? undefined : report.t)
   }
   const counted = [...said.values()].filter((t) => t !== undefined)

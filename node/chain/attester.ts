@@ -30,12 +30,12 @@ import { countedReport } from './epoch-ports.ts'
 import type { EpochRecord } from './epoch-record.ts'
 import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 
-/** States of the chain that are kept: an entry of the cell's log may name an epoch of a moment ago. */
+/** Recent states of the chain are kept, because an entry of the cell's log may name a slightly older epoch. */
 const KEPT_STATES = 16
-/** Attestations of this node that are not on the chain yet. */
+/** The limit on this node's attestations that are not on the chain yet. */
 const KEPT_OWN = 4
-/** Signatures kept of each member: one may be ahead of the others by an epoch or two. */
-const KEPT_OF_ONE = 4
+/** The limit on signatures per member. A member may be an epoch or two ahead of the others. */
+const KEPT_PER_MEMBER = 4
 
 export interface AttestInit {
   /** name of this node's cell */
@@ -44,9 +44,9 @@ export interface AttestInit {
   cell: Pick<CellState, 'tree' | 'isLeader' | 'submit' | 'subscribe'> & { readonly attested: Mark | undefined }
   mesh: Pick<MeshService, 'state' | 'onFinal'>
   openReport: OpenReport
-  /** To the other members of the cell. */
+  /** Sends this node's signature to the other members of the cell. */
   share: (bytes: Uint8Array) => void
-  /** A whole attestation, for the next epochs: to this node's own pool and to all validators. */
+  /** Sends an attestation with a majority of signatures to this node's pool and to all validators. */
   submit: (bytes: Uint8Array) => void
   log: Pick<Log, 'debug' | 'warn'>
 }
@@ -58,9 +58,9 @@ interface OwnAttestation {
 }
 
 /**
- * Attests to the mesh what a cell is. The leader commits an entry when there is something new; from it and the epoch
- * that it names, each member builds the same bytes and signs them. Whoever has the signatures of a majority of the
- * members that the chain names submits the attestation.
+ * Attests the cell's state and members to the chain. The leader commits an entry when something has changed. From that
+ * entry and the epoch that it names, each member builds the same bytes and signs them. Any member that has signatures
+ * from a majority of the members on the chain submits the attestation.
  */
 export class Attester implements Service {
   readonly name = 'attest'
@@ -84,7 +84,7 @@ export class Attester implements Service {
       mesh.onFinal((final, state) => this.#final(final, state)),
       cell.subscribe(
         (keys) => this.#changed(keys),
-        // A snapshot has no such entry; the next entry that commits one is built from.
+        // A snapshot carries no attested state, so the attester waits for the next `epoch-attest` entry.
         () => undefined,
       ),
     ]
@@ -95,12 +95,16 @@ export class Attester implements Service {
     for (const end of this.#ends.splice(0)) end()
   }
 
-  /** Before a member goes. @returns as {@link release} */
+  /**
+   * Called before a member leaves.
+   *
+   * @returns as {@link release}
+   */
   release(peerId: string, signal: AbortSignal): Promise<boolean> {
     return release(this.#init, peerId, signal)
   }
 
-  /** An attestation with the signature of another member. */
+  /** Handles an attestation that another member has signed. */
   take(peer: PeerId, bytes: Uint8Array): Verdict {
     const { mesh, name } = this.#init
     const opened = openAttestation(mesh.state.mesh, bytes)
@@ -143,7 +147,7 @@ export class Attester implements Service {
     this.#signatures.keepOnly(members)
     this.#own = this.#own.filter(({ attestation }) => isNewer(attestation, attested))
     this.#proposer.propose()
-    // Messages get lost: it is sent again until it is on the chain.
+    // Messages can be lost, so the signature is resent until the attestation is on the chain.
     for (const own of this.#own) this.#share(own)
     this.#build()
   }
@@ -158,7 +162,7 @@ export class Attester implements Service {
     if (keys.some((key) => /^(member|revoked)\/|^meta\/shared$/.test(key))) this.#proposer.propose()
   }
 
-  /** Builds the attestation as soon as both are here: the entry, and the epoch that it names. */
+  /** Builds the attestation once this node has both the log entry and the epoch that the entry names. */
   #build(): void {
     const { cell, name } = this.#init
     const mark = cell.attested
@@ -253,21 +257,21 @@ interface Share {
   readonly signature: Uint8Array
 }
 
-/** Which members of the cell have signed which attestation. Whoever adds a signature has checked it. */
+/** Records which members have signed which attestation. The caller must verify a signature before adding it. */
 class SignaturePool {
   readonly #byMember = new Map<string, Share[]>()
 
   add(member: Uint8Array, body: Uint8Array, signature: Uint8Array): void {
     if (this.has(member, body)) return
     const id = hex(member)
-    this.#byMember.set(id, [...(this.#byMember.get(id) ?? []), { body, signature }].slice(-KEPT_OF_ONE))
+    this.#byMember.set(id, [...(this.#byMember.get(id) ?? []), { body, signature }].slice(-KEPT_PER_MEMBER))
   }
 
   has(member: Uint8Array, body: Uint8Array): boolean {
     return this.#find(member, body) !== undefined
   }
 
-  /** @returns those of these members that have signed just these bytes, in the order of their keys */
+  /** @returns the signatures of these members over exactly these bytes, sorted by key */
   of(body: Uint8Array, members: readonly Uint8Array[]): MemberSignature[] {
     return members
       .toSorted(compareBytes)
@@ -275,7 +279,7 @@ class SignaturePool {
       .flatMap(([member, share]) => (share === undefined ? [] : [[member, share.signature] as const]))
   }
 
-  /** Forgets the signatures of all others. */
+  /** Drops the signatures of everyone except these members. */
   keepOnly(members: readonly Uint8Array[]): void {
     const kept = new Set(members.map(hex))
     for (const id of this.#byMember.keys()) if (!kept.has(id)) this.#byMember.delete(id)

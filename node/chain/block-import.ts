@@ -8,16 +8,18 @@ import {
 } from '../../consensus/chain/index.ts'
 import type { SyncEpoch } from '../../protocols/sync/index.ts'
 
-/** An honest peer that hands out an epoch without what its signers saw has the next one, too. */
+/**
+ * An honest peer that sends an epoch without vote extensions also has its successor, which should arrive by this time.
+ */
 const HOLD_MS = 5_000
 
 export interface IntakeInit {
-  /** after the last final epoch here */
+  /** Returns the state after this node's last final epoch. */
   readonly state: () => MeshState
   readonly verify: VerifyAside
-  /** Whether this node may have to build the block after an epoch: that block carries what the epoch's signers saw. */
+  /** Whether this node may have to build the next block, which needs the vote extensions of the previous epoch. */
   readonly builds: boolean
-  /** Epochs in a row. */
+  /** Commits consecutive epochs. */
   readonly commit: (decided: readonly Decided[]) => Promise<void>
   /** monotonic, ms */
   readonly now: () => number
@@ -30,17 +32,17 @@ interface Taken {
 }
 
 /**
- * Takes in epochs that others decided, in order: each is checked against the state before it, then made final here. The
- * next ones are checked while the last ones are written.
+ * Imports epochs that others decided, in order. Each is verified against the state before it and then committed. Later
+ * epochs are verified while earlier ones are being written.
  *
- * One that comes without what its signers saw is held back until its successor is verified, which carries that. A liar
- * who alone has decided an epoch could else give it to all others in that form, and nobody could ever build on it.
+ * An epoch without vote extensions is held back until its successor, which carries them, is verified. Otherwise a
+ * Byzantine validator that alone saw the decision could spread the epoch in that form, and nobody could build on it.
  */
 export class EpochIntake {
   readonly #init: IntakeInit
-  /** taken and not final here yet, oldest first */
+  /** The epochs that were accepted but are not final here yet, oldest first. */
   #ahead: Taken[] = []
-  /** in a row: the next to be taken */
+  /** The consecutive epochs that the last `verify` approved. */
   #checked: Taken[] = []
   #writing: Promise<unknown> | undefined
 
@@ -48,14 +50,14 @@ export class EpochIntake {
     this.#init = init
   }
 
-  /** of the last epoch that was taken */
+  /** The height of the last accepted epoch. */
   get height(): number {
     return this.#state.height
   }
 
   /**
-   * @param epochs - in a row, at least one
-   * @returns how many of them hold, the first ones; or a code when the very first is not the next, or not valid
+   * @param epochs - at least one, with consecutive heights
+   * @returns the length of the valid prefix, or an error code if the first epoch is invalid or not the next one
    */
   async verify(epochs: readonly SyncEpoch[]): Promise<number | string> {
     const finals = epochs.map(({ block, certificate }) => [block, certificate] as const)
@@ -68,9 +70,9 @@ export class EpochIntake {
   }
 
   /**
-   * Takes what was verified last, but for what was decided here meanwhile.
+   * Accepts the epochs from the last `verify`, except those that consensus has decided meanwhile.
    *
-   * @throws what the commit of earlier ones threw
+   * @throws the error of an earlier commit
    */
   async take(): Promise<void> {
     await this.settled()
@@ -85,14 +87,18 @@ export class EpochIntake {
     this.#ahead = all
     this.#writing = this.#commit(isHeld ? all.slice(0, -1) : all).then(() => {
       this.#writing = undefined
-      // Its successor was not waited for before.
+      // The wait for the successor starts only now.
       this.#ahead = this.#pending.map((held) => ({ ...held, at: this.#init.now() }))
     })
-    // The next call of `take` throws it.
+    // The next call of `take` reports the failure.
     this.#writing.catch(() => undefined)
   }
 
-  /** Resolves when what was taken, and is not held back, is durable. @throws what the commit threw */
+  /**
+   * Resolves when the accepted epochs are durable, except one that is held back.
+   *
+   * @throws the error of a failed commit
+   */
   async settled(): Promise<void> {
     await this.#writing
   }
@@ -107,19 +113,19 @@ export class EpochIntake {
     await this.#init.commit(decided)
   }
 
-  /** Taken and not final here. */
+  /** The epochs that were accepted but are not final here yet. */
   get #pending(): Taken[] {
     const { height } = this.#init.state()
     return this.#ahead.filter(({ result }) => result.header.height > height)
   }
 
-  /** Whether the successor of what is held back did not come. */
+  /** Whether the successor of the held epoch failed to arrive in time. */
   get #isLate(): boolean {
     const now = this.#init.now()
     return this.#writing === undefined && this.#pending.some(({ at }) => now - at > HOLD_MS)
   }
 
-  /** After the last one that was taken, unless that is late. */
+  /** The state after the last accepted epoch, unless the wait for its successor has timed out. */
   get #state(): MeshState {
     return (this.#isLate ? undefined : this.#pending.at(-1)?.result.state) ?? this.#init.state()
   }

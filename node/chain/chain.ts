@@ -8,20 +8,20 @@ import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './
 
 const count = z.int().min(0)
 const headSchema = z.strictObject({
-  /** batches written so far */
+  /** The number of batches written so far. */
   sequence: count,
-  /** of the last final epoch, 0 before the first */
+  /** The height of the last final epoch; 0 before the first. */
   height: count,
-  /** CID of its header; no bytes before the first */
+  /** The CID of that epoch's header; empty before the first. */
   value: z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength <= 48),
-  /** of the first epoch that is kept, height + 1 when none is */
+  /** The height of the oldest stored epoch; `height + 1` if there is none. */
   oldest: count,
   trust: z.enum(['genesis', 'checkpoint']),
 })
 
 export type ChainHead = z.infer<typeof headSchema>
 
-/** An epoch as it is kept, sent and exported: bytes. */
+/** An epoch in the encoded form in which it is stored, sent and exported. */
 export interface StoredEpoch {
   /** CID bytes of the header */
   value: Uint8Array
@@ -43,21 +43,21 @@ export function damagedChain(what: string, cause?: unknown): CodedError {
   })
 }
 
-/** The state is kept of the last two epochs and of every height that this divides, for exports and for fresh starts. */
+/** The state is stored for the last two epochs and at every multiple of this height, for exports and checkpoints. */
 export const STATE_EVERY = 256
-/** Old epochs that are deleted with each batch: after `mesh.keep_epochs` was lowered there may be many. */
-const FORGOTTEN_PER_BATCH = 64
-/** Heights before the head whose rows are looked for at the start. */
-const PROVEN_AT_START = 4096
+/** The limit on old epochs deleted per batch. Lowering `mesh.keep_epochs` can leave many to delete. */
+const PRUNED_PER_BATCH = 64
+/** At startup, this many heights before the head are checked for missing rows. */
+const CHECKED_AT_START = 4096
 const HEIGHT_BYTES = 8
-/** Of the newest epochs, kept in memory. */
+/** The limits of the in-memory cache of recent epochs. */
 const MAX_RECENT_EPOCHS = 64
 const MAX_RECENT_BYTES = 8_388_608
 
 /** An epoch that becomes final here. */
 export interface FinalRow extends StoredEpoch {
   height: number
-  /** encoded, after it */
+  /** The encoded state after this epoch. */
   state: Uint8Array
   /** The signed statement of a recovery epoch, which may skip heights. */
   recovery?: Uint8Array
@@ -73,13 +73,13 @@ export interface ChainInit extends StoreOwner {
   database: Database
   /** Shortens a certificate when the next epoch is stored, which carries the rest of it. */
   trim: (certificate: Uint8Array) => Uint8Array
-  /** Newest epochs that are kept; 0 for all. What came in one batch goes with the next at the earliest. */
+  /** The number of newest epochs to keep; 0 keeps all. An epoch is never pruned by the batch that writes it. */
   keep: number
 }
 
 /**
- * The final epochs by height. One synced batch holds all that an epoch changes (block, certificate, state, head, what is
- * forgotten for it), or several in a row, so a crash leaves the store before them or after them.
+ * Stores the final epochs by height. One synced batch holds everything that one or more epochs change (blocks,
+ * certificates, state, head and pruning), so a crash never leaves an epoch half-written.
  */
 export class ChainStore {
   readonly #init: ChainInit
@@ -91,18 +91,20 @@ export class ChainStore {
   /** Height to CID, and back. */
   readonly #values: Sublevel
   readonly #heights: Sublevel
-  /** CID to validator set. All are kept: the way from the genesis to the last epoch may need an old one. */
+  /** Maps CIDs to validator sets. None is pruned, because a proof from the genesis may need an old set. */
   readonly #sets: Sublevel
-  /** By height: the height that this store had before a recovery, then its statement. All are kept, for exports and for joiners. */
+  /**
+   * Maps each recovery's height to the store's previous height and the statement. Exports and joiners need them all.
+   */
   readonly #recoveries: Sublevel
   #gaps = new Gaps()
-  /** CID to block, of the height that is being decided. */
+  /** Maps CIDs to the proposed blocks of the height that is being decided. */
   readonly #proposals: Sublevel
-  /** Keys of `#proposals`: to list them there, LevelDB would pass the deleted one of each earlier epoch. */
+  /** The keys of `#proposals`. Listing them in LevelDB would scan the tombstones of all earlier epochs. */
   readonly #proposed: Uint8Array[] = []
   readonly #recent = new RecentEpochs()
   #head: ChainHead = EMPTY_CHAIN
-  /** Of the last epoch: settles when it is durable. */
+  /** Settles when the latest commit is durable. */
   #writing: Promise<void> = Promise.resolve()
 
   private constructor(init: ChainInit) {
@@ -147,12 +149,12 @@ export class ChainStore {
     return found
   }
 
-  /** Of the head; undefined at height 0. */
+  /** Returns the state after the head; undefined at height 0. */
   async state(): Promise<Uint8Array | undefined> {
     return this.#head.height === 0 ? undefined : this.stateAt(this.#head.height)
   }
 
-  /** Of the last two epochs, and of every 256th height that is kept. */
+  /** Only the last two heights and every retained 256th height have a stored state. */
   stateAt(height: number): Promise<Uint8Array | undefined> {
     return this.#states.get(heightKey(height))
   }
@@ -178,7 +180,7 @@ export class ChainStore {
     return key === undefined ? undefined : heightOfKey(key)
   }
 
-  /** Durable when it resolves: a block that this node is about to vote for. */
+  /** Durably stores a block that this node is about to vote for. */
   async persist(value: Uint8Array, block: Uint8Array): Promise<void> {
     this.#proposed.push(value)
     await this.#proposals.put(value, block)
@@ -189,9 +191,9 @@ export class ChainStore {
   }
 
   /**
-   * Epochs in a row, all but the last one trimmed. Durable when it resolves.
+   * Durably stores consecutive epochs. The caller must have trimmed every certificate but the last.
    *
-   * @param sets - that their headers name, and that are not known to be here
+   * @param sets - the validator sets that their headers refer to and that may not be stored yet
    * @throws {CodedError} E_MESH_STORE_ORDER (nothing was written), or the database's
    */
   async commit(epochs: readonly FinalRow[], sets: readonly StoredSet[] = []): Promise<void> {
@@ -211,14 +213,14 @@ export class ChainStore {
     const { keep } = this.#init
     const { height, value } = epochs.at(-1)!
     const oldest = keep === 0 ? this.#head.oldest : Math.max(this.#head.oldest, gaps.back(height, keep - 1))
-    const end = Math.min(oldest, this.#head.oldest + FORGOTTEN_PER_BATCH, this.#head.height + 1)
-    const gone = await this.#gone(end)
+    const end = Math.min(oldest, this.#head.oldest + PRUNED_PER_BATCH, this.#head.height + 1)
+    const gone = await this.#deletions(end)
     if (height > this.#head.height + 1) gone.states.push(...oldStateAt(this.#head.height))
     await this.#write({ ...this.#head, height, value, oldest: gaps.atOrAfter(end) }, epochs, sets, gone, gaps)
   }
 
   /**
-   * Begins at an epoch that the user trusts, and deletes all before it.
+   * Starts the chain at a checkpoint that the user trusts, and deletes all earlier epochs.
    *
    * @throws {CodedError} E_MESH_STORE_ORDER when it is not ahead of what is here
    */
@@ -226,15 +228,15 @@ export class ChainStore {
     const { height, value } = epoch
     if (height <= this.#head.height) throw outOfOrder(`a checkpoint at ${height} after ${this.#head.height}`)
     const head: ChainHead = { ...this.#head, height, value, oldest: height, trust: 'checkpoint' }
-    const gone = await this.#gone(this.#head.height + 1)
+    const gone = await this.#deletions(this.#head.height + 1)
     gone.states.push(...removalsOf([this.#head.height - 1, this.#head.height]))
     this.#recent.clear()
     await this.#write(head, [epoch], sets, gone, this.#gaps)
   }
 
-  /** Writes the head once more, so that damage of the last epoch's record shows: a later record follows it. */
+  /** Writes the head once more at shutdown, so that damage to the last epoch is not mistaken for a torn write. */
   async finish(): Promise<void> {
-    // Of what is still under way the head comes first: one written after it must not be older.
+    // Wait for a pending commit, or this write would replace its head with an older one.
     await this.#writing.catch(() => undefined)
     this.#head = { ...this.#head, sequence: this.#head.sequence + 1 }
     await this.#store.meta.batch(this.#store.writes(this.#head))
@@ -244,7 +246,7 @@ export class ChainStore {
     head: ChainHead,
     epochs: readonly FinalRow[],
     sets: readonly StoredSet[],
-    gone: Gone,
+    gone: Deletions,
     gaps: Gaps,
   ): Promise<void> {
     const next = { ...head, sequence: this.#head.sequence + 1 }
@@ -282,15 +284,15 @@ export class ChainStore {
     }
   }
 
-  /** The epoch that was the last one until now: the next carries what is cut off. */
+  /** Trims the certificate of the previous head, because the next epoch carries the removed part. */
   async #trimmed(height: number, { oldest }: ChainHead): Promise<(StoredEpoch & { height: number })[]> {
     const epoch = oldest <= height ? await this.epoch(height) : undefined
     return epoch === undefined ? [] : [{ ...epoch, height, certificate: this.#init.trim(epoch.certificate) }]
   }
 
-  /** Rows before `end`, and the proposals of the height that is decided now. */
-  async #gone(end: number): Promise<Gone> {
-    const gone: Gone = { rows: [], heights: [], states: [], proposals: [] }
+  /** Returns the deletions for the epochs before `end`, and for the proposals of the height that was just decided. */
+  async #deletions(end: number): Promise<Deletions> {
+    const gone: Deletions = { rows: [], heights: [], states: [], proposals: [] }
     for (let height = this.#head.oldest; height < end; height = this.#gaps.atOrAfter(height + 1)) {
       const value = await this.#values.get(heightKey(height))
       gone.rows.push(...removalsOf([height]))
@@ -317,8 +319,8 @@ export class ChainStore {
   }
 }
 
-interface Gone {
-  /** of all that is kept by height */
+interface Deletions {
+  /** The deletions for every sublevel that is keyed by height. */
   rows: Write[]
   heights: Write[]
   states: Write[]
@@ -331,7 +333,7 @@ function outOfOrder(what: string): CodedError {
   })
 }
 
-/** Of the height that is no longer one of the last two. */
+/** Deletes the state of a height that is no longer among the last two, unless it is a multiple of STATE_EVERY. */
 function oldStateAt(height: number): Write[] {
   return height % STATE_EVERY === 0 ? [] : removalsOf([height])
 }
@@ -349,10 +351,9 @@ function removalsOf(heights: readonly number[]): Write[] {
 }
 
 /**
- * Checks that the first and the last epoch are there, and that none is missing between them. What is read later is
- * checked by its CID.
+ * Checks that the first and the last epoch are stored, and that no recent epoch is missing.
  *
- * @param values - height to CID
+ * @param values - maps heights to CIDs
  * @throws {CodedError} E_MESH_STORE_DAMAGED
  */
 async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
@@ -365,7 +366,7 @@ async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
     throw damagedChain(`epoch ${height} is ${CID.decode(epoch.value)}, ${CID.decode(value)} was written`)
   }
   if ((await kept.heightOf(value)) !== height) throw damagedChain(`the head ${CID.decode(value)} has no height`)
-  let expected = Math.max(oldest, kept.gaps.back(height, PROVEN_AT_START))
+  let expected = Math.max(oldest, kept.gaps.back(height, CHECKED_AT_START))
   for await (const key of values.keys({ gte: heightKey(expected) })) {
     if (heightOfKey(key) !== expected) throw damagedChain(`there is no epoch ${expected}`)
     expected = kept.gaps.atOrAfter(expected + 1)
@@ -379,10 +380,10 @@ async function proveEmpty(values: Sublevel): Promise<void> {
   }
 }
 
-/** The newest epochs by height: every peer that follows this node asks for them. */
+/** Caches the newest epochs, because every peer that follows this node asks for them. */
 class RecentEpochs {
   readonly #epochs = new Map<number, StoredEpoch>()
-  /** of the blocks */
+  /** The total size of the cached blocks. */
   #bytes = 0
 
   get(height: number): StoredEpoch | undefined {

@@ -22,7 +22,7 @@ import type { ChainStore, StoredEpoch } from './chain.ts'
 
 const RETRY_MS = 1_000
 
-/** What the chain on this node begins with when it does not begin at the genesis. */
+/** The epoch and state at which this node's chain starts when it starts from a checkpoint. */
 export interface Beginning {
   readonly epoch: StoredEpoch
   readonly state: MeshState
@@ -34,7 +34,7 @@ export interface FetchCheckpointInit {
   /** Connected nodes that keep epochs. */
   peers: () => readonly PeerId[]
   verify: Verify
-  /** Why it takes so long. */
+  /** Reports why the checkpoint has not been fetched yet. */
   onProblem: (problem: CodedError) => void
   /** The peer says that a recovery is at that height, or has skipped it. */
   onRecovered?: (peer: PeerId) => void
@@ -42,11 +42,11 @@ export interface FetchCheckpointInit {
 }
 
 /**
- * Gets the epoch of a checkpoint and the state after it from any peer that has both. The peer need not be trusted: the
- * checkpoint names the epoch, the epoch names the validators of the next one, and the header they signed names the
+ * Fetches a checkpoint's epoch and the state after it from any peer that has both. The peer need not be trusted: the
+ * checkpoint identifies the epoch, the epoch identifies the next validators, and their signed header identifies the
  * state.
  *
- * @returns undefined when the signal aborted
+ * @returns undefined if the signal aborted
  */
 export async function fetchCheckpoint(init: FetchCheckpointInit): Promise<Beginning | undefined> {
   const { peers, signal, onProblem } = init
@@ -86,7 +86,7 @@ async function fetchFrom(
   return { epoch: { value: block.value, block: at.block, certificate }, state }
 }
 
-/** Only the decision: what its signers saw is in the epoch after it, and is not checked here. */
+/** Verifies the certificate and strips its vote extensions, which are not checked here. The next epoch carries them. */
 function certificateOf(
   { certificate }: SyncEpoch,
   { value }: OpenedBlock,
@@ -107,7 +107,7 @@ function openAt({ block }: SyncEpoch, { height, cid }: Checkpoint): OpenedBlock 
 }
 
 /**
- * Whether the epochs here are those that the checkpoint is one of.
+ * Checks that the stored epochs do not contradict the checkpoint.
  *
  * @throws {CodedError} E_MESH_CHECKPOINT
  */

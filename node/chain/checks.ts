@@ -4,18 +4,18 @@ import { TOLERATED_AHEAD_MS } from '../clock/verdicts.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../host/node-context.ts'
 
-/** Epochs; a few are always under way. */
+/** The tolerated lag in epochs. A few epochs are always in flight. */
 const LARGEST_LAG = 20
-/** A clock that is this far off is set wrongly: drift is smaller. */
+/** A larger offset cannot be explained by drift, so the clock is set wrongly. */
 const LARGEST_OFFSET_MS = 10_000
 /** With fewer operators than this, the mesh tolerates no faulty one. */
 const OPERATORS_FOR_ONE_FAULT = 4
-/** In each round; some come a moment late, when their epoch is over. */
-const MOST_REFUSED = 10
+/** The tolerated refusals per round. Some messages arrive just after their epoch has ended. */
+const MAX_REFUSED = 10
 const FIRST_REFUSED = 100
 
 /**
- * Known bad states of the chain.
+ * Checks the chain for known problems.
  *
  * @param now - the time that the node trusts; the finding `clock` reports a jump of the machine's clock
  */
@@ -47,7 +47,7 @@ function growth({ height, behind, problem, finalizedMs }: ChainSummary): Finding
   return good('record', `at epoch ${height}${pace}`)
 }
 
-/** As a validator sees it; who follows need not be connected to any. */
+/** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
 function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument): Finding {
   const members = operators.flatMap((operator) => operator.members).filter(({ isValidator }) => isValidator)
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
@@ -95,7 +95,9 @@ function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, 
   return bad('record clock', message, `${remedy}; see kairos validators for who is connected`)
 }
 
-/** Keys of former validators may have been stolen or sold since: what they sign proves nothing after that time. */
+/**
+ * After the trusting period, former validators' keys may have been stolen or sold, so their signatures prove nothing.
+ */
 function trust(
   { trust, height, cid }: ChainSummary,
   { state }: MeshService,
@@ -122,7 +124,7 @@ function engine({ counters: { traps } }: ChainSummary): Finding {
 
 function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSummary): Finding {
   const contradicted = evidence === 0 ? '' : `; ${evidence} times a validator contradicted itself`
-  if (refusedMessages <= FIRST_REFUSED + MOST_REFUSED * rounds && evidence === 0)
+  if (refusedMessages <= FIRST_REFUSED + MAX_REFUSED * rounds && evidence === 0)
     return good('record messages', 'no validator has violated the protocol')
   return warning(
     'record messages',

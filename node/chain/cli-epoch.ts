@@ -16,8 +16,8 @@ import { list } from '../cli/text.ts'
 import { textOf } from '../storage/text-file.ts'
 
 const MAX_LISTED = 1000
-/** All CIDs of epochs begin with the same seven letters. */
-const LEAST_OF_CID = /^[a-z][a-z2-7]{9,}$/i
+/** A CID prefix needs ten characters, because all epoch CIDs share the first seven. */
+const CID_PREFIX = /^[a-z][a-z2-7]{9,}$/i
 
 export const register: Register = (program, io) => {
   const epoch = program.command('epoch').description('list, export and verify epochs, the signed blocks of the chain')
@@ -77,10 +77,10 @@ function registerExport(epoch: Command, io: Io): void {
 
 /** A number is a height. */
 function epochArgument(text: string): number | string {
-  return text === 'latest' || LEAST_OF_CID.test(text) ? text : countArgument(1)(text)
+  return text === 'latest' || CID_PREFIX.test(text) ? text : countArgument(1)(text)
 }
 
-/** A CID that is cut is looked for where a table may have shown it. */
+/** Resolves a CID prefix among the newest epochs, which are those that `epoch ls` shows. */
 async function heightOf(client: Client, epoch: number | string | undefined): Promise<number | 'latest' | undefined> {
   if (epoch === undefined || epoch === 'latest' || typeof epoch === 'number') return epoch
   const found: number[] = []
@@ -101,7 +101,7 @@ export interface TrustFlags {
 
 const MESH = 'bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'
 
-/** Adds `verify FILE` to the verb `epoch`: offline, no node need run. */
+/** Registers `epoch verify FILE`, which works without a running node. */
 function registerVerify(epoch: Command, io: Io): void {
   const command = epoch
     .command('verify <file>')
@@ -131,7 +131,7 @@ export function trustFlags(command: Command): Command {
     .option('--checkpoint <height:cid>', 'a recent epoch from a source that you trust; verification starts there')
 }
 
-/** What the flags name; by default the mesh of the node that is set up here. */
+/** Returns the root of trust from the flags. The default is the mesh of the local node. */
 export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
   const { parseCheckpoint, parseCid } = await import('../../consensus/light/index.ts')
   const { meshIdOf, parseGenesis } = await import('../../protocols/admission/index.ts')
@@ -150,7 +150,7 @@ export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
   return { mesh: own && parseCid(meshIdOf(own.genesis)), checkpoint: undefined, recoveries }
 }
 
-/** `HEIGHT:CID` as it is read. */
+/** Normalises the CID in `HEIGHT:CID`. */
 function usualPoint(checkpoint: string): string {
   const [height = '', cid] = checkpoint.split(':')
   return cid === undefined ? checkpoint : `${height}:${usualCid(cid)}`
@@ -175,7 +175,7 @@ export async function readBounded(
   return new Uint8Array(Buffer.concat(chunks, Math.min(size, MAX_EXPORT_BYTES + 1)))
 }
 
-/** What was trusted, over which epochs, and what the epoch says. */
+/** Shows the root of trust, the path of the proof and the epoch. */
 function verifiedText(verified: VerifiedEpoch, width: number | undefined): string {
   const { trust, path, recomputed, epoch } = verified
   const facts = list(

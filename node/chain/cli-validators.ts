@@ -68,7 +68,7 @@ interface OperatorFlags extends When {
   member?: string[]
 }
 
-/** What validators may move to change: more than two thirds of the power carry it. */
+/** Registers the verbs for motions. A motion passes with more than two thirds of the voting power. */
 function registerMove(validators: Command, io: Io): void {
   const move = validators
     .command('move')

@@ -1,7 +1,7 @@
 import type { MeshCounters } from './schemas.ts'
 import type { MeshObserver } from './types.ts'
 
-/** Decisions that the percentiles are taken of. */
+/** The percentiles cover this many recent decisions. */
 const KEPT_DECISIONS = 256
 
 /**
@@ -18,7 +18,7 @@ const UNTIMELY = new Set([
   'E_REPORT_KNOWN',
 ])
 
-/** What happened to the chain here since the start of the node. */
+/** Counts the chain's events since this node started. */
 export class ChainCounters {
   readonly observe: MeshObserver = {}
   readonly counters: MeshCounters = {
@@ -29,7 +29,7 @@ export class ChainCounters {
     refusedMessages: 0,
     syncedEpochs: 0,
   }
-  /** ms, oldest first */
+  /** The durations of recent decisions in ms, oldest first. */
   readonly #decisions: number[] = []
 
   decided(ms: number): void {

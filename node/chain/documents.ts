@@ -48,7 +48,7 @@ export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): 
   }
 }
 
-/** @param validators - who decided it; empty where the set is no longer kept: powers are then 0 */
+/** @param validators - the set that decided the epoch; if it is no longer stored, it is empty and all powers are 0 */
 export function epochDocument(final: FinalEpoch, validators: readonly Validator[], naming: Names): EpochDocument {
   const { header } = final.block
   const { collapsed, agreeingWeight, reportingWeight, totalWeight } = header.decision
@@ -106,7 +106,7 @@ function listRows({ block }: FinalEpoch, naming: Names) {
   }
 }
 
-/** Not counted: authors of two different reports, and reports without a master. */
+/** A report does not count if its author has two reports in the epoch, or if its T is not the mean of its halves. */
 function reportRows(envelopes: readonly Uint8Array[], mesh: Uint8Array, { named, cellOf }: Names) {
   const reports = envelopes.map((bytes) => readReport(bytes, mesh)).filter((one): one is PhaseReport => isReport(one))
   const said = new Map<string, number>()
@@ -177,7 +177,7 @@ export function motionRow(motion: Motion, state: MeshState, { named }: Names): M
   }
 }
 
-/** A change as people say it. */
+/** Describes a change in words. */
 export function changeText(change: Change): string {
   switch (change.type) {
     case 'operator-set': {
@@ -219,11 +219,11 @@ function text(key: Uint8Array): string {
 
 interface SummaryInit {
   state: MeshState
-  /** of the head; undefined at height 0 */
+  /** The values of the latest epoch; undefined at height 0. */
   last: Pick<ChainSummary, 't' | 'collapsed'> | undefined
   trust: ChainHead['trust']
   tally: ChainCounters
-  /** heights behind the highest that a peer told */
+  /** The number of epochs by which this node lags behind its peers. */
   behind: number
   problem: CodedError | undefined
   isSelf: Naming['isSelf']
@@ -251,7 +251,7 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }
   }
 }
 
-/** What the summary shows of the last epoch; its T is that of the epoch before. */
+/** Returns the summary's fields from the last epoch. Its T is computed from the reports of the previous epoch. */
 export function lastOf({ block }: FinalEpoch): Pick<ChainSummary, 't' | 'collapsed'> {
   const { t, decision } = block.header
   return { t: complexOf(t), collapsed: decision.collapsed }
@@ -261,7 +261,7 @@ export function problemOf({ code, message, hint }: CodedError): NonNullable<Chai
   return { code, message, ...(hint === undefined ? {} : { hint }) }
 }
 
-/** Why nothing can become final as far as this validator sees; undefined when enough of the others are connected. */
+/** Returns an error if this validator is connected to too little voting power for any epoch to become final. */
 export function missingQuorum(state: MeshState, naming: Naming): CodedError | undefined {
   const { validators } = state
   const powerOf = (of: MeshState['validators']): number => of.reduce((sum, { power }) => sum + power, 0)

@@ -10,14 +10,14 @@ import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } fro
 import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
 import type { NodeMesh } from './service.ts'
 
-/** Epochs that may wait to become content; with more, all but the last two segments are skipped. */
+/** The limit on epochs that wait to be stored as content. Beyond it, all but the last two segments are skipped. */
 const MAX_BACKLOG = 2_048
-/** Segments that may wait until their pin is agreed on; with more, the oldest is dropped. */
+/** The limit on segments that wait for their pin. Beyond it, the oldest is dropped. */
 const MAX_UNPINNED = 4
 const LOOK_MS = 15_000
 /**
- * A segment ends on all nodes at once, and to pin it takes disk and processor for a moment: each waits a while of its own,
- * so that most of them go on with the chain.
+ * A segment ends on all nodes at once, and pinning it briefly loads the disk and the CPU. Each node therefore waits a
+ * random time up to this limit, so that enough validators keep the chain running.
  */
 const SPREAD_MS = 6_000
 /** A node keeps its own copy of a segment that others hold for this many epochs, in case they still need it. */
@@ -32,7 +32,7 @@ export interface EpochContentInit extends Pick<EpochPinsInit, 'pins' | 'agreed'>
   /** The most that epochs may take of this node's block store, unless all epochs are to be kept. */
   budgetBytes: number
   log: Log
-  /** as `SPREAD_MS`, for tests */
+  /** Overrides `SPREAD_MS` in tests. */
   spreadMs?: number
 }
 
@@ -48,8 +48,8 @@ interface Segment {
 }
 
 /**
- * Final epochs as content: header and lists of each by their CIDs, and for each 256 of them one root, which the cell's
- * leader pins. It runs after an epoch is final: a failure here does not hold up the chain.
+ * Stores final epochs as content: each header and list under its CID, and one root per 256 epochs, which the cell's
+ * leader pins. This happens after an epoch is final, so a failure here does not delay the chain.
  *
  * This content is a convenience, because the chain has its own store. It therefore stays within a budget, gives way to
  * users' content, and deletes its own blocks when they are unpinned.
@@ -70,7 +70,7 @@ export class EpochContent implements Service {
   #wake = (): void => {}
   #unlisten = (): void => {}
   #timer: NodeJS.Timeout | undefined
-  /** a segment waits for its moment */
+  /** True while a completed segment waits out its random delay. */
   #isSpreading = false
   #running: Promise<void> = Promise.resolve()
   #looking: Promise<void> | undefined
@@ -108,7 +108,7 @@ export class EpochContent implements Service {
       lease.release()
   }
 
-  /** The last whole segment may not be pinned yet. */
+  /** Returns the height to start from. It includes the last complete segment, which may not be pinned yet. */
   #first(): number {
     const { mesh } = this.#init
     const { from } = segmentOf(Math.max(1, mesh.state.height))
@@ -130,7 +130,7 @@ export class EpochContent implements Service {
       try {
         await this.#put(this.#next)
       } catch (error) {
-        // A full store, or one that stops: this segment is left out.
+        // The store is full or is stopping, so this segment is skipped.
         log.warn('an epoch did not become content', { height: this.#next, reason: messageOf(error) })
         this.#abandon()
         this.#next = segmentOf(this.#next).to
@@ -257,7 +257,7 @@ export class EpochContent implements Service {
     this.#unpinned.push(segment)
     if (this.#unpinned.length > MAX_UNPINNED) this.#drop(this.#unpinned.shift()!)
     this.#isTrimDue = true
-    // Of a node that catches up: too many would wait.
+    // A node that is catching up completes segments quickly, and delaying each one would queue too many.
     if (this.#isSpreading) return this.#look()
     this.#isSpreading = true
     this.#lookIn(Math.random() * (this.#init.spreadMs ?? SPREAD_MS))

@@ -19,25 +19,27 @@ import { createEpochPorts } from './epoch-ports.ts'
 import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { EpochDocument } from './schemas.ts'
 
-/** What is known of an exported epoch after it was verified, in JSON. */
+/** The JSON result of verifying an exported epoch. */
 export interface VerifiedEpoch {
-  /** what the rest was believed by */
+  /** The root of trust. */
   trust: 'genesis' | 'checkpoint'
   mesh: { id: string; name: string }
   checkpoint: { height: number; cid: string } | null
-  /** heights over which trust went; 0 is the genesis */
+  /** The heights through which the proof led; 0 is the genesis. */
   path: number[]
-  /** The breaks of the chain on that way, and the last one before it. */
+  /** The recoveries on that path, and the last one before it. */
   recoveries: RecoveryRow[]
-  /** whether all in the block was recomputed from the state before it and its reports; else the signers' word stands for it */
+  /**
+   * Whether the block was recomputed from the previous state and its reports. If not, only the signatures vouch for it.
+   */
   recomputed: boolean
   epoch: EpochDocument
 }
 
 /**
- * Verifies an exported epoch, offline, and recomputes what its content allows.
+ * Verifies an exported epoch offline, and recomputes it if the file allows that.
  *
- * @throws {CodedError} as `verifyExport`; E_LIGHT_CONTENT when more than two thirds signed what does not follow
+ * @throws {CodedError} as `verifyExport`; E_LIGHT_CONTENT if the epoch is properly signed but its results are wrong
  */
 export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): VerifiedEpoch {
   const verified = verifyExport(bytes, { ...trust, verify: verifyBytes })
@@ -62,13 +64,13 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
   }
 }
 
-/** In the file where the exporter had it; that of the first epoch follows from the genesis. */
+/** Returns the previous state if the exporter included it. For the first epoch it follows from the genesis. */
 function stateBefore({ content, header, mesh }: VerifiedExport, genesis: Genesis): MeshState | undefined {
   if (content.state !== null) return stateCodec.decode(content.state)
   return header.height === 1 ? genesisState(genesis, mesh) : undefined
 }
 
-/** Founders by their names; others by their peer ids. */
+/** Names the founders from the genesis, and all other nodes by their peer ids. */
 function namesIn({ operators }: Genesis) {
   const founders = operators.flatMap(({ cell, founders }) =>
     founders.map(({ peerId, name }) => ({ peerId, name, cell })),

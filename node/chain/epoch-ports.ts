@@ -4,7 +4,7 @@ import { isStrictKey, verify } from '../../protocols/shared/signature.ts'
 import { agreement, weightedSum } from '../../wasm/index.ts'
 
 /**
- * What checking and building epochs take from the node, each bit for bit the same everywhere.
+ * The functions that check and build epochs. They must give bit-identical results on every node.
  *
  * @param mesh - CID bytes of the genesis
  */
@@ -25,12 +25,12 @@ export function countedReport(report: PhaseReport): OpenedReport | undefined {
   return isMeanOfHalves(report) ? { author: report.author, epoch: report.epoch, t: report.sync } : undefined
 }
 
-/** The kernels of the live value, on the reports that an epoch counts (docs/coherence.md P7, P8, P11). */
+/** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */
 export const agree: Agree = (reports, threshold, totalWeight) => {
   const columns = columnsOf(reports)
   const { median, agreeingWeight } = agreement(columns, threshold, new Int32Array(reports.length))
   const reporting = reports.reduce((sum, { weight }) => sum + weight, 0)
-  // The silent part of the weight counts as zero: nobody raises T_global by silencing others.
+  // Weight that did not report counts as zero, so that nobody can raise T_global by silencing others.
   const t = weightedSum(columnsOf([...reports, { weight: totalWeight - reporting, re: 0, im: 0 }]))
   return {
     t: [t.re, t.im],

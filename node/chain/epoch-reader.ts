@@ -26,7 +26,7 @@ export interface EpochReaderInit {
 /** Answers questions about epochs: rows, documents, exports. */
 export class EpochReader {
   readonly #init: EpochReaderInit
-  /** The newest two that this process has seen. */
+  /** The two newest states that this process has seen. */
   #states: [MeshState | undefined, MeshState]
 
   constructor(init: EpochReaderInit) {
@@ -35,7 +35,7 @@ export class EpochReader {
     init.record.onFinal((_final, state) => (this.#states = [this.#states[1], state]))
   }
 
-  /** Newest first unless `from` is given: then from there upward. */
+  /** Lists epochs newest first, or in ascending order starting at `from`. */
   async *rows({ from, limit }: { from?: number; limit: number }): AsyncGenerator<EpochRow> {
     const { record, naming } = this.#init
     const { height: last, oldest } = record.chain.head
@@ -48,7 +48,7 @@ export class EpochReader {
       left--, height = next(height)
     ) {
       const final = await record.final(height)
-      // What was kept a moment ago may have made room since.
+      // The epoch may have been pruned since the loop began.
       if (final !== undefined) yield epochRow(final, naming)
     }
   }
@@ -69,14 +69,14 @@ export class EpochReader {
       return await buildExport(chain, block.header.height)
     } catch (error) {
       if (codeOf(error) !== 'E_LIGHT_NOT_KEPT') throw error
-      // The way from the genesis is gone: who reads it needs a checkpoint, of the oldest epoch that is kept here.
+      // The path from the genesis is pruned, so the verifier needs the oldest stored epoch as a checkpoint.
       return buildExport(chain, block.header.height, this.#init.record.chain.head.oldest)
     }
   }
 
   /**
-   * The newest epoch with the way to it from an epoch that the asker trusts, for light nodes, which ask often: the state
-   * before it is there where it is at hand and fits.
+   * Proves the newest epoch from one that the client trusts. Light nodes ask often, so the previous state is included
+   * only if it is in memory and fits.
    *
    * @throws {CodedError} E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE
    */
@@ -146,10 +146,10 @@ function backwards(from: number, height: number): CodedError {
 }
 
 /**
- * The state before an epoch, computed from the nearest one that is kept. With it a stranger can recompute the epoch.
+ * Computes the state before an epoch from the nearest stored state, so that a third party can recompute the epoch.
  *
- * @param first - the state that epoch 1 follows on, or the last recovery epoch up to this one
- * @returns encoded; undefined when neither it nor what it follows from is kept
+ * @param first - the genesis state, or the state of the last recovery up to this epoch
+ * @returns the encoded state; undefined if the data that it needs has been pruned
  */
 export async function stateBefore(
   chain: Pick<ChainStore, 'stateAt' | 'epoch'>,

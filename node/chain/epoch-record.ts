@@ -98,7 +98,7 @@ export class EpochRecord {
 
   /** Continues after a recovery epoch. Neither the driver nor the follower may be running. */
   async recover(recovery: Recovery): Promise<void> {
-    // Whoever is told of the epoch finds the recovery here. If the write fails, the node stops.
+    // Listeners of the epoch must already find the recovery in this list. If the write fails, the node stops.
     this.#recoveries = [...this.#recoveries, recovery]
     await this.#application.recover(recovery)
   }
@@ -111,19 +111,23 @@ export class EpochRecord {
     )
   }
 
-  /** @returns who is in the set of this CID; empty when it is not kept */
+  /** @returns the validator set with this CID; empty if it is not stored */
   async set(cid: Uint8Array): Promise<readonly Validator[]> {
     const bytes = await this.chain.set(cid)
     return bytes === undefined ? [] : validatorsCodec.decode(bytes)
   }
 
-  /** In order, each after it is durable. @returns what ends it */
+  /**
+   * Calls the listener for each epoch in order, once it is durable.
+   *
+   * @returns a function that unsubscribes
+   */
   onFinal(listener: OnFinal): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Goes on after an epoch that was verified otherwise, before anybody has taken hold of the application. */
+  /** Starts from a verified checkpoint. It replaces `application`, so nobody may hold a reference to that yet. */
   async beginAt({ epoch, state }: Beginning): Promise<void> {
     const sets = [state.lastValidators, state.validators].map(storedSet)
     await this.chain.install({ ...epoch, height: state.height, state: stateCodec.encode(state) }, sets)
@@ -191,8 +195,8 @@ async function recoveriesOf(chain: ChainStore, { mesh, ports }: EpochRecordInit)
 }
 
 /**
- * Without its log a validator may have voted on the epoch after the last that it has, and on none after that. Who is
- * alone can wait for nobody to bring that epoch, and nobody has heard another word of it.
+ * Returns the first height at which a validator with a new log may vote. It may already have voted on the epoch after
+ * its last one, so it skips that height. A sole validator cannot skip it, because nobody else could decide it.
  */
 function firstVoteAfter({ height, validators }: MeshState): number {
   return height === 0 || validators.length === 1 ? 0 : height + 2
@@ -206,7 +210,7 @@ function read(state: Uint8Array, { certificate }: StoredEpoch) {
   }
 }
 
-/** The next block carries what the signers saw. */
+/** Strips the vote extensions, because the next block carries them. */
 function trim(certificate: Uint8Array): Uint8Array {
   return certificateCodec.encode(plain(certificateCodec.decode(certificate)))
 }

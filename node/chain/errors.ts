@@ -2,7 +2,7 @@ import { denied, failed, invalid, io, late, refused, unhealthy, type ErrorTable 
 
 /** The chain of epochs. */
 export const ERRORS: ErrorTable = {
-  // The chain: what full nodes of different cells say to each other.
+  // The protocols between full nodes of different cells.
   E_BFT_STRANGER: denied('According to the chain or its certificate, the peer is not a full node of the mesh.'),
   E_BFT_BUSY: unhealthy('An older stream of the same peer is still being served.'),
   E_BFT_REPLACED: failed('A newer stream from the same peer replaced this one.'),
@@ -93,11 +93,11 @@ export const ERRORS: ErrorTable = {
   ),
   E_MESH_STORE_ORDER: failed('The epoch does not continue the stored chain. This is a bug; nothing was written.'),
 
-  // The chain: its faces.
+  // The chain's API.
   E_EPOCH_UNKNOWN: refused('The epoch is not final yet, or this node has pruned it.', 404),
   E_MOTION_UNKNOWN: refused('No open motion has this id.', 404),
 
-  // Epochs: what is refused for its bytes alone.
+  // Epochs that are invalid by their bytes alone.
   E_EPOCH_TOO_LARGE: invalid('The epoch, or the sum of its commands, exceeds the size limit.'),
   E_EPOCH_MALFORMED: invalid('The data is not a canonically encoded epoch.'),
   E_EPOCH_VALUE: invalid('The epoch is not the one that was proposed: its header has another CID.'),
@@ -187,7 +187,7 @@ export const ERRORS: ErrorTable = {
   E_EVIDENCE_STRANGER: refused('The evidence accuses a node that the chain does not know.'),
   E_EVIDENCE_SIGNATURE: invalid('One of the contradicting messages is not signed by the validator.'),
 
-  // Light verification: what a stranger finds about an exported epoch.
+  // Light verification of an exported epoch.
   E_LIGHT_FILE: invalid('The file is not an exported epoch: it is truncated, damaged, or of another type.'),
   E_LIGHT_UNTRUSTED: refused('No trusted genesis or mesh id was given to verify the file against.'),
   E_LIGHT_MESH: refused('The epoch does not belong to the trusted mesh.'),

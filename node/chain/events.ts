@@ -9,7 +9,7 @@ const ONE = 2 ** 30
 
 type Watched = Pick<MeshService, 'state' | 'onFinal' | 'epoch'>
 
-/** Events for watchers: final epochs, validators that contradicted themselves, and motions. */
+/** Publishes events for final epochs, equivocations and motions. */
 export function publishMeshEvents(mesh: Watched, events: Pick<EventLog, 'publish'>): void {
   let last = mesh.state
   mesh.onFinal((final, state) => {
@@ -33,7 +33,7 @@ function epochOf({ block: { header, reports }, certificate }: FinalEpoch, { heig
   }
 }
 
-/** One that cannot be read again is no longer kept: nobody is told. */
+/** No event is published if the epoch can no longer be read. */
 async function publishEvidence(mesh: Watched, events: Pick<EventLog, 'publish'>, height: number): Promise<void> {
   const epoch = await mesh.epoch(height).catch(() => undefined)
   for (const row of epoch?.evidenceRows ?? []) {
@@ -48,7 +48,7 @@ function* motionChanges(before: MeshState, now: MeshState): Generator<{ change: 
     const old = was.get(id)
     if (old === undefined) yield { change: 'opened', id }
     if (motion.carried !== undefined && old?.carried === undefined) yield { change: 'carried', id }
-    // The state remembers it for a while after its end.
+    // A motion stays in the state for a while after it ends, but its end is reported only once.
     const isNews = old === undefined || isPending(old, before.height)
     if (isNews && !isPending(motion, now.height)) yield { change: endOf(motion), id }
   }

@@ -20,16 +20,16 @@ import type { MotionRow } from './types.ts'
 import { motionRow, type Naming } from './documents.ts'
 import type { EpochRecord } from './epoch-record.ts'
 
-/** Epochs in which a motion may be carried, unless told. */
+/** The default number of epochs in which a motion can pass. */
 const DEFAULT_EXPIRY = 100_000
-/** When a command is in no epoch after this time, there is no quorum. */
-const PATIENCE_MS = 30_000
+/** If a command is not in an epoch after this time, the chain is assumed to have no quorum. */
+const INCLUSION_TIMEOUT_MS = 30_000
 
 export interface MotionsInit {
   privateKey: Ed25519PrivateKey
   record: EpochRecord
   naming: Naming
-  /** To all other validators. */
+  /** Sends a command to all other validators. */
   publish: (bytes: Uint8Array) => void
 }
 
@@ -52,7 +52,7 @@ export class Motions {
     const { mesh, height: at } = this.#init.record.state
     const by = this.#requireVote()
     const command = { kind: 'move', mesh, by, at, change, expires: at + expiresIn, effectiveAt } as const
-    return this.#say(command, sha256(commandBody(command)))
+    return this.#submit(command, sha256(commandBody(command)))
   }
 
   /** @throws {CodedError} as `move`; E_MOTION_UNKNOWN */
@@ -60,11 +60,11 @@ export class Motions {
     const id = new Uint8Array(Buffer.from(motion, 'hex'))
     if (find(this.#init.record.state, id) === undefined) throw unknownMotion(motion)
     const { mesh } = this.#init.record.state
-    return this.#say({ kind: 'vote', mesh, by: this.#requireVote(), motion: id, yes }, id)
+    return this.#submit({ kind: 'vote', mesh, by: this.#requireVote(), motion: id, yes }, id)
   }
 
-  /** Resolves when it is in an epoch that is final here. */
-  async #say(command: GovernanceCommand, motion: Uint8Array): Promise<MotionRow> {
+  /** Signs and publishes a command, and resolves when it is in a final epoch. */
+  async #submit(command: GovernanceCommand, motion: Uint8Array): Promise<MotionRow> {
     const { privateKey, record, publish } = this.#init
     const body = commandBody(command)
     const bytes = sealCommand(body, await sign(privateKey, DOMAIN.governance, body))
@@ -82,12 +82,12 @@ export class Motions {
     const unlisten = record.onFinal(({ block }, state) => {
       const motion = find(state, id)
       last = motion ?? last
-      // Its mover has not been heard yet.
+      // The motion itself has not reached the chain yet.
       if (last === undefined) return
       if (block.governance.some((each) => equalBytes(each, bytes))) return resolve(motionRow(last, state, naming))
       if (motion === undefined || !isPending(motion, state.height)) reject(decidedBefore())
     })
-    const late = setTimeout(() => reject(noQuorum()), PATIENCE_MS)
+    const late = setTimeout(() => reject(noQuorum()), INCLUSION_TIMEOUT_MS)
     return promise.finally(() => {
       clearTimeout(late)
       unlisten()
@@ -104,7 +104,7 @@ export class Motions {
   }
 }
 
-/** A command that was sent before is on its way: sending it again is fine. */
+/** A command that is already pending may be sent again without an error. */
 function putGovernance({ pending }: EpochApplication, bytes: Uint8Array): string | undefined {
   const code = pending.putGovernance(bytes)
   return code === 'E_GOVERNANCE_PENDING' ? undefined : code

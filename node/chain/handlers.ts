@@ -9,7 +9,7 @@ import { keyOfMember } from './operations.ts'
 import { checkRecovery } from './recovery/checks.ts'
 import * as route from './routes.ts'
 
-/** What a node answers about the chain, which is started by `node.ts`. */
+/** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { mesh } = node.operations
   const { recovery } = node.mesh

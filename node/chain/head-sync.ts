@@ -2,12 +2,12 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import type { SyncEpoch } from '../../protocols/sync/index.ts'
 import { delay, type Source, type SyncRun } from './sync-peers.ts'
 
-/** How many others are asked, each time, whether the followed peer keeps up. */
+/** The number of other peers that each check asks, to see whether the followed peer keeps up. */
 const ASKED_AT_CHECK = 2
 
 /**
- * Takes each epoch as it becomes final at one peer, until that peer falls silent, lies or falls behind what others
- * have, or this node becomes a validator.
+ * Streams final epochs from one peer. It ends when the peer goes silent, sends an invalid epoch or falls behind the
+ * others, or when this node becomes a validator.
  *
  * @throws what `take` throws
  */
@@ -30,7 +30,7 @@ export async function followOne(run: SyncRun, source: Source): Promise<void> {
   }
 }
 
-/** Ends where the peer fails. Errors of the loop that reads are not caught. */
+/** Ends the stream if the peer fails. Errors of the consuming loop are not caught. */
 async function* read<T>(stream: AsyncGenerator<T>, onFailed: (error: unknown) => void) {
   try {
     for (;;) {
@@ -46,7 +46,7 @@ async function* read<T>(stream: AsyncGenerator<T>, onFailed: (error: unknown) =>
   }
 }
 
-/** @returns false when it is not valid */
+/** @returns false if the epoch is invalid */
 async function accept(
   { chain, verify, take, peers, onTaken }: SyncRun,
   source: Source,

@@ -1,47 +1,47 @@
 import type { ChainSync } from './sync.ts'
 import { delay } from './sync-peers.ts'
 
-/** With epochs coming in, longer; a peer that lies about how many it has holds nobody up for longer than that. */
+/** The wait is extended while epochs arrive. A peer that lies about its height causes no longer delay than this. */
 const PATIENCE_MS = 10_000
-/** Others dial a node that they lost every 30 s. */
+/** Nodes redial a lost peer every 30 s, so any peer that knows this node would have connected by this time. */
 const UNTIL_DIALLED_MS = 45_000
-/** A genesis that is older was probably used before. */
+/** A genesis older than this has probably been used before. */
 const NEW_GENESIS_MS = 600_000
 
-/** The most that a timer takes: 24 days. */
+/** The longest delay that a timer supports, about 24 days. */
 const LONGEST_MS = 2 ** 31 - 1
 
-/** What tells whether others may know more of this node than it does. */
+/** The facts that decide whether peers may have epochs that this node signed and then lost. */
 export interface Standing {
-  /** of the last epoch that is here */
+  /** The height of this node's last epoch. */
   readonly height: number
-  /** who decides the next one */
+  /** The number of validators of the next epoch. */
   readonly validators: number
-  /** remembered or configured addresses */
+  /** Whether this node has remembered or configured addresses. */
   readonly knowsPeers: boolean
   readonly genesisAgeMs: number
 }
 
 /**
- * How long a validator waits for somebody to tell it how far the chain is before it signs: its directory may have been put
- * back from an older copy, and then it would sign other epochs at heights that it signed before.
+ * Returns how long a validator waits to learn the chain's height before it signs. Its directory may have been restored
+ * from an older copy, and it would then sign different epochs at heights that it has signed before.
  *
- * @returns ms, 0 for who knows nobody
+ * @returns the time in ms; 0 if no peer can be expected to answer
  */
 export function patienceOf({ height, validators, knowsPeers, genesisAgeMs }: Standing): number {
-  // Alone it could decide nothing anyway.
+  // This validator cannot decide anything without its peers anyway.
   if (validators > 1) return LONGEST_MS
   if (knowsPeers) return PATIENCE_MS
-  // Key and genesis alone were put back: nobody is remembered, but others remember this node.
+  // If only the key and the genesis were restored, this node knows no peers, but they will dial it.
   return height === 0 && isUsed(genesisAgeMs) ? UNTIL_DIALLED_MS : 0
 }
 
-/** Whether a node without any memory may have had one: it was not set up just now. */
+/** Whether the genesis is so old that a node without state may have lost it, rather than being new. */
 export function isUsed(genesisAgeMs: number): boolean {
   return genesisAgeMs > NEW_GENESIS_MS
 }
 
-/** Resolves when this node has the epochs that others tell of, nobody tells of any in time, or the signal aborts. */
+/** Resolves when this node has caught up with its peers, when none answers in time, or when the signal aborts. */
 export async function hearOthers(
   follow: Pick<ChainSync, 'answered' | 'current' | 'progress'>,
   patienceMs: number,

@@ -5,7 +5,9 @@ import type { CellState } from '../cell/types.ts'
 import { operatorOf } from './attestation-proposer.ts'
 import type { MeshService } from './types.ts'
 
-/** Epochs for which the cell attests that it does without a member; one that has not left by then is named again. */
+/**
+ * A departing member is left out of attestations for this many epochs. If it has not left by then, it is listed again.
+ */
 export const LEAVING_EPOCHS = 60
 
 export interface ReleaseInit {
@@ -16,11 +18,11 @@ export interface ReleaseInit {
 }
 
 /**
- * Called before a member leaves. If the chain needs its signature or its vote, the cell first attests that it does
- * without the member: in a cell of two both must sign, and of three lone validators all must vote.
+ * Prepares the chain for a member's departure. If the chain needs the member's signature or vote, the cell first
+ * attests a membership without it. In a cell of two, both must sign; with three validators, all must vote.
  *
- * @returns whether the chain can go on without it; false when the signal came first
- * @throws {CodedError} as the cell does
+ * @returns whether the chain can continue without the member; false if the signal aborted first
+ * @throws {CodedError} if the cell cannot commit the command
  */
 export async function release(init: ReleaseInit, peerId: string, signal: AbortSignal): Promise<boolean> {
   const { name, cell, mesh } = init

@@ -3,7 +3,7 @@ import type { MeshService } from './types.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 
-/** From validators on one machine to some rounds across the world. */
+/** The buckets range from validators on one machine to several rounds across the world. */
 const BUCKETS = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]
 
 type Read = (summary: ChainSummary) => number | undefined

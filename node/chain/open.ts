@@ -5,19 +5,19 @@ import { ChainStore, damagedChain, type ChainInit } from './chain.ts'
 import type { StoreOwner } from './store-head.ts'
 import { damagedWal, MeshWal } from './wal.ts'
 
-/** Blocks are read once and handed on: a large cache of them would only be memory. */
+/** Blocks are read once and passed on, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 2_097_152 }
 
 export interface MeshStoresInit extends StoreOwner {
-  /** `mesh` beside the node's database; two databases in it, so that damage of one is not damage of both */
+  /** The directory `mesh`. It holds two databases, so that damage to one does not affect the other. */
   directory: string
   keep: ChainInit['keep']
   trim: ChainInit['trim']
-  /** Whether this node may ever vote: then it has a log of what it says. */
+  /** Whether this node may ever vote, and therefore needs a write-ahead log. */
   isValidator: boolean
-  /** Of a log that is made anew beside these epochs: as `firstVote` of {@link MeshWal.open}. */
+  /** Returns the first height at which this node may vote if its log is new. See {@link MeshWal.open}. */
   firstVote: (chain: ChainStore) => Promise<number>
-  /** Called once when the disk failed: stop the node, nothing is tried again. */
+  /** Called once if the disk fails. The caller must stop the node and must not retry. */
   onFatal: (error: CodedError) => void
 }
 
@@ -35,7 +35,7 @@ export interface MeshStores {
 export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> {
   const { directory, meshId, peerId, keep, trim } = init
   const opened: Database[] = []
-  // Until all is open a failure is thrown instead.
+  // While the stores are being opened, failures are thrown instead of being reported through `onFatal`.
   let isListening = false
   const open = async <T>(name: string, damaged: Damaged, use: (database: Database) => Promise<T>): Promise<T> => {
     const onFatal = (error: CodedError): void => void (isListening && init.onFatal(asDamaged(error, damaged)))
@@ -62,7 +62,7 @@ export async function openMeshStores(init: MeshStoresInit): Promise<MeshStores> 
       wal,
       chain,
       async close() {
-        // Refused when the disk has failed or all is closed: then there is nothing to finish.
+        // This fails if the disk has failed or the stores are closed. There is nothing to finish in either case.
         await Promise.all([wal?.finish(), chain.finish()]).catch(() => undefined)
         await close()
       },

@@ -26,7 +26,7 @@ export function createMeshOperations(parts: MeshParts): RecordOperations {
   }
 }
 
-/** Why the chain does not grow here; empty where it does. */
+/** Returns the reasons why the chain is not advancing on this node. */
 export function recordReasons({ mesh }: Pick<Parts, 'mesh'>): string[] {
   const { problem, behind } = mesh.summary()
   if (problem !== null) return [`the chain: ${problem.message} (${problem.code})`]
@@ -43,7 +43,7 @@ function changeOf(change: ChangeDocument, parts: MeshParts): Change {
   return { ...change, members: change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare) }
 }
 
-/** @param text - a peer id, which need not be known here, or the name of a node that is */
+/** @param text - any peer id, or the name of a known node */
 export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array {
   const named = peerIdNamed(membership.members(), text)
   try {
@@ -56,7 +56,7 @@ export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array
   }
 }
 
-/** @returns the whole id */
+/** @returns the full id of the motion with this prefix */
 async function find(mesh: MeshService, text: string): Promise<string> {
   const ids = (await mesh.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
   const [id] = ids

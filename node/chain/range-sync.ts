@@ -2,16 +2,16 @@ import { MAX_RANGE, type SyncEpoch, type SyncClient } from '../../protocols/sync
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { FollowOptions, Source, SyncRun } from './sync-peers.ts'
 
-/** Ranges that are fetched ahead of what is verified, and how many of their bytes may wait. */
+/** The limits on ranges that are fetched ahead of verification, and on their buffered bytes. */
 const MAX_RANGES = 12
 export const MAX_WAITING_BYTES = 33_554_432
-/** Epochs that are verified together: reading them holds up all else. */
+/** The limits on epochs that are verified together, because decoding them blocks the event loop. */
 const MAX_RUN = 32
 const MAX_RUN_BYTES = 1_048_576
 
 /**
- * Brings the epochs that some peers say they have: from each peer one range at a time, verified in order as they come.
- * A peer that fails is not asked again in this run; another gets its range.
+ * Fetches missing epochs in parallel, one range per peer, and verifies them in order. If a peer fails, its range goes
+ * to another peer and it is not asked again in this run.
  *
  * @throws what `take` throws
  */
@@ -26,11 +26,11 @@ export async function catchUp(run: SyncRun, sources: readonly Source[]): Promise
 
 class CatchUp {
   readonly #run: SyncRun
-  /** those that have not failed */
+  /** The peers that have not failed. */
   readonly #sources: Set<Source>
-  /** in order; the first one is being verified */
+  /** The ranges in order of height. The first one is being verified. */
   readonly #ranges: FollowRange[] = []
-  /** of the first epoch that no range covers */
+  /** The height of the first epoch that no range covers. */
   #next: number
   #changed = Promise.withResolvers<void>()
 
@@ -46,7 +46,7 @@ class CatchUp {
     signal.addEventListener('abort', onAbort)
     try {
       while (!signal.aborted) {
-        this.#handOut()
+        this.#assignRanges()
         const [range] = this.#ranges
         if (range === undefined) return
         const received = range.shift()
@@ -67,10 +67,10 @@ class CatchUp {
     this.#wake()
   }
 
-  /** @returns false when what was taken is gone again, and all begins anew */
+  /** @returns false if accepted epochs were discarded meanwhile, so that the run must start over */
   async #accept(range: FollowRange, { epochs, source }: Received): Promise<boolean> {
     const { chain, verify, take } = this.#run
-    // There is room for others now.
+    // The buffer has room again, so paused reads can continue.
     this.#wake()
     for (let rest = epochs; ;) {
       rest = rest.filter(({ height }) => height > chain.height)
@@ -88,7 +88,7 @@ class CatchUp {
     }
   }
 
-  /** What it gave from `height` on is fetched again, from others. */
+  /** Refetches the peer's epochs from `height` onward from other peers. */
   #distrust(range: FollowRange, height: number, source: Source, code: string): void {
     this.#run.peers.lied(source.peer, code)
     this.#sources.delete(source)
@@ -96,8 +96,8 @@ class CatchUp {
     for (const other of this.#ranges) other.distrust(source)
   }
 
-  /** Gives each range that nobody is asked for to a peer that is free, the first range first. */
-  #handOut(): void {
+  /** Assigns each unassigned range to an idle peer, lowest range first. */
+  #assignRanges(): void {
     for (const range of this.#ranges) if (range.source === undefined && !range.isComplete) this.#assign(range)
     while (this.#ranges.length < MAX_RANGES) {
       const source = this.#free(this.#next)
@@ -119,7 +119,7 @@ class CatchUp {
     return [...this.#sources].find((source) => !busy.has(source) && has(source, height))
   }
 
-  /** Takes a peer away from a later range: the first one holds up all the others. */
+  /** Takes a peer away from a later range, because the first range blocks all the others. */
   #takeOver(height: number): Source | undefined {
     const later = this.#ranges.findLast(({ source }) => source !== undefined && has(source, height))
     const source = later?.source
@@ -139,13 +139,13 @@ class CatchUp {
     this.#wake()
   }
 
-  /** Waits until enough is verified. */
+  /** Applies backpressure until enough buffered epochs have been verified. */
   async #room(range: FollowRange): Promise<void> {
     this.#wake()
     while (range.source !== undefined && this.#isFull(range) && !this.#run.signal.aborted) await this.#changed.promise
   }
 
-  /** Later ranges must not hold up the first one: of that only its own bytes count. */
+  /** Only its own bytes count against the first range, so that later ranges cannot block it. */
   #isFull(range: FollowRange): boolean {
     const counted = range === this.#ranges[0] ? [range] : this.#ranges
     return counted.reduce((sum, { byteLength }) => sum + byteLength, 0) >= MAX_WAITING_BYTES
@@ -161,17 +161,17 @@ function has({ height, lowest }: Source, wanted: number): boolean {
   return height >= wanted && lowest <= wanted
 }
 
-/** In a row, from one peer. */
+/** Consecutive epochs from one peer. */
 interface Received {
   readonly epochs: readonly SyncEpoch[]
   readonly source: Source
 }
 
-/** Epochs in a row: who is asked for them, and those that came and are not verified yet. */
+/** A range of heights, with the peer that is asked for it and the received epochs that await verification. */
 class FollowRange {
-  /** of the last one */
+  /** The last height of the range. */
   readonly to: number
-  /** of the next one that is to be verified */
+  /** The next height to verify. */
   #from: number
   #waiting: { readonly epoch: SyncEpoch; readonly source: Source }[] = []
   #source: Source | undefined
@@ -182,12 +182,12 @@ class FollowRange {
     this.to = to
   }
 
-  /** Who is being asked. */
+  /** The peer that is being asked. */
   get source(): Source | undefined {
     return this.#source
   }
 
-  /** of the next one that is to come */
+  /** The next height to receive. */
   get next(): number {
     return this.#from + this.#waiting.length
   }
@@ -204,7 +204,7 @@ class FollowRange {
     return this.#waiting.reduce((sum, { epoch }) => sum + sizeOf(epoch), 0)
   }
 
-  /** What came and waits, as far as one peer gave it and as much as is read at once. */
+  /** Removes the next batch to verify. All of its epochs come from one peer. */
   shift(): Received | undefined {
     const source = this.#waiting[0]?.source
     if (source === undefined) return undefined
@@ -218,14 +218,14 @@ class FollowRange {
     return { epochs, source }
   }
 
-  /** The epoch of this height is not valid: it is fetched again, and all that came after it. */
+  /** Discards the invalid epoch at this height and all later ones, so that they are fetched again. */
   unshift(height: number): void {
     this.#from = height
     this.#waiting = []
     this.cancel()
   }
 
-  /** What a source gave is not believed any more. */
+  /** Discards the epochs from this source, and all that follow them. */
   distrust(source: Source): void {
     const first = this.#waiting.findIndex((received) => received.source === source)
     if (first >= 0) this.#waiting.length = first
@@ -238,9 +238,9 @@ class FollowRange {
   }
 
   /**
-   * Brings what is missing, as far as the source has it. Waits for `room` after each epoch.
+   * Fetches the missing epochs that the source has, and awaits `room` after each one.
    *
-   * @returns false when it was cancelled
+   * @returns false if the read was cancelled
    * @throws {CodedError} E_SYNC_SHORT, E_SYNC_SLOW, or the client's
    */
   async read(source: Source, client: SyncClient, options: FollowOptions, room: () => Promise<void>): Promise<boolean> {
@@ -252,7 +252,7 @@ class FollowRange {
     let got = 0
     try {
       const epochs = client.range(source.peer, from, count, reading.signal)
-      for await (const epoch of patiently(epochs, reading, options)) {
+      for await (const epoch of withMinimumRate(epochs, reading, options)) {
         if (reading.signal.aborted) return false
         this.#waiting.push({ epoch, source })
         got++
@@ -279,7 +279,7 @@ function sizeOf({ block, certificate }: SyncEpoch): number {
 }
 
 /** Gives up on a slow peer, also on one that sends each epoch just before a timeout. */
-async function* patiently(
+async function* withMinimumRate(
   epochs: AsyncGenerator<SyncEpoch>,
   reading: AbortController,
   { graceMs, minBytesPerSecond }: FollowOptions,

@@ -4,7 +4,7 @@ import type { Named } from '../../consensus/chain/reports.ts'
 import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 
 /** After this time without an answer the next peer is asked. */
-const PATIENCE_MS = 150
+const REQUEST_TIMEOUT_MS = 150
 
 export interface ReportFetchInit {
   reports: () => Pick<ReportPool, 'missing'>
@@ -12,7 +12,7 @@ export interface ReportFetchInit {
   isConnected: (peer: PeerId) => boolean
 }
 
-/** Gets the reports that a block must carry. At least one of the validators that name a report is honest and has it. */
+/** Fetches the reports that a block must carry. At least one validator that claims a report is honest and has it. */
 export class ReportFetch {
   readonly #init: ReportFetchInit
   readonly #waiting = new Set<() => void>()
@@ -21,12 +21,12 @@ export class ReportFetch {
     this.#init = init
   }
 
-  /** A report has come. */
+  /** Must be called when a report arrives. */
   arrived(): void {
     for (const wake of this.#waiting) wake()
   }
 
-  /** Until all are in the pool, or the signal aborts. */
+  /** Resolves when all reports are in the pool, or when the signal aborts. */
   async fetch(epoch: number, missing: readonly Named[], signal: AbortSignal): Promise<[]> {
     const { reports } = this.#init
     for (let turn = 0; !signal.aborted; turn++) {
@@ -38,7 +38,7 @@ export class ReportFetch {
     return []
   }
 
-  /** Each at one of its holders, at another in each turn. */
+  /** Requests each report from one of its holders, and from a different holder in each turn. */
   #ask(epoch: number, left: readonly Named[], turn: number): void {
     const { request, isConnected } = this.#init
     const byPeer = new Map<string, { peer: PeerId; digests: Uint8Array[] }>()
@@ -56,7 +56,7 @@ export class ReportFetch {
   async #untilDone(missing: readonly Named[], signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const wake = (): void => void (this.#init.reports().missing(missing).length === 0 && resolve())
-    const timer = setTimeout(resolve, PATIENCE_MS)
+    const timer = setTimeout(resolve, REQUEST_TIMEOUT_MS)
     const stop = (): void => resolve()
     this.#waiting.add(wake)
     signal.addEventListener('abort', stop, { once: true })

@@ -143,7 +143,7 @@ const policyChange = z.strictObject({
   doubleVote: policy.shape.doubleVote.exactOptional(),
 })
 
-/** An operator's: names of cells, as certificates have them. */
+/** The name of an operator's cell, in the form that certificates use. */
 const cell = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'a-z, 0-9 and -; at most 32')
 export const changeDocument = z
   .discriminatedUnion('type', [

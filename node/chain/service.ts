@@ -29,12 +29,12 @@ import { ChainCounters } from './counters.ts'
 import { Validating } from './validating.ts'
 import { aheadOfEpochs } from './wal.ts'
 
-/** Newest epochs that are kept unless configured; a witness keeps all. */
+/** The default number of epochs that each role keeps. 0 keeps all, as a witness does. */
 const KEPT = { validator: 100_000, certificates: 64, evidence: 0 } as const
-/** A node that keeps up may still be this many epochs behind: those under way. */
+/** A node that keeps up may still be this many epochs behind, because they are in flight. */
 const UNDER_WAY = 2
 
-/** The chain on this node: its store, how this node decides or follows it, and the answers to questions about it. */
+/** The chain on this node. It stores the epochs, validates or follows them, and answers queries about them. */
 export class NodeMesh implements MeshService {
   readonly name = 'mesh'
   recovery!: RecoveryOperations
@@ -133,7 +133,7 @@ export class NodeMesh implements MeshService {
     return recovery
   }
 
-  /** Stops all that writes epochs, stores the recovery epoch, and goes on from there. */
+  /** Stops everything that writes epochs, stores the recovery epoch, and resumes from there. */
   async #recover(recovery: Recovery): Promise<void> {
     const { height, after, removed } = recovery.statement.record
     this.#waits.abort()
@@ -156,7 +156,7 @@ export class NodeMesh implements MeshService {
     else this.#releaseSoon()
   }
 
-  /** The node runs meanwhile: it may take long until a peer that has the checkpoint is connected. */
+  /** Runs in the background, because a peer that has the checkpoint may take long to connect. */
   async #beginAt(checkpoint: Checkpoint): Promise<void> {
     const { libp2p } = this.#init
     const beginning = await fetchCheckpoint({
@@ -206,7 +206,7 @@ export class NodeMesh implements MeshService {
     if (this.#validating !== undefined) this.#releasing = this.#release(this.#validating).catch(this.#init.onFatal)
   }
 
-  /** Before it signs, a validator asks those that it knows how far they are. */
+  /** Lets the validator vote, but only after it has asked its peers for their heights. */
   async #release(validating: Validating): Promise<void> {
     const { knowsPeers, membership } = this.#init
     const { signal } = this.#waits
@@ -250,7 +250,7 @@ export class NodeMesh implements MeshService {
     return this.#tally.observe
   }
 
-  /** Newest epochs that are kept, 0 for all; and the height of the oldest. */
+  /** The number of newest epochs that are kept; 0 keeps all. */
   get keep(): number {
     const { role, config } = this.#init
     return role === 'evidence' ? 0 : (config.keep_epochs ?? KEPT[role])
@@ -269,28 +269,28 @@ export class NodeMesh implements MeshService {
     return (await this.#record.chain.epoch(height))?.block
   }
 
-  /** Whether this node has all the epochs that there are, but for those under way. */
+  /** Whether this node has every known epoch, except those in flight. */
   get isCurrent(): boolean {
     return this.#behind <= UNDER_WAY
   }
 
-  /** What a peer says in its status of how far it has got: `HEIGHT:CID`, a hint. */
+  /** Handles the `HEIGHT:CID` in a peer's status, which is an unverified hint. */
   heard(head: string | undefined): void {
     const height = Number(/^(\d{1,15}):/.exec(head ?? '')?.[1])
     if (!(height > 0)) return
     this.#follow?.heard(height)
-    // A validator that comes back knows of it before it hears the others vote.
+    // A returning validator learns from this hint that it is behind, before it hears any votes.
     if (this.#isValidator) this.#follow?.behind(height)
   }
 
   readonly onFinal: MeshService['onFinal'] = (listener) => this.#record.onFinal(listener)
 
-  /** A signed report that gossip has checked, or this node's own. */
+  /** Accepts a signed report that gossip has verified, or one of this node's own. */
   readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
     const counted = countedReport(report)
     if (counted === undefined) return
     const code = this.#record.application.reports.put(envelope, counted)
-    // Each one costs its author's budget.
+    // Count these, because each one uses up part of its author's budget.
     if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
   }
 
@@ -305,11 +305,15 @@ export class NodeMesh implements MeshService {
       isSelf: this.#naming.isSelf,
     })
 
-  /** Before a member of this node's cell leaves. @returns whether the chain can do without it in time */
+  /**
+   * Called before a member of this node's cell leaves.
+   *
+   * @returns whether the chain stopped depending on the member in time
+   */
   readonly release = async (peerId: string, signal: AbortSignal): Promise<boolean> => {
-    // Where nothing becomes final there is nothing to wait for.
+    // If the chain is not advancing, waiting would not help.
     if (this.#problem !== undefined) return false
-    // The members of a single cell are all connected, so they need not wait for a stall to know that.
+    // The members of a single cell all connect to each other, so a missing quorum shows before the chain stalls.
     if (this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined) return false
     return (await this.#attester?.release(peerId, signal)) ?? true
   }
@@ -372,7 +376,7 @@ export class NodeMesh implements MeshService {
     return this.state.validators.some(({ key }) => this.#naming.isSelf(key))
   }
 
-  /** A validator counts what more than a third of the power has said; other nodes what any peer has said. */
+  /** A validator believes a height that more than a third of the power claims. Other nodes believe any peer. */
   get #behind(): number {
     const { behind = 0 } = this.#validating?.status ?? {}
     if (this.#isValidator && this.#validating?.isRunning === true) return Math.max(0, behind - 1 - this.state.height)

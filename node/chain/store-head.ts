@@ -4,7 +4,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { marked, unmarked } from '../storage/mark.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
 
-/** Version of what the stores of the mesh write, apart from the database's own; a newer one is refused. */
+/** The format version of the chain's stores, which is separate from the database's version. A newer one is refused. */
 export const MESH_STORE_VERSION = 1
 const MAX_RECORD_BYTES = 4096
 
@@ -30,19 +30,19 @@ const identityCodec = defineCodec(
 const versionCodec = defineCodec('mesh store version', MAX_RECORD_BYTES, z.object({ version: z.int().min(0) }))
 
 export interface StoreHeadInit<H> {
-  /** Of the head and the identity alone. */
+  /** The sublevel that holds only the head and the identity. */
   meta: Sublevel
   owner: StoreOwner
   schema: z.ZodType<H>
-  /** For people: the name of the store. */
+  /** The store's name in error messages. */
   name: string
-  /** What damage of it is told as. */
+  /** Creates the error that reports damage to this store. */
   damaged: (what: string, cause?: unknown) => CodedError
 }
 
 /**
- * The owner of a store, and its head, which says what the store must hold. Two copies of the head are written with
- * every batch: a record that is lost, or an older one that came back, contradicts it.
+ * Records a store's owner and its head, which says what the store must contain. Every batch writes two copies of the
+ * head, so a lost record, or an old record that reappears, is detected.
  */
 export class StoreHead<H> {
   readonly #init: StoreHeadInit<H>
@@ -58,15 +58,15 @@ export class StoreHead<H> {
   }
 
   /**
-   * @returns undefined for a store that holds nothing of this
-   * @throws {CodedError} of `damaged`, also when it is half-written; E_MESH_STORE_FOREIGN, E_DATA_VERSION
+   * @returns undefined for a new store
+   * @throws {CodedError} the `damaged` error, also for a half-written store; E_MESH_STORE_FOREIGN, E_DATA_VERSION
    */
   async read(): Promise<H | undefined> {
     const { meta } = this.#init
     const [identity, one, two] = await Promise.all([IDENTITY_KEY, ...HEAD_KEYS].map((key) => meta.get(key)))
     if (identity === undefined && one === undefined && two === undefined) return undefined
     if (identity === undefined || one === undefined || two === undefined) {
-      // They are written in one batch: a store that has some of them was not left so by us.
+      // These records are written in one batch, so even a crash cannot leave only some of them.
       throw this.#init.damaged('it is half-written, some of its first records are missing')
     }
     this.#checkIdentity(identity)
@@ -83,7 +83,7 @@ export class StoreHead<H> {
     return [{ type: 'put', key: IDENTITY_KEY, value: marked(IDENTITY_KEY, identity) }, ...this.writes(head)]
   }
 
-  /** What every later batch has in it. */
+  /** Returns the writes that every later batch must include. */
   writes(head: H): Write[] {
     const body = this.#codec.encode(head)
     return HEAD_KEYS.map((key): Write => ({ type: 'put', key, value: marked(key, body) }))

@@ -6,28 +6,33 @@ import { shuffled } from '../../protocols/shared/shuffled.ts'
 
 export interface FollowInit {
   client: SyncClient
-  /** Whom to ask: connected nodes that keep epochs. Asked anew at each look. */
+  /** Returns the connected nodes that keep epochs. It is called again for each attempt. */
   peers(): readonly PeerId[]
   chain: {
-    /** of the last final epoch here; also moved by consensus */
+    /** The height of the last final epoch. Consensus may also advance it. */
     readonly height: number
-    /** Resolves when what was taken is durable. @throws why it is not */
+    /**
+     * Resolves when the accepted epochs are durable.
+     *
+     * @throws the error of a failed write
+     */
     settled(): Promise<void>
   }
   /**
-   * Checks epochs in a row from `height + 1` on by what is final here. Never throws: @returns how many hold, the first
-   * ones, or a code when the very first is not valid
+   * Verifies consecutive epochs from `height + 1` onward. It must not throw.
+   *
+   * @returns the length of the valid prefix, or an error code if the first epoch is invalid
    */
   verify(epochs: readonly SyncEpoch[]): Promise<number | string>
-  /** Takes in what was verified last, but for what was decided here meanwhile; durable when the chain has settled. */
+  /** Accepts the epochs from the last `verify`, except those decided meanwhile. They are durable after `settled`. */
   take(): Promise<void>
-  /** A validator is kept at the head by consensus: it is helped only when it is told that it is behind. */
+  /** Consensus keeps a validator up to date, so it syncs only after a hint that it is behind. */
   isValidator(): boolean
-  /** A lie is rejected; what may be nobody's fault is ignored, and the peer not asked for a while. */
+  /** Invalid data is rejected. A failure that may be innocent is ignored, and the peer is not asked for a while. */
   judge(peer: PeerId, verdict: Verdict): void
-  /** At each change of what it does, and at most twice a second while it gets on. */
+  /** Called at each change of state, and at most twice a second while epochs arrive. */
   onProgress?(progress: FollowProgress): void
-  /** `take` failed: everything here has stopped. */
+  /** Called when `take` has failed. Syncing has stopped. */
   onFatal(cause: unknown): void
   log: Logger
   options?: Partial<FollowOptions>
@@ -35,32 +40,32 @@ export interface FollowInit {
 
 export interface FollowProgress {
   readonly state: FollowState
-  /** of the last final epoch here */
+  /** The height of this node's last final epoch. */
   readonly height: number
-  /** the highest that any peer says it has; not proven */
+  /** The highest height that any peer claims. It is not verified. */
   readonly best: number
-  /** epochs that are missing here, by that word */
+  /** The number of missing epochs according to that claim. */
   readonly behind: number
-  /** epochs taken in a second, while it catches up */
+  /** The number of epochs imported per second while catching up. */
   readonly perSecond: number
-  /** E_SYNC_NOBODY: no peer has answered; E_SYNC_PRUNED: none that did keeps the epoch that is next here */
+  /** E_SYNC_NOBODY if no peer answered; E_SYNC_PRUNED if none of those that answered has the next epoch. */
   readonly problem: string | undefined
 }
 
-/** `idle` is a validator that consensus keeps at the head; `waiting` has nobody to ask. */
+/** The state is `idle` on a validator that consensus keeps up to date, and `waiting` if no peer can help. */
 export type FollowState = 'idle' | 'waiting' | 'catching-up' | 'following' | 'stopped'
 
 export interface FollowOptions {
-  /** after which the heads are asked for again when nobody could help */
+  /** The delay before peers are asked again after none could help. */
   retryMs: number
-  /** how often others are asked whether the one that is followed falls behind */
+  /** How often other peers are asked whether the followed peer has fallen behind. */
   checkMs: number
-  /** how long more heads are waited for after the first one */
+  /** How long to wait for more heads after the first one. */
   moreHeadsMs: number
-  /** of the next epoch of a range, and what each byte that came adds to it */
+  /** The time allowed for the next epoch of a range. Received bytes earn time back at `minBytesPerSecond`. */
   graceMs: number
   minBytesPerSecond: number
-  /** a peer that failed is not asked for so long, doubled each time */
+  /** The backoff for a peer that failed. It doubles with each failure. */
   pauseMs: number
   maxPauseMs: number
 }
@@ -86,7 +91,7 @@ export interface SyncRun extends Pick<FollowInit, 'client' | 'chain' | 'verify' 
   signal: AbortSignal
 }
 
-/** A peer that answered: what it says of itself. */
+/** A peer that answered, with the heights that it claims to have. */
 export interface Source {
   readonly peer: PeerId
   readonly height: number
@@ -101,7 +106,7 @@ interface Pause {
   untilMs: number
 }
 
-/** Who can be asked, how far they are, and who failed lately. */
+/** Tracks which peers can be asked, the heights that they claim, and their recent failures. */
 export class FollowPeers {
   readonly #init: Pick<FollowInit, 'client' | 'peers' | 'judge' | 'log'>
   readonly #options: FollowOptions
@@ -114,7 +119,7 @@ export class FollowPeers {
     this.#options = options
   }
 
-  /** The highest that any peer says it has, which may be a lie. */
+  /** The highest height that any peer claims, which may be a lie. */
   get best(): number {
     return Math.max(0, ...this.#known().map(([, height]) => height))
   }
@@ -123,7 +128,11 @@ export class FollowPeers {
     this.#heard.set(peer.toString(), height)
   }
 
-  /** Asks some that have not failed lately, in random order. @returns those that answered soon */
+  /**
+   * Asks random peers that have not failed recently for their heads.
+   *
+   * @returns the peers that answered promptly
+   */
   async ask(signal: AbortSignal, count = HEADS_AT_ONCE): Promise<Source[]> {
     const peers = this.#choose(count)
     const found: Source[] = []
@@ -138,14 +147,14 @@ export class FollowPeers {
     return [...found]
   }
 
-  /** It gave an epoch that is not valid. */
+  /** Records that the peer sent an invalid epoch. */
   lied(peer: PeerId, code: string): void {
     this.#init.log('%p gave an epoch that is not valid - %s', peer, code)
     this.#pause(peer)
     this.#init.judge(peer, reject(code))
   }
 
-  /** It did not give what it said that it has. */
+  /** Records that the peer did not deliver what it claimed to have. */
   failed(peer: PeerId, error: unknown): void {
     const code = codeOf(error)
     this.#init.log('%p was no help - %s %s', peer, code, messageOf(error))
@@ -153,7 +162,7 @@ export class FollowPeers {
     this.#init.judge(peer, FAULT.test(code) ? reject(code) : ignore(code))
   }
 
-  /** It gave what was asked for. */
+  /** Resets the peer's backoff after a successful request. */
   helped(peer: PeerId): void {
     this.#pauses.delete(peer.toString())
   }
@@ -169,7 +178,7 @@ export class FollowPeers {
     }
   }
 
-  /** When all have failed lately, the one whose pause ends first. */
+  /** If all peers are in backoff, this chooses the one whose backoff ends first. */
   #choose(count: number): PeerId[] {
     const now = performance.now()
     const peers = this.#init.peers()

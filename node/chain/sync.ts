@@ -23,22 +23,22 @@ import { EpochIntake } from './block-import.ts'
 import type { ChainCounters } from './counters.ts'
 import type { Validating } from './validating.ts'
 
-/** Further behind than that, several peers are asked at once. */
+/** A node that is more epochs behind than this fetches from several peers at once. */
 const NEAR = 4
-const TELL_EVERY_MS = 500
+const PROGRESS_EVERY_MS = 500
 
-/** Keeps a node at the head of the chain: brings what is missing from several peers, then follows one. */
+/** Keeps a node at the head of the chain. It fetches missing epochs from several peers, and then follows one. */
 export interface ChainSync extends Service {
   readonly progress: FollowProgress
-  /** Settles when the first peer has told how far it is. */
+  /** Resolves when the first peer has reported its height. */
   readonly answered: Promise<void>
-  /** Settles when this node has, for the first time, all epochs that the peers it asked told of. */
+  /** Resolves when this node has first caught up with the peers that it asked. */
   readonly current: Promise<void>
-  /** Others decide `height`: a hint of consensus. */
+  /** Passes on a hint from consensus that other validators are deciding `height`. */
   behind(height: number): void
-  /** A peer says in its status that it has epochs up to `height`: it is asked for them when nobody else could help. */
+  /** Passes on the height in a peer's status. It ends the wait if no peer could help so far. */
   heard(height: number): void
-  /** Peers have changed, or whether this node is a validator: ends a pause, and interrupts nothing else. */
+  /** Call this when the peers or this node's role change. It ends a wait, but interrupts nothing else. */
   look(): void
 }
 
@@ -55,11 +55,11 @@ class Follower implements ChainSync {
   #stopped = new AbortController()
   #running: Promise<void> | undefined
   #waiting = new AbortController()
-  /** the height that others decide, 0 when nobody said so */
+  /** The height that other validators claim to be deciding, or 0. */
   #hint = 0
   readonly #answered = Promise.withResolvers<void>()
   readonly #current = Promise.withResolvers<void>()
-  /** the highest epoch that was told at the last look */
+  /** The highest height that peers reported when they were last asked. */
   #wanted = Infinity
 
   constructor(init: FollowInit) {
@@ -140,11 +140,11 @@ class Follower implements ChainSync {
 
   #compare(): void {
     const { chain } = this.#init
-    // A write that fails is told by the next epoch.
+    // A failed write is reported when the next epoch is imported.
     if (chain.height >= this.#wanted) void chain.settled().then(this.#current.resolve, () => undefined)
   }
 
-  /** Whether this is a validator that nobody told to be behind. */
+  /** Whether this node is a validator that has no hint that it is behind. */
   #isIdle(): boolean {
     if (this.#hint <= this.#init.chain.height + 1) this.#hint = 0
     return this.#init.isValidator() && this.#hint === 0
@@ -161,11 +161,11 @@ class Follower implements ChainSync {
   async #follow(sources: readonly Source[]): Promise<void> {
     const { chain } = this.#init
     if (this.#init.isValidator()) {
-      // Nobody who answered has more: the hint was wrong, or comes again.
+      // No peer that answered is ahead. If the hint was right, it will be repeated.
       this.#hint = 0
       return
     }
-    // Of the peers with the highest epoch, the one that answered first: it is near, and not busy.
+    // Among the peers with the highest epoch, choose the first to answer, which is probably near and not busy.
     const best = Math.max(chain.height, ...sources.map(({ height }) => height))
     const source = sources.find(({ height }) => height === best)
     if (source === undefined) return this.#wait('following', undefined)
@@ -200,7 +200,7 @@ class Follower implements ChainSync {
   }
 }
 
-/** What the follower does, how far it has got and how fast. */
+/** Tracks the follower's state, progress and speed. */
 class FollowPace {
   readonly #chain: FollowInit['chain']
   readonly #peers: FollowPeers
@@ -237,15 +237,15 @@ class FollowPace {
     }
     this.#state = state
     this.#problem = problem
-    this.#tell()
+    this.#reportProgress()
   }
 
   taken(epochs: number): void {
     this.#taken += epochs
-    if (performance.now() - this.#toldAt >= TELL_EVERY_MS) this.#tell()
+    if (performance.now() - this.#toldAt >= PROGRESS_EVERY_MS) this.#reportProgress()
   }
 
-  #tell(): void {
+  #reportProgress(): void {
     this.#toldAt = performance.now()
     this.#onProgress(this.progress)
   }
@@ -253,7 +253,7 @@ class FollowPace {
 
 interface FollowingInit extends Pick<MeshServiceInit, 'libp2p' | 'judge' | 'log' | 'onFatal'> {
   record: EpochRecord
-  /** Of a full node. */
+  /** Only a full node has this. */
   validating: Validating | undefined
   isValidator: () => boolean
   /** Connected nodes that keep epochs. */
@@ -263,7 +263,7 @@ interface FollowingInit extends Pick<MeshServiceInit, 'libp2p' | 'judge' | 'log'
   tally: ChainCounters
 }
 
-/** Brings epochs that others decided. They are checked against the state here; a validator's driver takes them in. */
+/** Fetches and verifies epochs that others decided. On a validator they are committed through the BFT driver. */
 export function createFollowing(init: FollowingInit): ChainSync {
   const { libp2p, record, validating, tally } = init
   const intake = new EpochIntake({
@@ -299,7 +299,7 @@ export function syncClient(libp2p: Libp2p): SyncClient {
   return createSyncClient((peer, signal) => openStream(libp2p, peer, SYNC_PROTOCOL, { signal }))
 }
 
-/** Why this node follows nobody; undefined when it does. */
+/** Explains why this node cannot follow the chain; undefined if it can. */
 export function followProblem({ problem, height }: FollowProgress): CodedError | undefined {
   if (problem === 'E_SYNC_NOBODY') {
     return new CodedError(problem, 'no connected node tells its epochs', {

@@ -91,7 +91,7 @@ function recoveryPairs({ height, recovery }: EpochDocument): Pair[] {
   return [['last break', `the chain halted after epoch ${recovery.after} and was recovered ${where}`]]
 }
 
-/** What else it says: mostly nothing. */
+/** Lists the attestations, governance commands and evidence. Most epochs have none. */
 function factPairs({ attestations, governanceRows, evidenceRows }: EpochDocument): Pair[] {
   return [
     ...attestations.map(({ cell, epoch, root, t, revoked }): Pair => {
@@ -139,7 +139,7 @@ function ms(value: number): string {
 
 /** 2³⁰: I_c of the policy is in Q1.30. */
 export const ONE_Q30 = 2 ** 30
-/** Of a motion's id, in tables: enough to name it. */
+/** Tables show this many characters of a motion's id, which is enough to identify it. */
 const SHOWN_ID = 12
 
 const OPERATOR_HEADER = ['OPERATOR', 'CELL', 'WEIGHT', 'NODE', 'VOTES', 'POWER', 'CONNECTED', 'PEER', 'ATTESTED']
@@ -163,7 +163,7 @@ export function validatorsText(document: ValidatorsDocument, width?: number): st
 
 type Operator = ValidatorsDocument['operators'][number]
 
-/** What is said of the operator stands beside its first node. */
+/** The operator's attestation appears only in the row of its first node. */
 function operatorColumns(operator: Operator, index: number, total: number): string[] {
   const member = operator.members[index]!
   return [

@@ -26,35 +26,35 @@ export interface MeshService extends Service, MeshOperations {
   readonly isCurrent: boolean
   /** Offers a valid signed phase report for the coming epochs. */
   onReport(envelope: Uint8Array, report: PhaseReport): void
-  /** after the last final epoch here; of the genesis before the first */
+  /** The state after the last final epoch, or the genesis state before the first. */
   readonly state: MeshState
   /** CID of the head, for status heads */
   readonly head: Uint8Array
-  /** Told of each epoch that becomes final here, in order; by consensus or by sync. */
+  /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
   readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
-  /** Whoever counts what happens here sets these. */
+  /** Hooks for the metrics. */
   readonly observe: MeshObserver
 }
 
 export interface MeshObserver {
-  /** Of each epoch that this validator decides itself: from the start of its height here, ms. */
+  /** Called for each epoch that this validator decides, with the time in ms since its height began. */
   onDecided?: (ms: number) => void
-  /** Of each message of a peer that is refused. */
+  /** Called for each message from a peer that is refused. */
   onRefused?: (code: string) => void
 }
 
-/** What the chain can be asked. Keys are peer ids, CIDs are text, T is a pair of numbers. */
+/** The operations on the chain. Keys are peer ids, CIDs are text, and T is a pair of numbers. */
 export interface MeshOperations {
   summary(): ChainSummary
-  /** Newest first unless `from` is given: then from there upward; at most `limit` (1…1000). */
+  /** Lists at most `limit` (1 to 1000) epochs, newest first, or in ascending order starting at `from`. */
   epochs(options: { from?: number; limit: number }): AsyncIterable<EpochRow>
-  /** @throws {CodedError} E_EPOCH_UNKNOWN: not final yet, or no longer kept here, with the range there is */
+  /** @throws {CodedError} E_EPOCH_UNKNOWN if the epoch is not final yet or has been pruned */
   epoch(height: number | 'latest'): Promise<EpochDocument>
   /**
-   * An epoch with all that a stranger needs to verify it: genesis, skip path, certificate. ≤ 16 MiB.
+   * Exports an epoch with the genesis, skip path and certificate that a third party needs, in at most 16 MiB.
    *
-   * @param from - of an epoch that the stranger has a checkpoint of; the way begins there, else at the genesis
+   * @param from - the height of the verifier's checkpoint; without it, the proof starts at the genesis
    */
   exportEpoch(height: number | 'latest', from?: number): Promise<Uint8Array>
   validators(): Promise<ValidatorsDocument>
@@ -64,12 +64,12 @@ export interface MeshOperations {
   vote(motion: string, yes: boolean): Promise<MotionRow>
 }
 
-/** The same for the node's faces, in JSON alone: a node is named by its name where one is known, a motion by how its id begins. */
+/** The same operations in plain JSON for the API. Nodes may be given by name, and motions by a prefix of their id. */
 export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move' | 'vote'> {
   motions(): Promise<MotionDocument[]>
-  /** @throws {CodedError} also E_PEER_ID_INVALID; E_INVALID_INPUT for a name that more than one has */
+  /** @throws {CodedError} also E_PEER_ID_INVALID; E_INVALID_INPUT for an ambiguous name */
   move(change: ChangeDocument, options: MotionOptions): Promise<MotionDocument>
-  /** @throws {CodedError} also E_MOTION_UNKNOWN; E_INVALID_INPUT where more than one begins so */
+  /** @throws {CodedError} also E_MOTION_UNKNOWN; E_INVALID_INPUT for an ambiguous prefix */
   vote(motion: string, yes: boolean): Promise<MotionDocument>
 }
 
@@ -82,9 +82,9 @@ export interface MotionRow {
   opened: number
   expires: number
   state: 'open' | 'carried'
-  /** height from which it holds, when it is carried */
+  /** The height at which the change takes effect if the motion passes. */
   holdsFrom: number | null
-  /** parts of the power, 0…1 */
+  /** Shares of the voting power, from 0 to 1. */
   yes: number
   no: number
 }
@@ -105,7 +105,7 @@ export interface MeshServiceInit {
   knowsPeers: boolean
   /** `mesh` beside the node's database */
   directory: string
-  /** Of a full node. */
+  /** Only a full node has a cell. */
   cell: StateView | undefined
   judge: (peer: PeerId, verdict: Verdict) => void
   log: NodeLog

@@ -40,7 +40,7 @@ const FAULTS: ReadonlySet<EngineRefusalCode> = new Set([
   'E_BFT_EXTENSION',
 ])
 
-/** Codes of a proposed block that breaks a rule: its proposer could have seen it as well as this node. */
+/** Codes for a proposed block that breaks a rule. Its proposer could have detected that too, so it is at fault. */
 const BLOCK_FAULT = /^E_(EPOCH|CERTIFICATE|ATTESTATION|GOVERNANCE|EVIDENCE)_/
 
 const MAX_UNKNOWN_OWN_SIGNATURES = 3
@@ -53,20 +53,20 @@ export interface ValidatingInit extends Pick<MeshServiceInit, 'privateKey' | 'co
   tally: ChainCounters
   /** False while this node takes part in a recovery. */
   mayVote: () => boolean
-  /** Others decide this height, or so they say. */
+  /** Called when other validators claim to be deciding this height. */
   onBehind: (height: number) => void
   log: Log
 }
 
-/** This node as a validator: runs the BFT driver from where log and store end. */
+/** This node as a validator. It runs the BFT driver, but only while voting cannot contradict an earlier vote. */
 export class Validating {
   readonly #init: ValidatingInit
   #driver: BftDriver | undefined
-  /** Until it has heard how far others are, it only follows. */
+  /** Until the node has learned its peers' heights, it only follows. */
   #isReleased = false
-  /** One after the other: an epoch that was synced, and the start after it. */
+  /** Serialises the commits of synced epochs with the starts and stops of the driver. */
   #turn: Promise<unknown> = Promise.resolve()
-  /** How often an epoch came that this node's key signed while it ran, and not here. */
+  /** The number of epochs that arrived, while the driver ran, with a signature of ours that the log does not know. */
   #unknownOwnSignatures = 0
   #hasForgotten = false
 
@@ -93,15 +93,15 @@ export class Validating {
     return this.#unknownOwnSignatures >= MAX_UNKNOWN_OWN_SIGNATURES
   }
 
-  /** From now on it votes, as soon as it has the epochs before those that it may have voted on. */
+  /** Allows voting, which begins once this node has all epochs before the height of its write-ahead log. */
   release(): Promise<void> {
     this.#isReleased = true
-    return this.#inTurn(() => this.#startIfReady())
+    return this.#serialised(() => this.#startIfReady())
   }
 
   /** Stops the driver. It starts again only when `mayVote` allows it. */
   hold(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialised(async () => {
       await this.#driver?.stop()
       this.#driver = undefined
     })
@@ -114,7 +114,7 @@ export class Validating {
   }
 
   resume(): Promise<void> {
-    return this.#inTurn(async () => (this.isRunning ? undefined : this.#startIfReady()))
+    return this.#serialised(async () => (this.isRunning ? undefined : this.#startIfReady()))
   }
 
   async #startIfReady(): Promise<void> {
@@ -154,10 +154,10 @@ export class Validating {
     return this.#driver?.receiveBlock(height, round, block) ?? true
   }
 
-  /** Epochs in a row that others decided. */
+  /** Commits consecutive epochs that others decided. */
   synced(decided: readonly Decided[]): Promise<void> {
-    return this.#inTurn(async () => {
-      if (this.#driver === undefined && !decided.some(({ certificate }) => this.#isForgotten(certificate))) {
+    return this.#serialised(async () => {
+      if (this.#driver === undefined && !decided.some(({ certificate }) => this.#hasUnknownOwnSignature(certificate))) {
         await this.#init.record.application.commitAll(decided)
         await this.#startIfReady()
       } else for (const each of decided) await this.#take(each)
@@ -165,7 +165,7 @@ export class Validating {
   }
 
   async #take({ block, certificate }: Decided): Promise<void> {
-    const isForgotten = this.#isForgotten(certificate)
+    const isForgotten = this.#hasUnknownOwnSignature(certificate)
     if (isForgotten && this.#driver !== undefined) await this.#pause(certificate.height)
     if (this.#driver !== undefined) return void (await this.#driver.synced(block, certificate))
     await this.#init.record.application.commit(block, certificate)
@@ -173,14 +173,14 @@ export class Validating {
     await this.#startIfReady()
   }
 
-  /** Whether this node's key signed an epoch that the log of its votes knows nothing of. */
-  #isForgotten({ height, signatures }: CommitCertificate): boolean {
+  /** Whether this node's key signed an epoch that is beyond its write-ahead log. */
+  #hasUnknownOwnSignature({ height, signatures }: CommitCertificate): boolean {
     const { privateKey, wal } = this.#init
     const key = privateKey.publicKey.raw
     return height > wal.height && signatures.some(({ validator }) => equalBytes(validator, key))
   }
 
-  /** What it forgot may go as far as the next epoch. Who is alone can wait for nobody to decide that one. */
+  /** Skips the next height, because this node may have voted there too. A sole validator cannot skip a height. */
   async #abstainAfter(height: number): Promise<void> {
     const { wal, record, log } = this.#init
     if (!this.#hasForgotten)
@@ -189,7 +189,10 @@ export class Validating {
     if (record.state.validators.length > 1) await wal.append(height + 2, [])
   }
 
-  /** Of a copy that was put back some epochs may come late. Those that never end are another machine's. */
+  /**
+   * After a restore, a few epochs with our signature may still arrive. If they keep coming, another machine has our
+   * key.
+   */
   async #pause(height: number): Promise<void> {
     this.#unknownOwnSignatures += 1
     if (this.hasTwin)
@@ -198,7 +201,7 @@ export class Validating {
     this.#driver = undefined
   }
 
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+  #serialised<T>(run: () => Promise<T>): Promise<T> {
     const done = this.#turn.then(run)
     this.#turn = done.catch(() => undefined)
     return done
@@ -247,10 +250,9 @@ export function isBlock({ value, bytes }: ProposedBlock): boolean {
 type Reports = Pick<EpochApplication['reports'], 'read'>
 
 /**
- * A node that says in a vote that it holds a report must still hold it after a crash: both go into the log in one
- * write.
+ * A node that claims a report in its vote must still have it after a crash, so both are logged in one write.
  *
- * @returns the same application and log, but the log also gets the reports that a vote extension names
+ * @returns the same application and log, except that the log also stores the reports that a vote extension names
  */
 export function withNamedReports(
   application: Application & { readonly reports: Reports },

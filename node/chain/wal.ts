@@ -12,12 +12,12 @@ const DIGEST_BYTES = 32
 const count = z.int().min(0)
 
 const headSchema = z.strictObject({
-  /** batches written so far */
+  /** The number of batches written so far. */
   sequence: count,
-  /** of the records; before the first, the one before which there must be none */
+  /** The height of the records. This node must not vote at a lower height, even if the log has no records. */
   height: count,
   records: count,
-  /** over all records of the height, each with what is before it: their number, order and bytes */
+  /** A hash chain over the height's records, which covers their number, order and bytes. */
   digest: z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === DIGEST_BYTES),
 })
 
@@ -25,16 +25,16 @@ type Head = z.infer<typeof headSchema>
 
 const EMPTY: Head = { sequence: 0, height: 0, records: 0, digest: new Uint8Array(DIGEST_BYTES) }
 
-/** What this validator decided to say, and in which database: nothing is said that is not here first. */
 export interface WalInit extends StoreOwner {
   database: Database
-  /** of a log that is made anew: the height before which this node must not vote, for it may have; 0 when it has not */
+  /** For a new log, returns the lowest height at which this node cannot contradict a lost vote; 0 if it has none. */
   firstVote: () => Promise<number>
 }
 
 /**
- * The write-ahead log of the height that is being decided (adr/0002; node/cell/adr/0001 holds here too: what is torn is the batch
- * that was being written, LevelDB drops it whole and nobody was told; all else that is missing is refused).
+ * The write-ahead log of the height that is being decided (adr/0002). No vote may be sent before it is durable here. As
+ * in node/cell/adr/0001, a torn last batch is harmless: LevelDB drops it whole and no peer has seen it. Any other
+ * missing record counts as damage.
  */
 export class MeshWal implements Wal {
   readonly #database: Database
@@ -67,7 +67,7 @@ export class MeshWal implements Wal {
     return wal
   }
 
-  /** Of its records: this node may have voted in it, and in no later one. It votes in no earlier one. */
+  /** The latest height at which this node may have voted. It must not vote at an earlier one. */
   get height(): number {
     return this.#head.height
   }
@@ -75,15 +75,15 @@ export class MeshWal implements Wal {
   /** @throws {CodedError} E_MESH_WAL_DAMAGED; E_MESH_WAL_AHEAD when there are records of a later height */
   async read(height: number): Promise<Uint8Array[]> {
     if (height < this.#head.height) throw aheadOfEpochs(height, this.#head.height)
-    return height === this.#head.height ? asDamage(damagedWal, () => this.#prove()) : []
+    return height === this.#head.height ? asDamage(damagedWal, () => this.#readVerified()) : []
   }
 
   /**
-   * Writes that come while one batch is synced go into the next one.
+   * Appends records durably. Writes that arrive while a batch is being synced go into the next batch.
    *
-   * @param reports - envelopes that a vote among the records names: the block after this height must carry them, and
-   *   who names them must have them, across a crash too
-   * @throws {CodedError} of the database, then and ever after
+   * @param reports - the envelopes that a vote among the records names. The next block must carry them, so they must
+   * survive a crash.
+   * @throws {CodedError} a database error, after which all writes fail
    */
   async append(height: number, records: readonly Uint8Array[], reports: readonly Uint8Array[] = []): Promise<void> {
     if (height < this.#head.height) throw aheadOfEpochs(height, this.#head.height)
@@ -95,7 +95,7 @@ export class MeshWal implements Wal {
       index += 1
       digest = chained(digest, record)
     }
-    const named = [...(isNew ? this.#forgotten(height) : []), ...this.#added(height, reports)]
+    const named = [...(isNew ? this.#expiredReports(height) : []), ...this.#added(height, reports)]
     await this.#flush({ ...this.#head, height, records: index, digest }, writes, named)
   }
 
@@ -106,7 +106,7 @@ export class MeshWal implements Wal {
     return found
   }
 
-  /** Writes the head once more, so that damage of the last record shows: a later record follows it. */
+  /** Writes the head once more at shutdown, so that damage to the last record is not mistaken for a torn write. */
   async finish(): Promise<void> {
     await this.#flush(this.#head, [], [])
   }
@@ -115,7 +115,7 @@ export class MeshWal implements Wal {
     const found = await this.#store.read()
     if (found !== undefined) {
       this.#head = found
-      await this.#prove()
+      await this.#readVerified()
       for await (const key of this.#reports.keys()) this.#note(heightOfKey(key), key)
       return
     }
@@ -124,7 +124,7 @@ export class MeshWal implements Wal {
     await this.#store.meta.batch(this.#store.create(this.#head))
   }
 
-  async #prove(): Promise<Uint8Array[]> {
+  async #readVerified(): Promise<Uint8Array[]> {
     const { height, records, digest } = this.#head
     const found: Uint8Array[] = []
     let seen: Uint8Array = EMPTY.digest
@@ -147,7 +147,7 @@ export class MeshWal implements Wal {
     return added.map(({ key, value }) => ({ type: 'put', key, value }))
   }
 
-  /** @returns false for one that is here */
+  /** @returns false if the report is stored already */
   #note(height: number, key: Uint8Array): boolean {
     const keys = this.#named.get(height) ?? new Map<string, Uint8Array>()
     const name = hex(key)
@@ -156,14 +156,14 @@ export class MeshWal implements Wal {
     return true
   }
 
-  /** What the block of the height before carries is final with it. */
-  #forgotten(height: number): Write[] {
+  /** Deletes the reports named before the previous height, because the block that carries them is final. */
+  #expiredReports(height: number): Write[] {
     const gone = [...this.#named].filter(([named]) => named < height - 1)
     for (const [named] of gone) this.#named.delete(named)
     return gone.flatMap(([, keys]) => Array.from(keys.values(), (key): Write => ({ type: 'del', key })))
   }
 
-  /** Takes the new head at once, so that the next call builds on it while this one is on its way to the disk. */
+  /** Updates the head in memory first, so that the next call builds on it while this write is in flight. */
   async #flush(head: Head, writes: Write[], reports: Write[]): Promise<void> {
     this.#head = { ...head, sequence: head.sequence + 1 }
     await this.#database.batch([
@@ -174,7 +174,7 @@ export class MeshWal implements Wal {
   }
 }
 
-/** What a node can do whose log is damaged: not vote until its old votes no longer matter. */
+/** A node with a damaged log must not vote until its old votes no longer matter. */
 export function damagedWal(what: string, cause?: unknown): CodedError {
   return new CodedError('E_MESH_WAL_DAMAGED', `the log of this node’s votes on epochs is damaged: ${what}`, {
     hint:
@@ -184,7 +184,7 @@ export function damagedWal(what: string, cause?: unknown): CodedError {
   })
 }
 
-/** @param height - of the first epoch that is not here */
+/** @param height - the height of the first epoch that this node lacks */
 export function aheadOfEpochs(height: number, own: number): CodedError {
   return new CodedError(
     'E_MESH_WAL_AHEAD',

@@ -25,7 +25,7 @@ interface MeshWireInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | '
   tally: ChainCounters
 }
 
-/** `/kairos/bft/1.0.0`: what this full node and the others that the chain names send each other. */
+/** `/kairos/bft/1.0.0`: the messages between this node and the other full nodes of the chain. */
 export function createMeshWire(init: MeshWireInit): BftTransport {
   const { libp2p, record, tally } = init
   const peers = new ChainPeers()
@@ -42,7 +42,7 @@ export function createMeshWire(init: MeshWireInit): BftTransport {
   })
 }
 
-/** By the chain or by its certificate: the chain names a new member an epoch or two after it has joined. */
+/** Accepts a certificate as well as the chain, because the chain lists a new member only an epoch or two later. */
 function isFull({ membership, record }: MeshWireInit, peer: PeerId): boolean {
   if (membership.member(peer)?.role === 'full') return true
   const key = Buffer.from(strictKeyOf(peer))
@@ -90,7 +90,7 @@ class ChainPeers {
   #validators: readonly MeshState['validators'][] = []
   #peers: readonly BftPeer[] = []
 
-  /** @returns another array whenever it changed */
+  /** @returns the same array as long as the operators and validators are unchanged */
   of({ operators, validators, nextValidators }: MeshState): readonly BftPeer[] {
     const isSame =
       this.#operators === operators && this.#validators[0] === validators && this.#validators[1] === nextValidators
@@ -112,7 +112,7 @@ interface ServingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'j
   tally: ChainCounters
 }
 
-/** `/kairos/sync`: gives members the final epochs that they ask for. */
+/** `/kairos/sync`: serves final epochs to members of the mesh. */
 export function createServing({ libp2p, membership, judge, log, record, reader, tally }: ServingInit): SyncHandler {
   const { chain } = record
   return createSyncHandler({
