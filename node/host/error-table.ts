@@ -13,7 +13,7 @@ import {
 
 /** What every part of the program may say. */
 export const CORE_ERRORS: ErrorTable = {
-  // The program and its faces.
+  // The program, its command line and its API.
   E_INTERNAL: failed('A bug in kairos, or an error without a code.'),
   E_IO: io('A file, directory or stream could not be read or written.'),
   E_USAGE: { exit: EXIT.usage, status: 400, meaning: 'The command line is invalid.' },

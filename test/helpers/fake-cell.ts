@@ -84,7 +84,7 @@ export function fakeCell(changes: Partial<CellService> & Partial<Pick<FakeCell, 
   return cell
 }
 
-/** What the faces need of a node beside its cell; `stops` counts. */
+/** What the handlers need of a node beside its cell; `stops` counts. */
 export function fakeParts(cell: CellService | undefined, role: Role = 'full') {
   const member = (peerId: string, name: string, role: Role = 'full', of = 'alpha') =>
     ({ peerId, name, role, cell: of, rights: [] }) as unknown as Member

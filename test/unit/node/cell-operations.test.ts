@@ -15,7 +15,7 @@ const { signal } = new AbortController()
 const leaving = (parts: ReturnType<typeof fakeParts>['parts'], drain = true) =>
   collect(createCellOperations(parts).leave({ drain }, signal))
 
-describe('the cell as the faces see it', () => {
+describe('the cell as the handlers see it', () => {
   const operationsOf = (cell: CellService | undefined) => createCellOperations(fakeParts(cell).parts)
 
   it('names people: leader, voters and learners by what the mesh calls them, strangers by their peer id', () => {

@@ -13,7 +13,7 @@ const refusal = (promise: Promise<unknown>) =>
   )
 const partsOf = (mesh: FakeMesh) => ({ ...fakeParts(undefined).parts, mesh }) as unknown as Parts
 
-describe('the chain as the faces see it', () => {
+describe('the chain as the handlers see it', () => {
   const operationsOf = (mesh: FakeMesh) => createMeshOperations(partsOf(mesh))
 
   it('has no keys as bytes: the members of a new operator are peer ids', async () => {
