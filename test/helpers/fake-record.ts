@@ -174,4 +174,10 @@ const running = async () => ({
 })
 
 /** Of a chain that needs no recovery. */
-export const RECOVERY = { status: running, recover: running, cancel: running, follow: running }
+export const RECOVERY = {
+  status: running,
+  recover: running,
+  cancel: running,
+  follow: running,
+  rewind: async () => undefined,
+}

@@ -40,6 +40,9 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/members/rm': { peer: 'alpha-2' },
   '/api/v1/peers/rm': { peer: FAKE_PEER, reason: 'stolen' },
   '/api/v1/members/label': { peer: 'alpha-2', key: 'rack', value: null },
+  '/api/v1/members/grant': { peer: 'alpha-2', right: 'issue' },
+  '/api/v1/backup/stored': { created: '2026-01-01T00:00:00Z', secrets: false, content: false },
+  '/api/v1/chain/follow': { checkpoint: `7:${FAKE_CID}` },
   '/api/v1/members/drain': { peer: 'alpha-2' },
   '/api/v1/members/undrain': { peer: FAKE_PEER },
   '/api/v1/page/preview': { path: FAKE_CID },
@@ -131,19 +134,24 @@ describe('API authorisation: every route of the table', () => {
     const { path, ...asked } = good(route)
     const name = `${route.method} ${route.path}`
 
-    it(`${name} answers the right token`, async () => {
-      const answer = await ask(api, path, asked)
-      expect(answer.status, answer.body).to.equal(200)
-      expect(answer.headers['content-type']).to.satisfy((type: string) =>
-        route.produces.some((declared) => type.startsWith(declared)),
-      )
-      expect(answer.headers).not.to.have.property('access-control-allow-origin')
-    })
+    // A backup reads real stores, so test/integration/backup.test.ts tests its answer.
+    const answers = route.path !== '/api/v1/backup'
 
-    it(`${name} answers a page of its own`, async () => {
-      const origin = api.url
-      expect((await ask(api, path, { ...asked, headers: { ...asked.headers, origin } })).status).to.equal(200)
-    })
+    if (answers)
+      it(`${name} answers the right token`, async () => {
+        const answer = await ask(api, path, asked)
+        expect(answer.status, answer.body).to.equal(200)
+        expect(answer.headers['content-type']).to.satisfy((type: string) =>
+          route.produces.some((declared) => type.startsWith(declared)),
+        )
+        expect(answer.headers).not.to.have.property('access-control-allow-origin')
+      })
+
+    if (answers)
+      it(`${name} answers a page of its own`, async () => {
+        const origin = api.url
+        expect((await ask(api, path, { ...asked, headers: { ...asked.headers, origin } })).status).to.equal(200)
+      })
 
     for (const [what, authorization] of TOKENS)
       it(`${name} with ${what}`, async () => {

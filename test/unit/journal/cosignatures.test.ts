@@ -56,8 +56,9 @@ describe('what witnesses say of a journal', () => {
     }
     expect(await witnessesOf(59, [id])).to.deep.equal([60, [idOf(mesh), outside.key.name]])
     expect(await witnessesOf(59)).to.deep.equal([60, [idOf(mesh)]])
-    expect(await witnessesOf(60, [id])).to.deep.equal([90, [idOf(mesh)]])
-    expect(await witnessesOf(90, [id])).to.deep.equal([100, []])
+    expect(await witnessesOf(60)).to.deep.equal([90, [idOf(mesh)]])
+    expect(await witnessesOf(90)).to.deep.equal([100, []])
+    expect(await witnessesOf(60, [id]).catch(({ code }) => code)).to.equal('E_JOURNAL_UNSIGNED')
   })
 
   it('is forgotten of one that is not asked any more', async () => {
