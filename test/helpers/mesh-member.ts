@@ -2,6 +2,7 @@ import type { Stream } from '@libp2p/interface'
 import { MemoryDatastore } from 'datastore-core'
 import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
+import { keepers } from '../../node/chain/keepers.ts'
 import { loadConfig } from '../../node/configuration.ts'
 import { resolvePaths } from '../../node/config/paths.ts'
 import { createEpochPorts } from '../../node/chain/epoch-ports.ts'
@@ -114,6 +115,8 @@ export class MeshMember {
       record,
       validating: undefined,
       isValidator: () => false,
+      keepers: () => keepers({ libp2p: network.libp2p, membership }),
+      onDiverged: () => undefined,
       tally: new ChainCounters(),
     })
     const member = new MeshMember(await Pen.of(privateKey, mesh), network, record, follow, topic)
