@@ -21,7 +21,7 @@ import { risks } from './risks/feature.ts'
 import { status } from './status/feature.ts'
 import { witness } from './witness/feature.ts'
 
-/** All that a node can do, in the order of `kairos help`; docs/features.md tells how to add to it. */
+/** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
 export const FEATURES: readonly Feature[] = [
   membership,
   admin,
@@ -53,7 +53,7 @@ export { ERRORS } from './host/errors.ts'
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: NonNullable<Feature['verbs']> = Object.assign({}, ...FEATURES.map(({ verbs }) => verbs))
 
-/** Verbs of other programs, with ours in their place. */
+/** Maps the verbs of other programs to ours. */
 export const OTHER_NAMES: NonNullable<Feature['otherNames']> = Object.assign(
   {},
   ...FEATURES.map(({ otherNames }) => otherNames),

@@ -10,35 +10,35 @@ const FULL: Result = { ok: false, code: 'E_FEATURE_FULL' }
 const FEATURE_KEY = /^[\x21-\x7e]{1,256}$/
 
 /**
- * What a feature has agreed on in its cell: a map of its own, which is part of the state, of its root and of snapshots.
- * A cell in which the feature agreed on nothing has the same root as one that does not know it.
+ * A feature's own part of a cell's agreed state. The state root covers the map, and snapshots include it. An empty map
+ * does not change the root.
  */
 export interface FeatureMap<Value> {
-  /** Under which the state has an entry of it. */
+  /** Returns the key under which the state stores this entry. */
   keyOf(key: string): string
   get(tree: Tree, key: string): Value | undefined
   /**
-   * In the order of the keys.
+   * Lists the entries in the order of their keys.
    *
-   * @param after - the last key of the page before
-   * @param start - only keys that begin so
+   * @param after - the last key of the previous page
+   * @param start - a prefix that the keys must have
    */
   entries(tree: Tree, after?: string, start?: string): Generator<readonly [key: string, value: Value]>
-  /** As `entries`, without the work of reading the values. */
+  /** Lists the keys without decoding the values. */
   keys(tree: Tree, start?: string): Generator<string>
-  /** How full it is. */
+  /** Returns the current size of the map. */
   use(tree: Tree): { readonly keys: number; readonly bytes: number }
   /**
-   * Only within `apply` of a command.
+   * Call this only within a command's `apply`.
    *
    * @param key - 1–256 printable ASCII characters without space
-   * @returns E_COMMAND_MALFORMED for a key or value that the map does not take; E_FEATURE_FULL when it would hold too
-   *   much, or gets more new keys than the command's `grows` says, or if a node of the tree would become too large.
-   *   Then nothing was changed.
+   * @returns E_COMMAND_MALFORMED for an invalid key or value. E_FEATURE_FULL if the map would exceed its limits, if the
+   *   command adds more keys than its `grows` allows, or if a node of the tree would become too large. A refused
+   *   write changes nothing, and in the last case the whole command is undone.
    */
   set(draft: Draft, key: string, value: Value): Result
   /**
-   * Only within `apply` of a command.
+   * Call this only within a command's `apply`.
    *
    * @returns E_FEATURE_FULL if the key separates two nodes of the tree that are too large to merge. The keys next to it
    *   must be deleted first.
@@ -47,15 +47,15 @@ export interface FeatureMap<Value> {
 }
 
 export interface FeatureMapLimits {
-  /** ≤ 131 072 */
+  /** At most 131 072. */
   readonly maxKeys: number
-  /** of all keys and values as they are encoded, ≤ 32 MiB */
+  /** The total size of the keys and the encoded values, at most 32 MiB. */
   readonly maxBytes: number
 }
 
 /**
- * @param name - of the feature; never another's, nor changed later
- * @param schema - of a value, ≤ 4 KiB; one that takes less than that of an earlier release makes the old values unreadable
+ * @param name - must be unique among all maps, and must never change
+ * @param schema - describes a value of at most 4 KiB. It must accept every value that an earlier release has stored.
  * @throws {RangeError} for a name or limits out of bounds
  */
 export function defineFeatureMap<Value>(
@@ -69,7 +69,7 @@ export function defineFeatureMap<Value>(
   const codec = defineCodec(`state ${name}`, MAX_VALUE_BYTES, schema)
   const prefix = KEY.feature(name, '')
 
-  /** What nobody could read again must not be written: every node would stop at it. */
+  /** A value that cannot be decoded again must not be written, because reading it would stop every member. */
   const isValid = (key: string, value: Value): boolean => {
     try {
       return FEATURE_KEY.test(key) && codec.decode(codec.encode(value)) !== undefined

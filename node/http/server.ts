@@ -30,7 +30,10 @@ export interface FeatureApi {
   authenticate(token: string): Promise<Caller>
   /** Registers a check for every call of every transport. */
   authorize(authorizer: Authorizer): void
-  /** Creates a server on another port. The feature must start and stop it. */
+  /**
+   * Creates a server on another port. The feature must start and stop it. Its routes that need a token are served only
+   * while the API is, because the journal and other features' authorisers may not be running before and after.
+   */
   createListener(options: ListenerOptions): Listener
 }
 
@@ -71,7 +74,8 @@ export class ApiHost {
         call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
         authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
-        createListener: (options) => new Listener(options, dispatcher, init.log.forComponent(`kairos:${options.name}`)),
+        createListener: (options) =>
+          this.#listen({ ...options, handlers: options.handlers.map((handler) => this.#whileServing(handler)) }),
       },
     }
   }
@@ -81,7 +85,7 @@ export class ApiHost {
     const { routes, config, metrics, log } = this.#init
     const { host, allow_hosts, cors_origins } = config.api
     this.#handlers = new Map(handlers.map((handler) => [handler.route, handler]))
-    const listener = this.hooks.api.createListener({
+    const listener = this.#listen({
       ...config.api,
       name: 'api',
       routes,
@@ -106,11 +110,31 @@ export class ApiHost {
     }
   }
 
+  #listen(options: ListenerOptions): Listener {
+    return new Listener(options, this.#dispatcher, this.#init.log.forComponent(`kairos:${options.name}`))
+  }
+
+  #whileServing(handler: Handler): Handler {
+    if (handler.route.policy === 'none') return handler
+    return {
+      ...handler,
+      answer: async (call) => {
+        if (this.#handlers === undefined) throw stillStarting()
+        this.#stopping.signal.throwIfAborted()
+        return handler.answer(call)
+      },
+    }
+  }
+
   async #call(route: Route, params: unknown, options: CallOptions): Promise<Content> {
-    if (this.#handlers === undefined) throw new CodedError('E_STOPPING', 'the node is still starting')
+    if (this.#handlers === undefined) throw stillStarting()
     const call = new LocalCall(route, params, options, this.#stopping.signal)
     return this.#dispatcher.dispatch(this.#handlers.get(route), call)
   }
+}
+
+function stillStarting(): CodedError {
+  return new CodedError('E_STOPPING', 'the node is still starting', { hint: 'try again in a moment' })
 }
 
 function requestMetrics({ counter, histogram }: Metrics) {

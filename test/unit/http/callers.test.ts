@@ -1,11 +1,12 @@
 import { expect } from 'chai'
 import { ANONYMOUS, OWNER } from '../../../node/http/caller.ts'
 import { BYTES_TYPE } from '../../../node/http/route.ts'
+import { serve } from '../../../node/http/serve.ts'
 import { callEntry } from '../../../node/journal/call-entry.ts'
 import { entryCodec, readEntry } from '../../../node/journal/entries.ts'
 import { rowOf } from '../../../node/journal/entry-row.ts'
 import { ask, TOKEN } from '../../helpers/start-api.ts'
-import { routes, startToolkit } from './toolkit.ts'
+import { createHost, routes, startToolkit } from './toolkit.ts'
 
 const codeOf = (promise) => promise.then(() => 'ok').catch(({ code }) => code)
 
@@ -69,6 +70,28 @@ describe('a call and its caller', () => {
     expect(await codeOf(asOwner(routes.copy, { key: 'a' }))).to.equal('E_CONTENT_TYPE')
     await node.stop()
     expect(await codeOf(asOwner(routes.all))).to.equal('E_STOPPING')
+  })
+})
+
+describe('a listener of a feature', () => {
+  it('serves routes that need a token only while the API runs, and open routes all the time', async () => {
+    const host = createHost()
+    const handlers = [serve(routes.remove, () => ({})), serve({ ...routes.all, policy: 'none' }, () => ({}))]
+    const listener = host.hooks.api.createListener({ name: 'more', host: '127.0.0.1', port: 0, handlers })
+    const statuses = async () => [
+      (await ask(listener, '/things/a', { method: 'DELETE' })).status,
+      (await ask(listener, '/things/all')).status,
+    ]
+    await listener.start()
+    try {
+      expect(await statuses()).to.eql([503, 200])
+      const api = host.serve([])
+      expect(await statuses()).to.eql([200, 200])
+      await api.stop()
+      expect(await statuses()).to.eql([503, 200])
+    } finally {
+      await listener.stop()
+    }
   })
 })
 

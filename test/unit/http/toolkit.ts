@@ -66,11 +66,15 @@ const handlers = [
   echo,
 ]
 
-/** An API with the routes above. The tokens `reader` and `shop`, and the cookie `page`, are callers besides the owner. */
-export async function startToolkit(settings = {}) {
+export function createHost(settings = {}) {
   const config = configSchema.parse({ api: { port: 0, ...settings } })
   const log = createLog({ level: 'silent', format: 'structured' })
-  const host = new ApiHost({ routes: Object.values(routes), token: TOKEN, config, log, metrics: createMetrics() })
+  return new ApiHost({ routes: Object.values(routes), token: TOKEN, config, log, metrics: createMetrics() })
+}
+
+/** An API with the routes above. The tokens `reader` and `shop`, and the cookie `page`, are callers besides the owner. */
+export async function startToolkit(settings = {}) {
+  const host = createHost(settings)
   const { api, admit, onCall } = host.hooks
   admit(async ({ headers }) => {
     const name = headers.cookie ?? bearerOf(headers.authorization)
