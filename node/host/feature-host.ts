@@ -90,14 +90,18 @@ export class FeatureHost {
     if (running.onRewind !== undefined)
       await this.#life.start(`${name} rewind`, () => createRewindNotice(name, running, node))
     let tasks: ScheduledTasks | undefined
+    let isStopped = false
     await this.#life.start(name, () => ({
       name,
       start: async () => {
         await running.start?.()
+        // A storage failure can stop the node during `start`. Nothing would stop tasks that began after that.
+        if (isStopped) return
         for (const spec of running.gossip ?? []) this.#topics.set(spec.topic, spec)
         tasks = node.scheduler.schedule(running.tasks ?? [])
       },
       stop: async () => {
+        isStopped = true
         for (const { topic } of running.gossip ?? []) this.#topics.delete(topic)
         await tasks?.stop()
         await running.stop?.()

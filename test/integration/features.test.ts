@@ -86,7 +86,7 @@ describe('the feature that docs/features.md adds', () => {
     const url = await read('api')
     const get = async (path: string) => (await fetch(`${url}${path}`, { headers })).text()
     expect(await get('/api/v1/openapi.json')).to.include('"/api/v1/notes/{key}"')
-    expect(await get('/metrics')).to.match(/^kairos_notes_kept_count 1$/m)
+    expect(await get('/metrics')).to.match(/^kairos_notes_kept_entries 1$/m)
     expect(await get('/api/v1/doctor')).to.include('"check":"notes","ok":true')
   })
 

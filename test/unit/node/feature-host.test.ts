@@ -49,6 +49,15 @@ describe('the host of features', () => {
     expect(() => new EventLog(0, { types: ['pin'] }).publish('pins', {})).to.throw('no feature declares')
   })
 
+  it('schedules no task of a feature during whose start the node has stopped', async () => {
+    const scheduled: unknown[] = []
+    const running = { tasks: [{ name: 't', everyMs: 1, run() {} }], start: () => life.stop(new Error('disk failed')) }
+    const watched = { ...node, scheduler: { schedule: (tasks) => scheduled.push(...tasks) } }
+    const failure = await new FeatureHost([feature('a', running)], life).start(watched).catch(({ message }) => message)
+    expect(failure).to.include('disk failed')
+    expect(scheduled).to.deep.equal([])
+  })
+
   it('repeats a task that failed, and lets its last run end before the feature stops', async () => {
     const steps: string[] = []
     const run = async (signal: AbortSignal) => {
