@@ -58,7 +58,7 @@ export function waitFlags(command: Command): Command {
   return spelled(command, { ...spellings, 'wait.copies': '--wait-limit', 'wait.timeoutMs': '--wait-timeout' })
     .option('--wait', 'wait until the copies are pinned, showing progress')
     .addOption(
-      new Option('--wait-limit <n>', 'wait for this many copies; all by default')
+      new Option('--wait-limit <n>', 'wait for this many copies; by default for all that can be reached')
         .argParser(countArgument(1))
         .implies({ wait: true }),
     )

@@ -360,15 +360,19 @@ export class NodePins implements PinOperations, Service {
   }
 }
 
-/** Who would now get a copy of something new, by the rules of the cell. This node comes first: it has the bytes. */
-function placementOf(tree: Tree, options: PinOptions, mesh: Pick<PinMesh, 'self' | 'peerIdOf'>): string[] {
+/**
+ * Who would now get a copy of something new, by the rules of the cell. This node comes first: it has the bytes. Unless
+ * the user names holders, members that are not connected are left out if the others can hold the minimum.
+ */
+function placementOf(tree: Tree, options: PinOptions, mesh: Pick<PinMesh, 'self' | 'peerIdOf' | 'isConnected'>): string[] {
   const able = seats(tree).filter(({ draining }) => !draining)
   const asked = { min: options.replicationMin, max: options.replicationMax }
   const wanted = options.allocations?.map((member) => mesh.peerIdOf(member)) ?? [mesh.self]
   const seatOf = (peerId: string): number[] => able.filter((one) => one.peerId === peerId).map(({ seat }) => seat)
   const preferred = wanted.flatMap(seatOf)
-  const chosen =
-    allocate(able, { ...replicationOf(asked, defaultReplication(able)), cid: '', preferred, kept: [] }) ?? []
+  const rules = { ...replicationOf(asked, defaultReplication(able)), cid: '', preferred, kept: [] }
+  const present = able.filter(({ peerId }) => peerId === mesh.self || mesh.isConnected(peerId))
+  const chosen = allocate(options.allocations === undefined ? present : able, rules) ?? allocate(able, rules) ?? []
   return able.filter(({ seat }) => chosen.includes(seat)).map(({ peerId }) => peerId)
 }
 

@@ -4,9 +4,15 @@ import { isForGood } from './tracker/index.ts'
 
 const FIRST_LOOK_MS = 25
 const LAST_LOOK_MS = 1_000
+/** A wait without a timeout waits this long for unreachable holders if the pin has its minimum without them. */
+const SPARE_HOLDER_MS = 3_000
+/** It waits this long if it cannot succeed without them, which is enough for a node to restart. */
+const NEEDED_HOLDER_MS = 15_000
 
 /**
  * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
+ *
+ * Without a timeout, it does not wait long for holders that cannot be reached, because they may never return.
  *
  * @param doneHere - aborts when the copy of this node is whole: that ends a pause
  * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
@@ -17,9 +23,11 @@ export async function* untilPinned(
   { copies, timeoutMs }: PinWait,
   signal: AbortSignal,
   doneHere?: AbortSignal,
+  now: () => number = () => performance.now(),
 ): AsyncGenerator<PinStatusDocument> {
-  const deadline = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs
+  const deadline = timeoutMs === undefined ? Infinity : now() + timeoutMs
   let last = ''
+  let stuckSince: number | undefined
   for (let ms = FIRST_LOOK_MS; ; ms = Math.min(ms * 2, LAST_LOOK_MS)) {
     const wake = doneHere?.aborted === false ? AbortSignal.any([signal, doneHere]) : signal
     const status = await look()
@@ -32,7 +40,10 @@ export async function* untilPinned(
     last = text
     if (isEnough(status, copies)) return
     refuseFailed(status, copies)
-    if (performance.now() + ms > deadline) throw late(status, copies)
+    stuckSince = timeoutMs === undefined && lacksOnlyUnreachable(status) ? (stuckSince ?? now()) : undefined
+    const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
+    if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
+    if (stuckMs >= NEEDED_HOLDER_MS || now() + ms > deadline) throw late(status, copies)
     await pause(ms, wake).catch(() => signal.throwIfAborted())
   }
 }
@@ -40,6 +51,19 @@ export async function* untilPinned(
 function isEnough({ pinned, copies }: PinStatusDocument, wanted: number | undefined): boolean {
   if (wanted !== undefined) return pinned >= wanted
   return copies.length > 0 && copies.every(({ status }) => status === 'pinned')
+}
+
+function lacksOnlyUnreachable({ copies }: PinStatusDocument): boolean {
+  return copies.some(isUnreachable) && copies.every((copy) => copy.status === 'pinned' || isUnreachable(copy))
+}
+
+function isUnreachable({ status }: PinCopy): boolean {
+  return status === 'cluster_error'
+}
+
+/** A negative minimum asks for a copy on every member. */
+function hasMinimum({ pinned, replicationMin }: PinStatusDocument): boolean {
+  return replicationMin > 0 && pinned >= replicationMin
 }
 
 /** Copies that count as one domain are one, however many are pinned. */
@@ -76,8 +100,14 @@ function isLost({ status, reason }: PinCopy): boolean {
 function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length): CodedError {
   const stuck = copies.filter(({ status }) => status !== 'pinned')
   const why = stuck.map(({ name, status, reason }) => `${name} is ${status}${reason ? ` (${reason.message})` : ''}`)
+  const away = stuck.filter(isUnreachable).map(({ name }) => name)
   return new CodedError('E_TIMEOUT', `${cid}: ${pinned} of ${wanted} copies are pinned; ${why.join('; ')}`, {
-    hint: 'the pin is agreed and pinning continues: `kairos pin status` shows its progress',
+    hint:
+      away.length === 0
+        ? 'the pin is agreed and pinning continues: `kairos pin status` shows its progress'
+        : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. Repeat the command with ` +
+          '`--allocations NAME,NAME` to choose other holders, `--wait-limit N` to wait for fewer copies, or ' +
+          '`--wait-timeout 10m` to wait longer.',
   })
 }
 

@@ -57,6 +57,41 @@ describe('pins: waiting for copies', () => {
     expect(await wait([[copy('a', 'pinned'), copy('b', 'pin_error', 'quota')], whole], {})).to.equal('2 rows')
   })
 
+  describe('when a holder cannot be reached', () => {
+    const oneAway = [...whole, copy('c', 'cluster_error')]
+
+    /** Each look takes eight seconds on the clock of the wait. */
+    async function waitFor(looks: PinCopy[][], replicationMin: number, options: PinWait = {}): Promise<string> {
+      let count = 0
+      const look = async (): Promise<PinStatusDocument> => {
+        const copies = looks[Math.min(count++, looks.length - 1)]!
+        const pinned = copies.filter(({ status }) => status === 'pinned').length
+        return { cid: 'cid', name: '', replicationMin, replicationMax: 3, pinned, copies }
+      }
+      return collect(untilPinned(look, options, signal, undefined, () => count * 8_000)).then(
+        () => `done after ${count} looks`,
+        (error: CodedError) => `${error.code} after ${count} looks: ${error.hint}`,
+      )
+    }
+
+    it('succeeds once the others are pinned and are the minimum', async () => {
+      expect(await waitFor([oneAway], 2)).to.equal('done after 2 looks')
+      const slow = [...half, copy('c', 'cluster_error')]
+      expect(await waitFor([slow, slow, slow, oneAway], 1)).to.equal('done after 5 looks')
+    })
+
+    it('fails with a remedy when the minimum or the limit needs that holder', async () => {
+      const ends = await Promise.all([waitFor([oneAway], 3), waitFor([oneAway], -1), waitFor([oneAway], 2, { copies: 3 })])
+      for (const end of ends) expect(end).to.match(/^E_TIMEOUT after 3 looks: .* when c can be reached.*--allocations/)
+    })
+
+    it('goes on when the holder returns, and for as long as a timeout says', async () => {
+      const [back, all] = [[...whole, copy('c', 'pinning')], [...whole, copy('c', 'pinned')]]
+      expect(await waitFor([oneAway, oneAway, back, oneAway, all], 3)).to.equal('done after 5 looks')
+      expect(await waitFor([oneAway], 2, { timeoutMs: 32_000 })).to.match(/^E_TIMEOUT after 4 looks/)
+    })
+  })
+
   it('looks again at once when the copy here is done, and then pauses as before', async () => {
     const [done, stop] = [new AbortController(), new AbortController()]
     let looks = 0
