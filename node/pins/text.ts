@@ -153,7 +153,7 @@ const REASONS: Readonly<Record<PinReason['code'], string>> = {
   stalled: 'no more of it comes',
   quota: 'its store has no room',
   too_large: 'it is larger than a pin may be',
-  unreachable: 'this node cannot be asked',
+  unreachable: 'it does not report this copy',
   proof_failed: 'it could not prove that it holds it',
   storage: 'its disk fails',
   invalid: 'it is not what its CID says',

@@ -105,9 +105,9 @@ function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length
     hint:
       away.length === 0
         ? 'the pin is agreed and pinning continues: `kairos pin status` shows its progress'
-        : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. Repeat the command with ` +
-          '`--allocations NAME,NAME` to choose other holders, `--wait-limit N` to wait for fewer copies, or ' +
-          '`--wait-timeout 10m` to wait longer.',
+        : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. To use other holders, run ` +
+          `\`kairos pin add ${cid} --replication N --allocations NAME,NAME\`. ` +
+          'To wait for fewer copies, give --wait-limit; to wait longer, give --wait-timeout.',
   })
 }
 

@@ -30,7 +30,7 @@ function listening({ network, config }: Parts): Finding {
     'listening',
     !wanted || addresses.length > 0,
     addresses.length > 0
-      ? `reachable at ${counted(addresses.length, 'address', 'addresses')}`
+      ? `the node has ${counted(addresses.length, 'address', 'addresses')}`
       : 'the node is not listening on any address',
     'set network.listen to an address of this machine with a free port',
   )

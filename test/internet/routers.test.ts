@@ -33,13 +33,7 @@ async function expectPinWorks(writer: Host, reader: Host): Promise<void> {
     '-Q',
     `${writer.path}.file`,
     '--pin',
-    '--rmin',
-    '2',
-    '--rmax',
-    '3',
     '--wait',
-    '--wait-limit',
-    '2',
   ])
   expect((await reader.did(['cat', cid])) === text, 'the file arrives whole').to.equal(true)
 }

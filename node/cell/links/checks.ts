@@ -3,6 +3,9 @@ import { faultTolerance, linkBetween, type LinkMap } from './link-map.ts'
 
 /** A list in a finding names this many and counts the rest. */
 const MAX_NAMED = 10
+const CLOSE_GAPS =
+  'voters that have just started need a few seconds to connect directly; if the warning stays, forward the TCP port ' +
+  'of one voter of each pair on its router, or add a relay on a public host with `kairos invite --role relay`'
 
 /** What `kairos doctor` says about the links between voters. */
 export function checkLinks(voters: readonly string[], map: LinkMap, nameOf: (peerId: string) => string): Finding {
@@ -24,7 +27,7 @@ export function checkLinks(voters: readonly string[], map: LinkMap, nameOf: (pee
   const more = problems.length > MAX_NAMED ? [`and ${problems.length - MAX_NAMED} more`] : []
   const remedies = [
     ...(away.length > 0 ? ['start the voter that is away, or check its network'] : []),
-    ...(gaps.length > 0 ? ['open or forward the port of one voter of each pair, or add a relay that both reach'] : []),
+    ...(gaps.length > 0 ? [CLOSE_GAPS] : []),
   ]
   return warning('cell links', [...problems.slice(0, MAX_NAMED), ...more].join('; '), remedies.join('; '))
 }

@@ -19,7 +19,7 @@ interface Listener {
 
 /** A cell that agrees with itself, and tells at once. */
 class Cell implements PinCell {
-  readonly replica: Replica = cellOf('A')
+  replica: Replica = cellOf('A')
   readonly isLeader = false
   readonly #listeners = new Set<Listener>()
 
@@ -76,10 +76,12 @@ describe('the pins of a full node', () => {
   let store: MemoryBlocks
   let get: GetBlock
   let errors: unknown[]
+  let away: string | undefined
   beforeEach(async () => {
     cell = new Cell()
     rows = new Map()
     errors = []
+    away = undefined
     store = new MemoryBlocks()
     get = nobodyHas
     local = createLocalPins({ sublevel: new MemorySublevel(), store })
@@ -98,7 +100,7 @@ describe('the pins of a full node', () => {
       cell,
       local,
       content: { resolve: async (path) => CID.parse(path), fetch: () => get },
-      mesh: { self: peer('A'), nameOf: (id: string) => id, peerIdOf: (id: string) => id } as NodePinsInit['mesh'],
+      mesh: { self: peer('A'), nameOf: (id: string) => id, peerIdOf: (id: string) => id, isConnected: (id: string) => id !== away } as NodePinsInit['mesh'],
       pinsetIndex,
       proofs: { provenAt: () => undefined, badCopies: () => [] },
       policy: { enabled: false, rebalance: false, graceMs: 1, movesPerMinute: 1 },
@@ -110,6 +112,19 @@ describe('the pins of a full node', () => {
   }
   const named = async (pins: NodePins): Promise<string[]> =>
     (await pins.list({ name: 'n' }, { limit: 10 })).pins.map(({ name }) => name)
+
+  it('are placed on connected members, unless the minimum or the user needs another', async () => {
+    cell.replica = cellOf('ABC')
+    const pins = await open()
+    const two = { replicationMin: 2, replicationMax: 2 }
+    for (const [gone, left] of ['BC', 'CB']) {
+      away = peer(gone)
+      expect(pins.placement(two)).to.have.members([peer('A'), peer(left)])
+      expect(pins.placement({ ...two, allocations: [away] })).to.include(away)
+      expect(pins.placement({ replicationMin: 3, replicationMax: 3 })).to.have.length(3)
+    }
+    await pins.stop()
+  })
 
   it('that were agreed on while the node starts or stops are found by name', async () => {
     const pinsetIndex = openIndex()
