@@ -41,7 +41,10 @@ export function addressAdvice(
     remedy:
       `A mesh across the internet needs one reachable node. Let TCP port ${port} through the router or firewall, then run ` +
       `\`kairos config set network.announce /ip4/PUBLIC_IP/tcp/${port}\`${restart}. ` +
-      'If you cannot open a port, found the mesh on a server with a public address instead.',
+      'If you cannot open a port, found the mesh on a server with a public address instead.' +
+      (isRunning
+        ? ' If the mesh already has a reachable member, check with `kairos peers` that it is running and connected.'
+        : ''),
   }
 }
 

@@ -364,7 +364,11 @@ export class NodePins implements PinOperations, Service {
  * Who would now get a copy of something new, by the rules of the cell. This node comes first: it has the bytes. Unless
  * the user names holders, members that are not connected are left out if the others can hold the minimum.
  */
-function placementOf(tree: Tree, options: PinOptions, mesh: Pick<PinMesh, 'self' | 'peerIdOf' | 'isConnected'>): string[] {
+function placementOf(
+  tree: Tree,
+  options: PinOptions,
+  mesh: Pick<PinMesh, 'self' | 'peerIdOf' | 'isConnected'>,
+): string[] {
   const able = seats(tree).filter(({ draining }) => !draining)
   const asked = { min: options.replicationMin, max: options.replicationMax }
   const wanted = options.allocations?.map((member) => mesh.peerIdOf(member)) ?? [mesh.self]

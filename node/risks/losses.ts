@@ -15,7 +15,11 @@ export function invitations(mayInvite: boolean, others: readonly string[], hasOt
 /** @param voters - how many the cell has, this node included if `isVoter` */
 export function quorum(voters: number, isVoter: boolean): Finding {
   const check = 'cell quorum'
-  if (!isVoter || voters >= 3) return good(check, 'the other voters are a majority, so the cell would go on')
+  if (!isVoter || voters >= 3)
+    return good(
+      check,
+      'the other voters are a majority, so the cell would go on if they can reach each other without this node',
+    )
   const remedy = 'Run three full nodes: `kairos invite --role full`.'
   if (voters === 2)
     return warning(

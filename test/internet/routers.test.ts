@@ -28,13 +28,7 @@ async function expectPinWorks(writer: Host, reader: Host): Promise<void> {
   for (const host of [writer, reader]) await eventually(`${host.name} has a quorum`, () => hasQuorum(host))
   const text = randomBytes(200_000).toString('hex')
   await writeFile(`${writer.path}.file`, text)
-  const cid = await writer.did([
-    'add',
-    '-Q',
-    `${writer.path}.file`,
-    '--pin',
-    '--wait',
-  ])
+  const cid = await writer.did(['add', '-Q', `${writer.path}.file`, '--pin', '--wait'])
   expect((await reader.did(['cat', cid])) === text, 'the file arrives whole').to.equal(true)
 }
 

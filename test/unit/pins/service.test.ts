@@ -100,7 +100,12 @@ describe('the pins of a full node', () => {
       cell,
       local,
       content: { resolve: async (path) => CID.parse(path), fetch: () => get },
-      mesh: { self: peer('A'), nameOf: (id: string) => id, peerIdOf: (id: string) => id, isConnected: (id: string) => id !== away } as NodePinsInit['mesh'],
+      mesh: {
+        self: peer('A'),
+        nameOf: (id: string) => id,
+        peerIdOf: (id: string) => id,
+        isConnected: (id: string) => id !== away,
+      } as NodePinsInit['mesh'],
       pinsetIndex,
       proofs: { provenAt: () => undefined, badCopies: () => [] },
       policy: { enabled: false, rebalance: false, graceMs: 1, movesPerMinute: 1 },

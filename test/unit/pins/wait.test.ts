@@ -81,12 +81,19 @@ describe('pins: waiting for copies', () => {
     })
 
     it('fails with a remedy when the minimum or the limit needs that holder', async () => {
-      const ends = await Promise.all([waitFor([oneAway], 3), waitFor([oneAway], -1), waitFor([oneAway], 2, { copies: 3 })])
+      const ends = await Promise.all([
+        waitFor([oneAway], 3),
+        waitFor([oneAway], -1),
+        waitFor([oneAway], 2, { copies: 3 }),
+      ])
       for (const end of ends) expect(end).to.match(/^E_TIMEOUT after 3 looks: .* when c can be reached.*--allocations/)
     })
 
     it('goes on when the holder returns, and for as long as a timeout says', async () => {
-      const [back, all] = [[...whole, copy('c', 'pinning')], [...whole, copy('c', 'pinned')]]
+      const [back, all] = [
+        [...whole, copy('c', 'pinning')],
+        [...whole, copy('c', 'pinned')],
+      ]
       expect(await waitFor([oneAway, oneAway, back, oneAway, all], 3)).to.equal('done after 5 looks')
       expect(await waitFor([oneAway], 2, { timeoutMs: 32_000 })).to.match(/^E_TIMEOUT after 4 looks/)
     })
