@@ -32,6 +32,7 @@ import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocol
 import { pinsAnswerCodec, pinsRequestCodec } from '../../../protocols/pins/codec.ts'
 import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
 import { answerCodec, messageCodec as raftMessageCodec, openingCodec } from '../../../protocols/raft/codec.ts'
+import * as recovery from '../../../protocols/recovery/codec.ts'
 import * as reach from '../../../protocols/reach/codec.ts'
 import { statusCodec } from '../../../protocols/status/index.ts'
 import { answerCodec as syncAnswerCodec, requestCodec as syncRequestCodec } from '../../../protocols/sync/codec.ts'
@@ -150,6 +151,16 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     },
   }),
   'raft answer': answerCodec.encode({ type: 'joined', raftId: 3, members: [{ raftId: 1, peerId: issuer }], leader: 1 }),
+  'recovery request': recovery.requestCodec.encode({ type: 'get', height: 7 }),
+  'recovery standing': recovery.standingCodec.encode({
+    type: 'standing',
+    standing: {
+      request: { without: ['gamma'], accept: [new Uint8Array(32)], at: 7, issued: 1, isWithdrawn: false },
+      pledge: null,
+      followed: [{ height: 90, after: 7, value: new Uint8Array(36) }],
+    },
+  }),
+  'recovery answer': recovery.recoveryCodec.encode({ type: 'recovery', bytes: new Uint8Array(40) }),
   'reach request': reach.requestCodec.encode({ nonce: new Uint8Array(16), ports: [18_789] }),
   'reach answer': reach.answerCodec.encode({ type: 'dialling', host: '192.0.2.1' }),
   status: statusCodec.encode({
