@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { showVersion } from '../status/routes.ts'
+import { showVersion } from '../status/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Client } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'

@@ -70,7 +70,7 @@ function registerValidate(config: Command, io: Io): void {
     .description('validate the configuration file, or another file; exit code 3 if it is invalid')
     .action(async (file?: string) => {
       const [{ loadConfig }, { resolvePaths }] = await load()
-      const { checkConfig } = await import('../coherence/check-config.ts')
+      const { checkConfig } = await import('../coherence/index.ts')
       const path = file ?? resolvePaths({ path: io.flags.path, env: io.env }).config
       const { readFile, stat } = await import('node:fs/promises')
       // A file that was named must be there; the node's own may be missing. A pipe can be read only once.

@@ -35,8 +35,8 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
     import('../telemetry/log.ts'),
     import('../node.ts'),
   ])
-  const { cachePublicKeys } = await import('../network/key-cache.ts')
-  const { checkConfig } = await import('../coherence/check-config.ts')
+  const { cachePublicKeys } = await import('../network/index.ts')
+  const { checkConfig } = await import('../coherence/index.ts')
   const paths = resolvePaths({ path: flags.path, env })
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
-import { setAside } from '../cell/directory-swap.ts'
+import { setAside } from '../cell/index.ts'
 import { syncDirectory, writeFileDurable } from '../storage/files.ts'
 import { storageError } from '../storage/storage-error.ts'
 import { readOptional } from './places.ts'

@@ -1,5 +1,5 @@
 import { takeOver, pins, unpin, type Draft, type Tree } from '../../consensus/cell-state/index.ts'
-import { publications, secrets } from '../names/ipns/commands.ts'
+import { publications, secrets } from '../names/index.ts'
 import type { Identity } from './identity.ts'
 
 /**

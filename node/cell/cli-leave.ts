@@ -1,5 +1,5 @@
 import { leaveCell } from './routes.ts'
-import { awaitStop } from '../admin/await-stop.ts'
+import { awaitStop } from '../admin/index.ts'
 import { createClient } from '../cli/client.ts'
 import { confirm } from '../cli/confirm.ts'
 import type { Io } from '../cli/io.ts'

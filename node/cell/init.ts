@@ -1,8 +1,7 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { CommandTable } from '../../consensus/cell-state/index.ts'
 import type { Verdict } from '../../protocols/shared/verdict.ts'
-import type { CellRecord } from '../membership/cell-record.ts'
-import type { Membership } from '../membership/membership.ts'
+import type { CellRecord, Membership } from '../membership/index.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 

@@ -2,7 +2,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { query } from '../../protocols/query/index.ts'
 import type { CellService } from './types.ts'
 import type { LeaveOptions, LeaveRow } from './schemas.ts'
-import type { StatusDocument } from '../status/schemas.ts'
+import type { StatusDocument } from '../status/index.ts'
 import type { Parts } from '../host/node-context.ts'
 
 const ASK_MS = 5_000

@@ -24,7 +24,7 @@ import {
   type Ticket,
 } from '../../protocols/admission/index.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
-import type { CellRecord } from '../membership/cell-record.ts'
+import type { CellRecord } from '../membership/index.ts'
 import type { Commands } from './commands.ts'
 import type { CellState } from './types.ts'
 

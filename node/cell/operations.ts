@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { peerIdNamed } from '../membership/named-peer.ts'
+import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './leave.ts'
 import { isOutdated } from './outdated.ts'
 import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'

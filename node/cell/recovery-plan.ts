@@ -12,7 +12,7 @@ import {
 } from '../../consensus/cell-state/index.ts'
 import { founderOf, type Genesis } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { peerIdNamed } from '../membership/named-peer.ts'
+import { peerIdNamed } from '../membership/index.ts'
 import { openDatabase } from '../storage/database.ts'
 import { CommandVersions } from './command-versions.ts'
 import { certifiedName, standing } from './membership-queries.ts'

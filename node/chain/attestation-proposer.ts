@@ -27,9 +27,8 @@ import { encode } from '../../protocols/shared/dag-cbor.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { peerIdFromKey, strictKeyFrom } from '../../protocols/admission/index.ts'
 import { sha256 } from '../../protocols/shared/sha256.ts'
-import type { CellState } from '../cell/types.ts'
+import { type CellState, standing } from '../cell/index.ts'
 import type { Log } from '../telemetry/log.ts'
-import { standing } from '../cell/membership-queries.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const PATIENCE = 4

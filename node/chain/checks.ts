@@ -1,6 +1,6 @@
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../host/findings.ts'
-import { TOLERATED_AHEAD_MS } from '../clock/verdicts.ts'
+import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../host/node-context.ts'
 

@@ -142,7 +142,7 @@ export async function trustOf(io: Io, { genesis, checkpoint }: TrustFlags) {
     return { mesh, checkpoint: checkpoint === undefined ? undefined : parseCheckpoint(usualPoint(checkpoint)) }
   }
   if (checkpoint !== undefined) return { mesh: undefined, checkpoint: parseCheckpoint(usualPoint(checkpoint)) }
-  const { readMembership } = await import('../membership/files.ts')
+  const { readMembership } = await import('../membership/index.ts')
   const { resolvePaths } = await import('../config/paths.ts')
   const own = await readMembership(resolvePaths({ path: io.flags.path, env: io.env }))
   const { acceptedRecoveries } = await import('./recovery/accepted.ts')

@@ -1,5 +1,5 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
-import type { Membership } from '../membership/membership.ts'
+import type { Membership } from '../membership/index.ts'
 
 /** @returns connected nodes that keep epochs */
 export function keepers({

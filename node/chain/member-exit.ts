@@ -1,7 +1,7 @@
 import { isQuorum, powerOf, totalPower, type MeshState } from '../../consensus/chain/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../protocols/admission/index.ts'
-import type { CellState } from '../cell/types.ts'
+import type { CellState } from '../cell/index.ts'
 import { operatorOf } from './attestation-proposer.ts'
 import type { MeshService } from './types.ts'
 

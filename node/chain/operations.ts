@@ -4,7 +4,7 @@ import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../consensus/chain/types.ts'
 import type { Parts } from '../host/node-context.ts'
-import { peerIdNamed } from '../membership/named-peer.ts'
+import { peerIdNamed } from '../membership/index.ts'
 
 type MeshParts = Pick<Parts, 'mesh' | 'membership'>
 

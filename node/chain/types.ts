@@ -14,9 +14,9 @@ import type {
   motionDocument,
   ValidatorsDocument,
 } from './schemas.ts'
-import type { StateView } from '../cell/state-view.ts'
+import type { StateView } from '../cell/index.ts'
 import type { Config } from '../config/schema.ts'
-import type { Membership } from '../membership/membership.ts'
+import type { Membership } from '../membership/index.ts'
 import type { RoleServices } from '../host/roles.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 

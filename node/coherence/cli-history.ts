@@ -6,7 +6,7 @@ import { countArgument, durationArgument, examples } from '../cli/program.ts'
 import { writeOutput } from '../cli/output.ts'
 import { printable, table } from '../cli/text.ts'
 import { journalHistory, timeArgument, type HistoryRow } from '../journal/index.ts'
-import { showId } from '../status/routes.ts'
+import { showId } from '../status/index.ts'
 import { coherenceHistory } from './routes.ts'
 import type { CoherencePoint } from './schemas.ts'
 

@@ -1,19 +1,31 @@
-export * from './analyze/analyze.ts'
-export * from './complex.ts'
-export * from './constants.ts'
-export * from './global/decision.ts'
-export * from './global/median.ts'
-export * from './global/quantise.ts'
-export * from './global/reports.ts'
-export * from './global/weighted-sum.ts'
-export * from './goertzel.ts'
-export * from './ingest/index.ts'
-export * from './integrator.ts'
-export * from './keyed.ts'
-export * from './latch.ts'
-export * from './phasor.ts'
-export * from './product.ts'
-export * from './statistics.ts'
-export * from './sync-layer.ts'
-export * from './transducer-params.ts'
-export * from './transducer.ts'
+// What other features may import from this one.
+export { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze/analyze.ts'
+export { checkConfig } from './check-config.ts'
+export { inner, magnitude, magnitudeSquared, unit, type Complex } from './complex.ts'
+export { decide } from './global/decision.ts'
+export { geometricMedian } from './global/median.ts'
+export { dequantise, dequantiseT, Q30_ONE, quantise, quantiseT } from './global/quantise.ts'
+export { orderedReports, type WeightedReport } from './global/reports.ts'
+export { weightedSum } from './global/weighted-sum.ts'
+export { blockStep, checkBlocks, createBlocks, goertzel, type Reading } from './goertzel.ts'
+export {
+  createIngest,
+  gaussian,
+  mulberry32,
+  signalStep,
+  type Clock,
+  type IngestEvent,
+  type SignalConfig,
+} from './ingest/index.ts'
+export { boxcarZero, leak, LEAKY_ZERO, slide } from './integrator.ts'
+export { keyedReference } from './keyed.ts'
+export { latch, latchParams } from './latch.ts'
+export { phasorFromComplex, phasorFromPhase } from './phasor.ts'
+export type { Reporting } from './reporting.ts'
+export { showCoherence } from './routes.ts'
+export { coherenceValue, globalCoherence, type CoherenceValue } from './schemas.ts'
+export { effectiveSamples, falseAlarm, syncFalseAlarm, tauOf } from './statistics.ts'
+export { createSync, readSync, syncStep, type SyncState } from './sync-layer.ts'
+export { coherenceText, globalText } from './text.ts'
+export { transducerParams, type TransducerConfig } from './transducer-params.ts'
+export { createTransducer, step, type Sample, type TransducerState } from './transducer.ts'

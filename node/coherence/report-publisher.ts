@@ -17,7 +17,7 @@ import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/ver
 import type { Config } from '../config/schema.ts'
 import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import { machineTime } from '../host/wall-clock.ts'
-import type { GossipMessage, TopicSpec } from '../network/types.ts'
+import type { GossipMessage, TopicSpec } from '../network/index.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { quantise } from './global/quantise.ts'

@@ -1,7 +1,7 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { EarlyContext } from '../host/node-context.ts'
 import { ROLES } from '../host/roles.ts'
-import { createAuthorLookup, type AuthorLookup } from '../network/author-lookup.ts'
+import { createAuthorLookup, type AuthorLookup } from '../network/index.ts'
 import { createHistory, type History } from './history.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { ReportPool } from './reports.ts'

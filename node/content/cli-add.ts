@@ -1,10 +1,19 @@
 import { stat } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { addAbortSignal } from 'node:stream'
-import { addContent } from '../pins/add-route.ts'
+import {
+  addContent,
+  type AddPinRow,
+  type PinDocument,
+  type PinStatusDocument,
+  expiryFlag,
+  replicationFlags,
+  waitFlags,
+  type WaitFlags,
+  showWaiting,
+} from '../pins/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { writeTar } from './tar/write.ts'
-import type { AddPinRow, PinDocument, PinStatusDocument } from '../pins/schemas.ts'
 import type { AddRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
 import { readInput } from '../cli/input.ts'
@@ -13,8 +22,6 @@ import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../http/route.ts'
 import { notUtf8 } from './file-names.ts'
 import { localEntries, type FilesOptions } from './local-files.ts'
 import type { AddEntry } from './types.ts'
-import { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from '../pins/cli-flags.ts'
-import { showWaiting } from '../pins/cli-waiting.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { createProgress, type Progress } from '../cli/progress.ts'
 import { printable } from '../cli/text.ts'

@@ -1,6 +1,6 @@
 import { createClient } from '../cli/client.ts'
 import { countBuffers } from '../host/heap.ts'
-import { contentMeant } from '../pins/meant.ts'
+import { contentMeant } from '../pins/index.ts'
 import { readContent } from './routes.ts'
 import { examples, sizeArgument, type Register } from '../cli/program.ts'
 

@@ -1,6 +1,6 @@
 import { codeOf } from '../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../cli/client.ts'
-import { contentMeant } from '../pins/meant.ts'
+import { contentMeant } from '../pins/index.ts'
 import { getContent, readContent } from './routes.ts'
 import { extractTar } from './extract.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../cli/output.ts'

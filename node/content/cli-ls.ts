@@ -1,4 +1,4 @@
-import { contentMeant } from '../pins/meant.ts'
+import { contentMeant } from '../pins/index.ts'
 import { createClient } from '../cli/client.ts'
 import { widthOf } from '../cli/io.ts'
 import { examples, longFlag, type Register } from '../cli/program.ts'

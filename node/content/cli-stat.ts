@@ -2,7 +2,7 @@ import type { StatDocument } from './schemas.ts'
 import { statContent } from './routes.ts'
 import type { Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { contentMeant } from '../pins/meant.ts'
+import { contentMeant } from '../pins/index.ts'
 import { humanSize, list } from '../cli/text.ts'
 
 export const register: Register = (program, io) => {

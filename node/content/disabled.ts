@@ -1,5 +1,5 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { NO_REPO } from '../pins/unavailable.ts'
+import { NO_REPO } from '../pins/index.ts'
 import type { Content } from './types.ts'
 
 const refuse = (): never => {

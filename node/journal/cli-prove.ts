@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { exportEpoch } from '../chain/routes.ts'
+import { exportEpoch } from '../chain/index.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'

@@ -1,7 +1,7 @@
 import { parseCheckpoint } from '../../consensus/tlog/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { peerIdNamed } from '../membership/named-peer.ts'
+import { peerIdNamed } from '../membership/index.ts'
 import { parseOrigin } from './origin.ts'
 import type { ReadableJournal } from './remote.ts'
 import type { RunningJournal } from './running.ts'

@@ -7,7 +7,7 @@ import { createJournalHandler, type JournalAnswer, type JournalRequest } from '.
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { isOfCell } from '../membership/of-cell.ts'
+import { isOfCell } from '../membership/index.ts'
 import { openDatabase, type Database } from '../storage/database.ts'
 import { journalRemedy } from '../storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'

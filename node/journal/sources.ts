@@ -1,4 +1,4 @@
-import { quantise } from '../coherence/global/quantise.ts'
+import { quantise } from '../coherence/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { callEntry } from './call-entry.ts'
 import { LAYERS, type EntryKind, type Said } from './entries.ts'

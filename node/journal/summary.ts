@@ -1,4 +1,4 @@
-import { falseAlarm, syncFalseAlarm } from '../coherence/statistics.ts'
+import { falseAlarm, syncFalseAlarm } from '../coherence/index.ts'
 import type { Entry } from './entries.ts'
 
 /** Of the entries of one bundle: with them a long range is drawn without reading it. Sums are of Q1.30 integers. */

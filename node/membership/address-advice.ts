@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Config } from '../config/schema.ts'
-import type { Scope } from '../network/address-scope.ts'
+import type { Scope } from '../network/index.ts'
 import { good, warning, type Finding } from '../host/findings.ts'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 import { rankOf, widestScope } from './ticket-routes.ts'

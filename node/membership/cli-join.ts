@@ -45,7 +45,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     import('../cli/workplace.ts'),
     import('../configuration.ts'),
   ])
-  const { readPeerAddress } = await import('../network/read-address.ts')
+  const { readPeerAddress } = await import('../network/index.ts')
   const ticket = ticketIn(pasted)
   const parsed = parseTicket(ticket)
   const { mesh, role, cell } = parsed

@@ -2,7 +2,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { GUEST_PROTOCOL, refuse, type AdmissionHost } from '../../protocols/admission/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { machineTime } from '../host/wall-clock.ts'
-import { encrypterOf } from '../network/encrypter.ts'
+import { encrypterOf } from '../network/index.ts'
 import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import { GUEST_RATES, GuestRelay, MAX_GUESTS } from './guest-relay.ts'
 

@@ -6,10 +6,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { joinHost, passOf, refusalFrom, type Joined, type Ticket } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { isRelayed } from '../network/address-range.ts'
-import { encrypterOf } from '../network/encrypter.ts'
-import { MAX_STREAM_WINDOW_BYTES } from '../network/limits.ts'
-import { patchedYamux } from '../network/yamux.ts'
+import { isRelayed, encrypterOf, MAX_STREAM_WINDOW_BYTES, patchedYamux } from '../network/index.ts'
 
 const DIAL_TIMEOUT_MS = 15_000
 

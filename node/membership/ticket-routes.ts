@@ -1,7 +1,6 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import { MAX_ADDRESS_CHARS, MAX_TICKET_ADDRESSES } from '../../protocols/admission/index.ts'
-import { scopeOf, type Scope } from '../network/address-scope.ts'
-import type { Reachability } from '../network/types.ts'
+import { scopeOf, type Scope, type Reachability } from '../network/index.ts'
 
 /** A ticket names at most this many other members. */
 const MAX_HELPERS = 3

@@ -1,7 +1,7 @@
 import { pathTo, root, sharedAt, type Tree } from '../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import type { AttestingState } from '../cell/types.ts'
+import type { AttestingState } from '../cell/index.ts'
 import { names, type Versions } from './commands.ts'
 
 /** Who asks may be some epochs behind. States share what has not changed; of a cell that writes much each is some MB. */

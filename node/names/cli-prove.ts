@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { recoveryRow, recoveryText } from '../../consensus/light/recovery.ts'
 import { verifyBytes } from '../../protocols/shared/signature.ts'
-import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/cli-epoch.ts'
+import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/index.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples } from '../cli/program.ts'

@@ -6,7 +6,7 @@ import { countArgument, examples, longFlag, type Register } from '../cli/program
 import { routeVerb } from '../cli/route-verb.ts'
 import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
-import { contentMeant } from '../pins/meant.ts'
+import { contentMeant } from '../pins/index.ts'
 import { registerIpns } from './cli-ipns.ts'
 import { registerProofs } from './cli-prove.ts'
 import { getName, listFollowed, listNames, removeName, setName, showNameHistory } from './routes.ts'

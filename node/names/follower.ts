@@ -1,13 +1,16 @@
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import type { CellState } from '../cell/types.ts'
+import type { CellState } from '../cell/index.ts'
 import type { PeriodicTask } from '../host/scheduler.ts'
-import type { ClaimEdit } from '../pins/claim-edit.ts'
-import { editClaims } from '../pins/claim-writer.ts'
-import type { PinStatusDocument } from '../pins/schemas.ts'
-import type { PinOperations } from '../pins/types.ts'
+import {
+  type ClaimEdit,
+  editClaims,
+  type PinStatusDocument,
+  type PinOperations,
+  follows,
+  type Follow,
+} from '../pins/index.ts'
 import type { Log } from '../telemetry/log.ts'
-import { follows, type Follow } from '../pins/follow-commands.ts'
 
 const EVERY_MS = 2_000
 /** Another cell is asked for one of its names so often; names of the own cell are at hand. */

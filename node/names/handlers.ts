@@ -1,7 +1,7 @@
 import { parsePath } from '../../protocols/shared/content-path.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve, type Handler } from '../http/serve.ts'
-import { namesOf, pinCidOf, timeOf } from '../pins/documents.ts'
+import { namesOf, pinCidOf, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'

@@ -1,11 +1,9 @@
 import { requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import type { CellState } from '../cell/types.ts'
+import type { CellState } from '../cell/index.ts'
 import { editDistance } from '../config/keys.ts'
-import { editClaims } from '../pins/claim-writer.ts'
-import { pinCidOfText, timeOf } from '../pins/documents.ts'
+import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
 import { nameRemove, names, nameSet, type Version, type Versions } from './commands.ts'
-import { follows } from '../pins/follow-commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
 
 /** Names that are compared with one that there is not: this node has other things to do. */

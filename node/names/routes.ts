@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
 import { stale, cidPath } from '../http/shapes.ts'
-import { pinDocument, pinOptions, replicationOrder } from '../pins/schemas.ts'
+import { pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
 import {
   askedName,
   followRow,

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, names, staleMark } from '../http/shapes.ts'
-import { pinClaim } from '../pins/schemas.ts'
+import { pinClaim } from '../pins/index.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
 /** `@NAME` is how a name stands among CIDs. */

@@ -1,8 +1,7 @@
 import type { Client } from '../cli/client.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import { utf8Of } from '../pins/import-lines.ts'
+import { utf8Of, type PinImportRow, type PinRefusedRow } from '../pins/index.ts'
 import { usualTime } from '../../protocols/shared/usual-time.ts'
-import type { PinImportRow, PinRefusedRow } from '../pins/schemas.ts'
 import { exportNames, IMPORT_BATCH, importNames } from './routes.ts'
 import { nameExportRow, type NameExportRow, type NameImportDocument } from './schemas.ts'
 

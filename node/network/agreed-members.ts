@@ -1,4 +1,4 @@
-import { certifiedName, standing } from '../cell/membership-queries.ts'
+import { certifiedName, standing } from '../cell/index.ts'
 import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { ListedMember } from './types.ts'

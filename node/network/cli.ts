@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
-import { removePeer } from '../cell/routes.ts'
-import { removalText } from '../cell/text.ts'
+import { removePeer, removalText } from '../cell/index.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'

@@ -1,6 +1,6 @@
 import type { Member } from '../../protocols/admission/index.ts'
 import type { Service } from '../host/service.ts'
-import type { Membership } from '../membership/membership.ts'
+import type { Membership } from '../membership/index.ts'
 import { HostChanges } from './host-changes.ts'
 import { Liveness, type LivenessInit } from './liveness.ts'
 import type { Reconnect } from './reconnect.ts'

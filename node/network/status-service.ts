@@ -14,7 +14,7 @@ import {
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import { machineTime } from '../host/wall-clock.ts'
-import type { Membership } from '../membership/membership.ts'
+import type { Membership } from '../membership/index.ts'
 import { TwinWatch } from './twins.ts'
 
 const SWEEP_MS = 5_000

@@ -11,7 +11,7 @@ import type { linkKind, PeerRow, reachability, ReachSummary } from './schemas.ts
 import type { Service } from '../host/service.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { DhtNamespace } from './dht-datastore.ts'
-import type { Membership } from '../membership/membership.ts'
+import type { Membership } from '../membership/index.ts'
 import type { Allowance } from '../../protocols/shared/token-bucket.ts'
 import type { ValueRecords } from './value-records.ts'
 

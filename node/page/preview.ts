@@ -1,4 +1,4 @@
-import type { ContentOperations } from '../content/types.ts'
+import type { ContentOperations } from '../content/index.ts'
 import { bytes } from '../http/answer.ts'
 import { FRAMES_HEADER } from '../http/frames.ts'
 import { Reply } from '../http/reply.ts'

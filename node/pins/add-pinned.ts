@@ -3,10 +3,15 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../protocols/blocks/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
-import type { Content } from '../content/index.ts'
-import type { AddEntry, AddOptions, PinningAddOptions, PinningContentOperations } from '../content/types.ts'
+import type {
+  Content,
+  AddEntry,
+  AddOptions,
+  PinningAddOptions,
+  PinningContentOperations,
+  AddRow,
+} from '../content/index.ts'
 import type { AddPinRow, PinOptions, PinWait } from './schemas.ts'
-import type { AddRow } from '../content/schemas.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { PinService } from './open.ts'

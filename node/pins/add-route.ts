@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { addRow } from '../content/schemas.ts'
+import { addRow } from '../content/index.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../http/route.ts'
 import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
 

@@ -1,7 +1,7 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { QueryAnswer } from '../host/query-topic.ts'
-import { isOfCell } from '../membership/of-cell.ts'
+import { isOfCell } from '../membership/index.ts'
 import { localStatuses } from './status.ts'
 
 /** Answers `kairos query pins`, but only within the node's own cell. */

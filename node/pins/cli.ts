@@ -29,13 +29,13 @@ import { pinText, pinsText, remainingText, statusText, planText } from './text.t
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { isNamed } from '../../protocols/shared/content-path.ts'
-import { followName, unfollowName } from '../names/routes.ts'
+import { followName, unfollowName } from '../names/index.ts'
 import { contentMeant } from './meant.ts'
 import type { GivenParams } from '../http/route.ts'
 import { staleFlag } from '../cli/stale.ts'
 import { printable } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
-import { showVerify } from '../content/repo-rows.ts'
+import { showVerify } from '../content/index.ts'
 
 export const register: Register = (program, io) => {
   const pin = program.command('pin').description('manage pins, the content that the cell keeps')

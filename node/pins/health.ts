@@ -9,7 +9,7 @@ import {
   type PinShort,
   type Tree,
 } from '../../consensus/cell-state/index.ts'
-import type { LocalPins } from '../content/pins/index.ts'
+import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import type { PinReason, PinSummary } from './schemas.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'

@@ -1,5 +1,5 @@
 import { pinCount } from '../../consensus/cell-state/index.ts'
-import type { CellState } from '../cell/types.ts'
+import type { CellState } from '../cell/index.ts'
 import type { Content, Transfer } from '../content/index.ts'
 import { ERRORS } from '../host/errors.ts'
 import type { PinService } from './open.ts'

@@ -1,8 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
-import type { CellState } from '../cell/types.ts'
-import type { GetBlock } from '../content/dag.ts'
-import type { FetchProblem } from '../content/fetch-problem.ts'
+import type { CellState } from '../cell/index.ts'
+import type { GetBlock, FetchProblem } from '../content/index.ts'
 
 /** What pins need of the cell. */
 export type PinCell = CellState

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { EVERYWHERE, pinOf, seats, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import type { LocalPins } from '../content/pins/index.ts'
+import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import type { PinStatusDocument } from './schemas.ts'
 import type { PinsetIndex } from './pinset-index.ts'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute, NDJSON_TYPE } from '../http/route.ts'
 import { cidPath as path, peer, stale } from '../http/shapes.ts'
-import { verifyRow } from '../content/schemas.ts'
+import { verifyRow } from '../content/index.ts'
 import {
   metadata,
   mode,

@@ -10,7 +10,7 @@ import {
   type Tree,
 } from '../../consensus/cell-state/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
-import type { LocalPins } from '../content/pins/index.ts'
+import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import type { PinFilter, PinPage } from './routes.ts'
@@ -39,7 +39,7 @@ import type { PinCell, PinContent, PinMesh, Proofs } from './ports.ts'
 import { Repairer, type RepairPolicy } from './repairer.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
-import type { CellState } from '../cell/types.ts'
+import type { CellState } from '../cell/index.ts'
 
 const SPACE_MS = 30_000
 const EXPIRY_MS = 5_000

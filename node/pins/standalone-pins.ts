@@ -1,6 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import type { LocalPins } from '../content/pins/index.ts'
+import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../host/scheduler.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import type {

@@ -14,7 +14,7 @@ import {
 } from './schemas.ts'
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
-import type { LocalPins } from '../content/pins/index.ts'
+import type { LocalPins } from '../content/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
 import { parsePath } from '../../protocols/shared/content-path.ts'

@@ -1,4 +1,4 @@
-import type { VerifyRow } from '../content/schemas.ts'
+import type { VerifyRow } from '../content/index.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type {
   PinDocument,

@@ -1,6 +1,6 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { PinOperations } from './types.ts'
-import type { RepoOperations } from '../content/types.ts'
+import type { RepoOperations } from '../content/index.ts'
 
 const refuse = (): never => {
   throw new CodedError('E_NOT_IN_ROLE', 'this node keeps no pins', {

@@ -1,7 +1,7 @@
 import { queryAll } from '../../protocols/query/index.ts'
 import { errorDocument } from '../host/errors.ts'
 import type { Parts } from '../host/node-context.ts'
-import { peerIdOf } from '../network/operations.ts'
+import { peerIdOf } from '../network/index.ts'
 import type { Operations } from '../operations.ts'
 import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './routes.ts'
 

@@ -7,8 +7,8 @@ import { examples, longFlag, type Register } from '../cli/program.ts'
 import { routeFlags } from '../cli/route-verb.ts'
 import type { GivenParams } from '../http/route.ts'
 import { isNamed } from '../../protocols/shared/content-path.ts'
-import { getName } from '../names/routes.ts'
-import { contentMeant } from '../pins/meant.ts'
+import { getName } from '../names/index.ts'
+import { contentMeant } from '../pins/index.ts'
 import { queryHeader, queryLine } from './rows.ts'
 
 type Params = GivenParams<typeof queryMesh>

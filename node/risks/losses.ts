@@ -1,4 +1,4 @@
-import type { ValidatorsDocument } from '../chain/schemas.ts'
+import type { ValidatorsDocument } from '../chain/index.ts'
 import { good, warning, type Finding } from '../host/findings.ts'
 
 /** @param others - the names of the other members that may invite */

@@ -14,7 +14,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
   const { database, membership, network } = services
   runtime.late.content = await runtime.life.start('content', async () => {
     if (ROLES[membership.self.role].content === 'forward') return NO_CONTENT
-    const { createContent } = await import('../content/index.ts')
+    const { createContent } = await import('../content/content.ts')
     return createContent({
       libp2p: network.libp2p,
       datastore: new LevelDatastore(database.sublevel('helia')),

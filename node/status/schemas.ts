@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { rightSchema, roleSchema } from '../../protocols/admission/names.ts'
-import { cellSummary } from '../cell/schemas.ts'
-import { chainSummary } from '../chain/schemas.ts'
-import { coherenceValue, globalCoherence } from '../coherence/schemas.ts'
+import { cellSummary } from '../cell/index.ts'
+import { chainSummary } from '../chain/index.ts'
+import { coherenceValue, globalCoherence } from '../coherence/index.ts'
 import { count } from '../http/shapes.ts'
-import { reachSummary } from '../network/schemas.ts'
-import { pinSummary } from '../pins/schemas.ts'
+import { reachSummary } from '../network/index.ts'
+import { pinSummary } from '../pins/index.ts'
 
 const protocolVersion = z.number().int()
 

@@ -10,7 +10,12 @@ const never = (name, from, to, comment) => ({
 /** Folders of node/ that serve every feature. */
 const TOOLKITS = 'config|storage|telemetry|http|cli|host'
 /** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
-const CONTRACT = '^node/host/(feature|node-context|feature-host|rewind)\\.ts$'
+const CONTRACT = '^node/host/(feature|feature-host|node-context|feature-host|rewind)\\.ts$'
+/**
+ * The only exceptions to the rule on index.ts. Like the files directly in node/, these folders assemble a program from the
+ * parts of features, and no feature imports them. If the indexes exported those parts, each would load its whole feature.
+ */
+const ASSEMBLIES = '^node/(start|library|page/browser)/'
 
 module.exports = {
   forbidden: [
@@ -35,6 +40,13 @@ module.exports = {
       severity: 'error',
       from: { path: CONTRACT },
       to: { path: `^node/(?!(${TOOLKITS})/)`, dependencyTypesNot: ['type-only'] },
+    },
+    {
+      name: 'features-meet-at-their-index',
+      comment: 'import another feature from its index.ts, and add the name there if it is missing',
+      severity: 'error',
+      from: { path: '^node/([^/]+)/', pathNot: ASSEMBLIES },
+      to: { path: `^node/(?!($1|${TOOLKITS})/)[^/]+/`, pathNot: '^node/[^/]+/index\\.ts$' },
     },
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),
     never(

@@ -2,7 +2,7 @@ import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
 import { askLinks, LINKS_TIMEOUT_MS, type MemberLink } from '../../../protocols/links/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import { isAnswering } from '../../network/liveness.ts'
+import { isAnswering } from '../../network/index.ts'
 import type { LinkMap, LinkReport } from './link-map.ts'
 
 /** Finds out which full nodes of the cell reach which. */

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
 import type { Checkpoint } from '../../../consensus/light/text.ts'
 import type { Io } from '../../cli/io.ts'
-import { loadConfig } from '../../configuration.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../config/paths.ts'
 import { readMemory } from './memory-file.ts'
 
 /** The recoveries that the node in this directory follows. A verifier needs no node, so one that cannot be read has none. */
 export async function acceptedRecoveries({ flags, env }: Io): Promise<readonly Checkpoint[]> {
+  // Loaded here because it loads the table of features, which the index of a feature must not.
+  const { loadConfig } = await import('../../configuration.ts')
   try {
     const paths = resolvePaths({ path: flags.path, env })
     const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)

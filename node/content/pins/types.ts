@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import type { PinMode } from '../../pins/schemas.ts'
+import type { PinMode } from '../../pins/index.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { GetBlock } from '../dag.ts'
 

@@ -1,5 +1,5 @@
 import { bad, good, warning, type Finding } from '../../host/findings.ts'
-import { timeOf } from '../../pins/documents.ts'
+import { timeOf } from '../../pins/index.ts'
 import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { imports, publications } from './commands.ts'
 

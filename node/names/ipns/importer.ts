@@ -1,6 +1,6 @@
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import type { CellState } from '../../cell/types.ts'
+import type { CellState } from '../../cell/index.ts'
 import type { EventLog } from '../../host/events.ts'
 import { machineTime } from '../../host/wall-clock.ts'
 import type { Log } from '../../telemetry/log.ts'

@@ -1,6 +1,6 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import type { DhtNamespace } from '../../network/dht-datastore.ts'
+import type { DhtNamespace } from '../../network/index.ts'
 
 /** As the reference has it: whoever does not hear of a record again drops it after two days. */
 const LIFETIME_MS = 48 * 3_600_000

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { SALT_BYTES } from '../../../protocols/audit/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { isLeaf, linksOf } from '../../content/pins/links.ts'
+import { isLeaf, linksOf } from '../../content/index.ts'
 import type { Sublevel, Write } from '../../storage/sublevel.ts'
 import {
   MAX_PRECOMPUTED_PINS,

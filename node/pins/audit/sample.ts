@@ -3,7 +3,7 @@ import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { MAX_BLOCKS, MAX_CHALLENGE_BYTES, ProofHash } from '../../../protocols/audit/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import type { LocalPins } from '../../content/pins/index.ts'
+import type { LocalPins } from '../../content/index.ts'
 
 const IDENTITY = 0
 /** The code of a hash and its length: what is random in a multihash comes after. */

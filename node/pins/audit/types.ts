@@ -1,6 +1,6 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import type { Verdict as PeerVerdict } from '../../../protocols/shared/verdict.ts'
-import type { LocalPins } from '../../content/pins/index.ts'
+import type { LocalPins } from '../../content/index.ts'
 import type { Sublevel } from '../../storage/sublevel.ts'
 import type { Log } from '../../telemetry/log.ts'
 import type { PinCell } from '../ports.ts'

@@ -1,5 +1,5 @@
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { FetchError } from '../../content/fetch-problem.ts'
+import { FetchError } from '../../content/index.ts'
 import type { PinReason } from '../schemas.ts'
 
 const REASONS: readonly (readonly [RegExp, PinReason['code']])[] = [

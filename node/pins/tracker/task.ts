@@ -1,5 +1,4 @@
-import type { FetchProblem } from '../../content/fetch-problem.ts'
-import type { PinWalkProgress } from '../../content/pins/index.ts'
+import type { FetchProblem, PinWalkProgress } from '../../content/index.ts'
 import type { PinReason } from '../schemas.ts'
 import type { Tracked, Wanted } from './types.ts'
 

@@ -1,6 +1,4 @@
-import type { LocalPins } from '../../content/pins/index.ts'
-import type { GetBlock } from '../../content/dag.ts'
-import type { FetchProblem } from '../../content/fetch-problem.ts'
+import type { LocalPins, GetBlock, FetchProblem } from '../../content/index.ts'
 import type { PinMode, PinProgress, PinReason, PinStatus } from '../schemas.ts'
 
 /** A pin that this node is to hold. */

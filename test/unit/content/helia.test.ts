@@ -19,7 +19,7 @@ async function packagesLoadedBy(module: string): Promise<string[]> {
 
 describe('the content service', () => {
   it('loads bitswap, but no WebRTC, HTTP gateways, second libp2p, and UnixFS and CAR only when used (memory of an idle node)', async () => {
-    const loaded = await packagesLoadedBy(new URL('../../../node/content/index.ts', import.meta.url).href)
+    const loaded = await packagesLoadedBy(new URL('../../../node/content/content.ts', import.meta.url).href)
     expect(loaded).to.include.members(['helia', '@helia/bitswap'])
     const unwanted = new Set([
       '@helia/libp2p',

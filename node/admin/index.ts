@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { awaitStop } from './await-stop.ts'
+export { showLog } from './routes.ts'

@@ -1,0 +1,13 @@
+// What other features may import from this one.
+export { finishSwap, setAside } from './directory-swap.ts'
+export { readStoredState } from './log-behind.ts'
+export { corruptLog } from './log-records.ts'
+export { certifiedName, standing } from './membership-queries.ts'
+export { cellReasons, cellSummaries, notInCell } from './operations.ts'
+export { removePeer } from './routes.ts'
+export { cellSummary } from './schemas.ts'
+export { startGeneration } from './start-generation.ts'
+export type { StateView } from './state-view.ts'
+export { readSuperseded, refuseSuperseded } from './superseded.ts'
+export { removalText, summaryText } from './text.ts'
+export type { AttestingState, CellService, CellState } from './types.ts'

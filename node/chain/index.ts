@@ -1,0 +1,13 @@
+// What other features may import from this one.
+export { ChainStore, damagedChain } from './chain.ts'
+export { readBounded, trustFlags, trustOf, type TrustFlags } from './cli-epoch.ts'
+export { verifyEpochFile } from './epoch-file.ts'
+export { isUsed } from './hear-others.ts'
+export { recordReasons } from './operations.ts'
+export { acceptedRecoveries } from './recovery/accepted.ts'
+export { readMemory } from './recovery/memory-file.ts'
+export { exportEpoch, showValidators } from './routes.ts'
+export { chainSummary, type ValidatorsDocument } from './schemas.ts'
+export { chainText } from './text.ts'
+export type { MeshOperations, MeshService } from './types.ts'
+export { damagedWal } from './wal.ts'

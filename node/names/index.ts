@@ -1,0 +1,5 @@
+// What other features may import from this one.
+export { names } from './feature.ts'
+export { publications, secrets } from './ipns/commands.ts'
+export { followName, getName, unfollowName } from './routes.ts'
+export { exportedNames, NameImport } from './state-file.ts'

@@ -1,0 +1,31 @@
+// What other features may import from this one.
+export { addContent } from './add-route.ts'
+export { claimsOn, type ClaimEdit } from './claim-edit.ts'
+export { editClaims } from './claim-writer.ts'
+export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli-flags.ts'
+export { showWaiting } from './cli-waiting.ts'
+export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
+export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
+export { utf8Of } from './import-lines.ts'
+export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
+export { contentMeant } from './meant.ts'
+export type { PinService } from './open.ts'
+export type { PinsetIndex } from './pinset-index.ts'
+export {
+  pinClaim,
+  pinDocument,
+  pinOptions,
+  pinSummary,
+  replicationOrder,
+  type AddPinRow,
+  type PinDocument,
+  type PinImportRow,
+  type PinMode,
+  type PinOptions,
+  type PinRefusedRow,
+  type PinStatusDocument,
+  type PinWait,
+} from './schemas.ts'
+export { pinSummaryText } from './text.ts'
+export { readsOf, type PinOperations } from './types.ts'
+export { NO_REPO } from './unavailable.ts'
