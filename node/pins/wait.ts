@@ -6,13 +6,12 @@ const FIRST_LOOK_MS = 25
 const LAST_LOOK_MS = 1_000
 /** A wait without a timeout waits this long for unreachable holders if the pin has its minimum without them. */
 const SPARE_HOLDER_MS = 3_000
-/** It waits this long if it cannot succeed without them, which is enough for a node to restart. */
-const NEEDED_HOLDER_MS = 15_000
 
 /**
  * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
  *
- * Without a timeout, it does not wait long for holders that cannot be reached, because they may never return.
+ * Without a timeout, it does not wait long for unreachable holders that the minimum does not need, because they may
+ * never return.
  *
  * @param doneHere - aborts when the copy of this node is whole: that ends a pause
  * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
@@ -43,7 +42,7 @@ export async function* untilPinned(
     stuckSince = timeoutMs === undefined && lacksOnlyUnreachable(status) ? (stuckSince ?? now()) : undefined
     const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
     if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
-    if (stuckMs >= NEEDED_HOLDER_MS || now() + ms > deadline) throw late(status, copies)
+    if (now() + ms > deadline) throw late(status, copies)
     await pause(ms, wake).catch(() => signal.throwIfAborted())
   }
 }

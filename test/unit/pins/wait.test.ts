@@ -80,13 +80,10 @@ describe('pins: waiting for copies', () => {
       expect(await waitFor([slow, slow, slow, oneAway], 1)).to.equal('done after 5 looks')
     })
 
-    it('fails with a remedy when the minimum or the limit needs that holder', async () => {
-      const ends = await Promise.all([
-        waitFor([oneAway], 3),
-        waitFor([oneAway], -1),
-        waitFor([oneAway], 2, { copies: 3 }),
-      ])
-      for (const end of ends) expect(end).to.match(/^E_TIMEOUT after 3 looks: .* when c can be reached.*--allocations/)
+    it('waits for that holder when the minimum or the limit needs it', async () => {
+      const looks = [...Array.from({ length: 5 }, () => oneAway), [...whole, copy('c', 'pinned')]]
+      const ends = await Promise.all([waitFor(looks, 3), waitFor(looks, -1), waitFor(looks, 2, { copies: 3 })])
+      for (const end of ends) expect(end).to.equal('done after 6 looks')
     })
 
     it('goes on when the holder returns, and for as long as a timeout says', async () => {
@@ -95,7 +92,9 @@ describe('pins: waiting for copies', () => {
         [...whole, copy('c', 'pinned')],
       ]
       expect(await waitFor([oneAway, oneAway, back, oneAway, all], 3)).to.equal('done after 5 looks')
-      expect(await waitFor([oneAway], 2, { timeoutMs: 32_000 })).to.match(/^E_TIMEOUT after 4 looks/)
+      expect(await waitFor([oneAway], 2, { timeoutMs: 32_000 })).to.match(
+        /^E_TIMEOUT after 4 looks: .* when c can be reached/,
+      )
     })
   })
 
