@@ -9,6 +9,7 @@ export function backupDocument({ header, summary, files, digest }: Contents) {
 
 export function backupText({ header, summary, files }: Contents): string {
   const { pins, index, stale } = header
+  const blocks = `${summary.blocks} ${summary.blocks === 1 ? 'block' : 'blocks'}`
   return list([
     ['made', header.created],
     ['node', printable(`${header.name} of cell ${header.cell}, ${header.peerId}`)],
@@ -16,7 +17,7 @@ export function backupText({ header, summary, files }: Contents): string {
     ['state', `log entry ${index}, ${pins} ${pins === 1 ? 'pin' : 'pins'}${stale ? ', read without a quorum' : ''}`],
     ['chain', `epoch ${header.height}`],
     ['secrets', files.key === undefined ? 'not included' : 'included: anyone who reads the file can act as this node'],
-    ['content', header.content ? `${summary.blocks} blocks, ${humanSize(summary.blockBytes)}` : 'not included'],
+    ['content', header.content ? `${blocks}, ${humanSize(summary.blockBytes)}` : 'not included'],
   ])
 }
 

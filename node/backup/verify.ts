@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { root, stateOf, TreeBuilder, type Tree } from '../../consensus/cell-state/index.ts'
 import { meshIdOf, parseGenesis, type Genesis } from '../../protocols/admission/index.ts'
-import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { parseNodeKey } from '../storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
 import { damaged } from './frames.ts'
@@ -42,7 +42,7 @@ export async function* chunksOfFile(file: string, signal: AbortSignal): AsyncGen
     yield* createReadStream(file, { highWaterMark: 1_048_576, signal })
   } catch (cause) {
     signal.throwIfAborted()
-    throw new CodedError('E_INVALID_INPUT', `${file} cannot be read (${codeOf(cause)})`, {
+    throw new CodedError('E_INVALID_INPUT', `${file} cannot be read`, {
       hint: 'name a file that `kairos backup -o FILE` wrote',
       cause,
     })

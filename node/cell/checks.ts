@@ -56,7 +56,7 @@ function leadership(parts: Pick<Parts, 'cell'>, { status }: CellService, nameOf:
   return bad(
     'cell',
     message,
-    'start the other voters that kairos members --stale lists: the cell needs a majority of them',
+    'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover',
   )
 }
 

@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises'
 import type { Parts } from '../host/node-context.ts'
 import { bad, good, type Finding } from '../host/findings.ts'
+import { expectsPeers } from './expects-peers.ts'
 import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
 
 /** Of the block quota: above it the next `add` may be refused. */
@@ -36,11 +37,12 @@ function listening({ network, config }: Parts): Finding {
   )
 }
 
-async function connected({ network, membership, config, refusals }: Parts): Promise<Finding> {
+async function connected(parts: Parts): Promise<Finding> {
+  const { network, refusals } = parts
   const count = network.libp2p.getPeers().length
   const last = refusals.ofThisNode().at(-1)
   const refusal = last === undefined ? '' : `; the last one said ${last.code}: ${last.message}`
-  const alone = membership.genesis.operators.length === 1 && config.network.bootstrap.length === 0
+  const alone = !expectsPeers(parts)
   return finding(
     'peers',
     count > 0 || alone,

@@ -5,6 +5,7 @@ import { recordReasons } from '../chain/index.ts'
 import type { CoherenceValue } from '../coherence/index.ts'
 import type { Parts } from '../host/node-context.ts'
 import type { Refusal } from '../network/index.ts'
+import { expectsPeers } from './expects-peers.ts'
 import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.ts'
 import { twinTexts } from './twin-text.ts'
 
@@ -79,13 +80,13 @@ function refused({ peerId, code, message }: Refusal): string {
 
 /** A node is ready when it is connected, its cell and chain are current, and no feature objects. */
 export function readinessOf(parts: Parts, features: Features): ReadinessDocument {
-  const { network, membership, config, refusals } = parts
+  const { network, refusals } = parts
   const reasons = [...cellReasons(parts), ...recordReasons(parts)]
   if (network.libp2p.status !== 'started') reasons.push('the network is not up')
   const alone = network.libp2p.getPeers().length === 0
   const refusal = refusals.ofThisNode().at(-1)
-  const others = membership.genesis.operators.length > 1 || config.network.bootstrap.length > 0
-  if (alone && others) reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(refusal)}`}`)
+  if (alone && expectsPeers(parts))
+    reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(refusal)}`}`)
   reasons.push(...features.flatMap((feature) => feature.notReady?.() ?? []))
   return { ready: reasons.length === 0, reasons }
 }

@@ -135,7 +135,8 @@ describe('the cell on the command line, with real nodes', () => {
       check: 'cell',
       ok: false,
       message: 'cell home has no leader',
-      remedy: 'start the other voters that kairos members --stale lists: the cell needs a majority of them',
+      remedy:
+        'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover',
     })
     for (const name of ['two', 'three']) await start(name)
     await voting(...FULL)

@@ -95,7 +95,10 @@ describe('a cell that has lost its majority', () => {
     expect(Number(again.sequence)).to.be.greaterThan(Number(published.sequence) + 1_000_000)
     const late = await tried('late', 'join', openTicket, '--name', 'late', '--at', cell.address('b'))
     expect(late.stderr).to.include('E_TICKET_VOID')
-    expect((await tried('b', 'doctor')).stdout).to.match(/generation 1 left (a, c|c, a) behind/)
+    const { stdout: findings } = await tried('b', 'doctor')
+    expect(findings).to.match(/generation 1 left (a, c|c, a) behind/)
+    expect(findings).not.to.include('no peer is connected')
+    expect((await tried('b', 'status')).stdout).not.to.include('no peer is connected')
   })
 
   it('stops old members that return, also after a restart', async () => {
