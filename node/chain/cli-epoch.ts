@@ -160,7 +160,7 @@ function usualPoint(checkpoint: string): string {
 export async function readBounded(
   file: string,
   hint: string,
-  signal = new AbortController().signal,
+  signal: AbortSignal = new AbortController().signal,
 ): Promise<Uint8Array> {
   const { MAX_EXPORT_BYTES } = await import('../../consensus/light/index.ts')
   const found = await stat(file)

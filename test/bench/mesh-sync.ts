@@ -34,6 +34,7 @@ export async function freshSync(record: TestRecord): Promise<Figure> {
     mesh: record.mesh,
     peerId: fresh.peerId.toString(),
     keep: 0,
+    now: Date.now,
     isValidator: false,
     ports: createEpochPorts(record.mesh),
     fetchReports: async () => [],

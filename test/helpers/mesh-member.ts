@@ -80,6 +80,7 @@ export class MeshMember {
       mesh,
       peerId: membership.self.peerId,
       keep: 0,
+      now: Date.now,
       isValidator: false,
       ports,
       fetchReports: async () => [],

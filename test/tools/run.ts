@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,10 +28,14 @@ const directory = mkdtempSync(join(tmpdir(), 'kairos-tests-'))
 const countsFile = join(directory, 'counts')
 writeFileSync(countsFile, '')
 
+/** These files take longest. They start first, so that the run does not end with one of them alone. */
+const SLOWEST = ['integration/verbs', 'integration/backup', 'faults/cell', 'integration/recovery-page']
+
 /** @returns whether all was well */
 async function run(folders: string[], options: string[]): Promise<boolean> {
   if (folders.length === 0) return true
-  const files = folders.map((folder) => `test/${folder}/**/*.test.ts`)
+  const first = SLOWEST.filter((file) => folders.includes(file.split('/')[0]!)).map((file) => `test/${file}.test.ts`)
+  const files = new Set([...first, ...folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).toSorted())])
   const env = { ...process.env, TEST_SEED: String(SEED), TEST_COUNTS: countsFile }
   const child = spawn(process.execPath, [MOCHA, ...options, ...files], { stdio: 'inherit', env })
   const [code] = (await once(child, 'exit')) as [number | null]
