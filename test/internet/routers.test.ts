@@ -38,7 +38,8 @@ describe('a cell of one server and two hidden hosts', () => {
       const [server, a, b] = [await internet.publicHost('server'), await internet.home('a'), await internet.home('b')]
       await cellOf(server, a, b)
       await untilLinked(a, b, 'punched')
-      expect(await linkOf(server, a)).to.include({ link: 'direct', reachability: 'hidden' })
+      expect(await linkOf(server, a)).to.include({ link: 'direct' })
+      await eventually('a is hidden', async () => (await linkOf(server, a))?.reachability === 'hidden')
       await eventually('the server is public', async () => (await linkOf(a, server))?.reachability === 'public')
       await server.stop('SIGKILL')
       await expectPinWorks(a, b)
