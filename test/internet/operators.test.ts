@@ -49,7 +49,12 @@ describe('four operators of whom three are hidden', () => {
       await join(guest, hidden[0])
       await untilVoters(guest, 2)
       expect(await linkOf(server, guest)).to.include({ cell: 'beta' })
-      await eventually('the guest punches', async () => (await linkOf(guest, hidden[0]))?.link === 'punched')
+      // The guest becomes a validator. Without the only relay it could no longer meet those that it has not met yet.
+      for (const host of hidden)
+        await eventually(
+          `the guest punches to ${host.name}`,
+          async () => (await linkOf(guest, host))?.link === 'punched',
+        )
 
       await server.stop('SIGKILL')
       await untilChainAdvances(hidden)
