@@ -102,8 +102,10 @@ class Inbox {
   }
 
   async more(): Promise<void> {
+    const before = this.bytes.byteLength
+    // `resume` delivers what the stream has buffered at once. That may be the last frame, and then no event follows.
     if (this.#stream.readStatus === 'paused') this.#stream.resume()
-    if (this.ended || this.bytes.byteLength >= this.#maxQueuedBytes) return
+    if (this.ended || this.bytes.byteLength > before) return
     await new Promise<void>((resolve) => {
       this.#wake = resolve
     })
