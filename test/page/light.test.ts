@@ -59,7 +59,7 @@ describe('the page as a light node', function () {
   })
 
   it('hears the signals itself, and verifies epochs starting from the genesis', async () => {
-    await sees(/hears 2 signals/)
+    await sees(/receives reports from 2 signals/)
     await sees(/starting from the genesis/)
     await looking.inspect('light')
   })
