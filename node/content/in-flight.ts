@@ -5,6 +5,8 @@ import type { BlockStore } from './blocks/index.ts'
 
 /** Of blocks on their way to the disk: enough to keep it busy. */
 const MAX_BYTES = 33_554_432
+/** A pending write takes far more memory than a small block, and a large directory has tens of thousands of those. */
+const MAX_WRITES = 512
 /** A file takes a dozen turns of the event loop to write: were large blocks hashed in a row, the disk would wait. */
 const YIELD_FROM_BYTES = 262_144
 /** Rows whose blocks are not stored yet. */
@@ -50,7 +52,7 @@ export class InFlight {
     this.#stored = Promise.all([this.#stored, write]).then(() => undefined)
     // Thrown by the next one, and with the rows.
     this.#stored.catch(() => undefined)
-    while (this.#bytes > MAX_BYTES) await this.#ended.promise
+    while (this.#bytes > MAX_BYTES || this.#writes > MAX_WRITES) await this.#ended.promise
     if (bytes.byteLength >= YIELD_FROM_BYTES) await nextTurn()
     return cid
   }
