@@ -45,7 +45,7 @@ describe('the page, for people of other languages and for who stays long', () =>
     await page.locator('chain-room th button').first().click()
     const [saved] = await Promise.all([
       page.waitForEvent('download'),
-      page.getByRole('button', { name: 'Mit allen Beweisen speichern' }).click(),
+      page.getByRole('button', { name: 'Mit Beweis speichern' }).click(),
     ])
     await page.keyboard.press('Escape')
     await page.getByLabel('Datei wählen').setInputFiles(await saved.path())
