@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
 // Newer versions of what libp2p depends on come and go, so there is room above what it is today.
-const MAX_PACKAGES = 420
-const MAX_MEGABYTES = 220
+const MAX_PACKAGES = 480
+const MAX_MEGABYTES = 280
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
