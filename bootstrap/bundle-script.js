@@ -49,7 +49,7 @@ const required = (external) => ({
   name: 'required',
   setup(build) {
     build.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) => {
-      if (!isBuiltin(path) && !external.includes(path)) return undefined
+      if (!isBuiltin(path) && !external.some((name) => path === name || path.startsWith(`${name}/`))) return undefined
       return kind === 'require-call' ? { path, external: true } : { path, namespace: 'required' }
     })
     build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({

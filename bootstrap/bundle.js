@@ -18,6 +18,19 @@ const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
 /** They load files of their own, by where they lie. */
 const APART = ['classic-level', 'pino']
+/** Features load these on first use. In the script, their source would take memory in every node. */
+const ON_DEMAND = [
+  '@biscuit-auth/biscuit-wasm',
+  '@bufbuild/protobuf',
+  '@cedar-policy/cedar-wasm',
+  '@modelcontextprotocol/server',
+  'ajv',
+  'graphql',
+  'graphql-http',
+  'graphql-ws',
+  'mqtt',
+  're2js',
+]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g
 /** `require` is for the libraries that are CommonJS. */
@@ -69,7 +82,7 @@ const program = (entry, outdir, times = {}) => ({
   minifySyntax: true,
   lineLimit: 500,
   logLevel: 'error',
-  external: APART,
+  external: [...APART, ...ON_DEMAND],
   plugins: [sources(outdir, times), lazyBuiltins],
   banner: { js: BANNER },
 })

@@ -43,7 +43,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   const content = await startContent(runtime, agreeing)
   const pins = await startPins(runtime, agreeing, content)
   const parts = partsOf(early, { content, pins })
-  const operations = createOperations(parts, features.running)
+  const operations = createOperations(parts, features.running, (topic) => features.wakeForQuery(topic))
   const api = new Api(runtime)
   const context: NodeContext = { ...parts, operations, ...api.hooks }
   await features.start(context)

@@ -137,8 +137,13 @@ export interface LogOperations {
  * Nothing is decided here: every answer is put together from the services.
  *
  * @param features - those that run, also later: `doctor` asks each of them
+ * @param wakeForQuery - starts the feature of a query's topic if it is loaded on demand
  */
-export function createOperations(parts: Parts, features: readonly RunningFeature<unknown>[]): Operations {
+export function createOperations(
+  parts: Parts,
+  features: readonly RunningFeature<unknown>[],
+  wakeForQuery?: (topic: string) => Promise<void>,
+): Operations {
   const { membership, network, coherence, pool, history, content, pins, events, log } = parts
   const started = performance.now()
   /** A name becomes its peer id; what is none stays, such as an address. */
@@ -158,6 +163,7 @@ export function createOperations(parts: Parts, features: readonly RunningFeature
       return askMesh(operations, parts, { what, target, signal, params })
     },
     async *answersOf(topic, params = {}, asker = { signal: new AbortController().signal }) {
+      await wakeForQuery?.(topic)
       for (const { answers } of features) yield* answers?.[topic]?.(params, asker) ?? []
     },
     coherence: () => ({

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { FEATURES } from './features.ts'
+import type { Feature } from './host/feature.ts'
 import { version } from './host/version.ts'
 import { describeApi } from './http/openapi.ts'
 import { API_DOCUMENT, defineRoute, isRoute, type Route } from './http/route.ts'
@@ -15,12 +16,16 @@ const showApi = defineRoute({
   answers: { document: z.record(z.string(), z.unknown()) },
 })
 
-const modules = await Promise.all(FEATURES.map(({ routes }) => routes?.() ?? {}))
+export async function routesOf({ routes }: Feature): Promise<Route[]> {
+  return Object.values((await routes?.()) ?? {}).filter(isRoute)
+}
 
 /**
- * The HTTP API: one route for every verb that asks a running node. Verbs that work on files of a node that does not run
+ * Loads the HTTP API: one route for every verb that asks a running node. Verbs that work on the files of a stopped node
  * (`init`, `genesis`, `join`, `config set`, `key`) have none.
  */
-export const ROUTES: readonly Route[] = [...modules.flatMap((module) => Object.values(module).filter(isRoute)), showApi]
+export async function loadRoutes(features: readonly Feature[] = FEATURES): Promise<Route[]> {
+  return [...(await Promise.all(features.map(routesOf))).flat(), showApi]
+}
 
-export const describeOwnApi: Handler = serve(showApi, () => describeApi(ROUTES, version().version))
+export const describeOwnApi: Handler = serve(showApi, async () => describeApi(await loadRoutes(), version().version))

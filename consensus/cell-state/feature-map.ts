@@ -120,3 +120,12 @@ export function defineFeatureMap<Value>(
     },
   }
 }
+
+/** Returns the prefix of the keys under which the state stores a map's entries. */
+export function featureMapKeys(name: string): string {
+  return KEY.feature(name, '')
+}
+
+export function featureMapHasEntries(tree: Tree, name: string): boolean {
+  return get(tree, KEY.featureUse(name)) !== undefined
+}

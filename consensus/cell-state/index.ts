@@ -12,7 +12,7 @@ export {
 export { commandCodec, CORE_COMMANDS, CORE_TABLE, versionOf, type Command, type CommandOf } from './commands.ts'
 export type { Draft, StateChange } from './draft.ts'
 export { noteShared } from './epochs.ts'
-export { defineFeatureMap, type FeatureMap } from './feature-map.ts'
+export { defineFeatureMap, featureMapHasEntries, featureMapKeys, type FeatureMap } from './feature-map.ts'
 export { peerIdSchema } from './fields.ts'
 export { generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generation } from './generation.ts'
 export { grantees, isGranted, memberGrant } from './grants.ts'

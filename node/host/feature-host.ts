@@ -3,8 +3,9 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { ignore } from '../../protocols/shared/verdict.ts'
 import type { DhtNamespace, TopicSpec } from '../network/index.ts'
 import type { CreateFeature, Feature, RunningFeature } from './feature.ts'
-import type { Lifecycle } from './lifecycle.ts'
+import { Lifecycle } from './lifecycle.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'
+import { hasAgreedState, onAgreedState, type OnDemand } from './on-demand.ts'
 import { createRewindNotice } from './rewind.ts'
 import type { ScheduledTasks } from './scheduler.ts'
 
@@ -19,6 +20,8 @@ export class FeatureHost {
   readonly #life: Lifecycle
   readonly #services = new Map<string, unknown>()
   readonly #topics = new Map<string, TopicSpec>()
+  /** The functions that start the features which are loaded on demand, by name. */
+  readonly #loaders = new Map<string, () => Promise<RunningFeature<unknown> | undefined>>()
   #role: Role | undefined
 
   constructor(features: readonly Feature[], life: Lifecycle) {
@@ -34,8 +37,10 @@ export class FeatureHost {
 
   /** The network needs its topics before features start. A topic ignores messages until its feature has started. */
   gossipTopics(role: Role, meshId: string): TopicSpec[] {
-    const topics = this.#features.flatMap((feature) => (runsIn(feature, role) ? (feature.gossip?.(meshId) ?? []) : []))
-    return topics.map((topic) => {
+    const topics = this.#features
+      .filter((feature) => runsIn(feature, role))
+      .flatMap((feature) => (feature.gossip?.(meshId) ?? []).map((topic) => ({ feature, topic })))
+    return topics.map(({ feature, topic }) => {
       const budget = (): TopicSpec['budget'] => this.#topics.get(topic)?.budget ?? BUDGET_BEFORE_START
       return {
         topic,
@@ -47,18 +52,44 @@ export class FeatureHost {
             return budget().burst
           },
         },
-        validate: (message) => this.#topics.get(topic)?.validate(message) ?? ignore('E_GOSSIP_TOPIC'),
+        validate: (message) => {
+          const spec = this.#topics.get(topic)
+          if (spec !== undefined) return spec.validate(message)
+          // A feature that fails to start reports the cause to its first caller.
+          this.wake(feature).catch(() => undefined)
+          return ignore('E_GOSSIP_TOPIC')
+        },
         deliver: (message) => this.#topics.get(topic)?.deliver(message),
       }
     })
   }
 
   async startEarly(node: EarlyContext): Promise<void> {
-    for (const feature of this.#features) await this.#start(feature, feature.early, node)
+    for (const feature of this.#features) await this.#start(feature, feature.early, node, this.#life)
   }
 
   async start(node: NodeContext): Promise<void> {
-    for (const feature of this.#features) await this.#start(feature, feature.service, node)
+    for (const feature of this.#features) {
+      if (feature.onDemand === undefined) await this.#start(feature, feature.service, node, this.#life)
+      else if (runsIn(feature, node.membership.self.role)) await this.#prepare(feature, feature.onDemand, node)
+    }
+  }
+
+  /** Starts a feature that is loaded on demand, unless it runs. @returns undefined for any other feature */
+  async wake({ name }: Feature): Promise<RunningFeature<unknown> | undefined> {
+    return this.#loaders.get(name)?.()
+  }
+
+  /** Starts the feature that answers a query, if it is loaded on demand. */
+  async wakeForQuery(topic: string): Promise<void> {
+    const feature = this.#features.find(({ queries = {} }) => Object.hasOwn(queries, topic))
+    if (feature !== undefined) await this.wake(feature)
+  }
+
+  /** See `NodeContext.load`. */
+  async load<Provided>(feature: Feature<Provided>): Promise<Provided> {
+    await this.wake(feature)
+    return this.use(feature)
   }
 
   /** See `NodeContext.use`. */
@@ -72,25 +103,52 @@ export class FeatureHost {
     throw new RangeError(`the feature ${name} provides no service, or it comes later in node/features.ts`)
   }
 
+  /** The feature has its own lifecycle, so that it stops in its place in the order and a late failure affects only it. */
+  async #prepare(feature: Feature, onDemand: OnDemand, node: NodeContext): Promise<void> {
+    const { name } = feature
+    const log = node.log.forComponent('kairos:node')
+    const life = new Lifecycle((service, error) => log.error('a service did not stop cleanly', { service, error }))
+    let started: Promise<RunningFeature<unknown> | undefined> | undefined
+    const load = () => {
+      unsubscribe()
+      return (started ??= this.#start(feature, feature.service, node, life))
+    }
+    const unsubscribe = onAgreedState(onDemand, node, () => {
+      load().catch((error: unknown) => log.error('a feature did not start', { feature: name, error }))
+    })
+    const stop = async (): Promise<void> => {
+      unsubscribe()
+      await life.stop()
+      await started?.catch(() => undefined)
+    }
+    this.#loaders.set(name, load)
+    await this.#life.start(name, () => ({ name, start: async () => undefined, stop }))
+    await this.#life.create(name, async () => {
+      if (hasAgreedState(onDemand, node) || (await onDemand.isNeeded?.(node, Reflect.get(node.config, name))))
+        await load()
+    })
+  }
+
   async #start<Context extends EarlyContext>(
     feature: Feature,
     load: (() => Promise<{ create: CreateFeature<Context> }>) | undefined,
     node: Context,
-  ): Promise<void> {
+    life: Lifecycle,
+  ): Promise<RunningFeature<unknown> | undefined> {
     const { name } = feature
     this.#role = node.membership.self.role
-    if (load === undefined || !runsIn(feature, this.#role)) return
-    const running = await this.#life.create(name, async () => {
+    if (load === undefined || !runsIn(feature, this.#role)) return undefined
+    const running = await life.create(name, async () => {
       const created = await (await load()).create(node, Reflect.get(node.config, name))
       checkDeclared(feature, created, node.membership.meshId)
       return created
     })
     if (running.provides !== undefined) this.#services.set(name, running.provides)
     if (running.onRewind !== undefined)
-      await this.#life.start(`${name} rewind`, () => createRewindNotice(name, running, node))
+      await life.start(`${name} rewind`, () => createRewindNotice(name, running, node))
     let tasks: ScheduledTasks | undefined
     let isStopped = false
-    await this.#life.start(name, () => ({
+    await life.start(name, () => ({
       name,
       start: async () => {
         await running.start?.()
@@ -107,6 +165,7 @@ export class FeatureHost {
       },
     }))
     this.running.push(running)
+    return running
   }
 }
 

@@ -7,6 +7,7 @@ import type { DhtNamespace, TopicSpec } from '../network/index.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { Finding } from './findings.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'
+import type { OnDemand } from './on-demand.ts'
 import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
 import type { PeriodicTask } from './scheduler.ts'
 
@@ -43,6 +44,8 @@ export interface Feature<Provided = unknown> {
   dht?: Readonly<Record<string, Load<DhtNamespace>>>
   /** The feature's part of a running node. */
   service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
+  /** Postpones loading `routes` and `service` until the feature is used. */
+  onDemand?: OnDemand
   /** A part that must not wait for content and pins to open, such as one that feeds the chain. */
   early?: Load<{ create: CreateFeature<EarlyContext, Provided> }>
 }

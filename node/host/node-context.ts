@@ -49,6 +49,11 @@ export interface EarlyContext {
    * @throws {CodedError} E_NOT_IN_ROLE if this node's role does not run the feature
    */
   use<Provided>(feature: Feature<Provided>): Provided
+  /**
+   * Like `use`, but first starts a feature that is loaded on demand. In `create` and `start`, load only features that come
+   * earlier in `node/features.ts`, so that two features never wait for each other.
+   */
+  load<Provided>(feature: Feature<Provided>): Promise<Provided>
   /** Returns a separate part of the node's database. */
   store(name: string): Sublevel
   /** Records a peer's violation of a protocol. Repeated violations lead to a ban. */

@@ -9,14 +9,15 @@ import { checkHost, checkOrigin } from './guard.ts'
 import { HttpCall, type CallContext } from './http-call.ts'
 import { send, type Reply } from './reply.ts'
 import type { Route } from './route.ts'
-import { noRoute, Router, type Target } from './router.ts'
+import { RouteTable } from './route-table.ts'
+import { noRoute, type Target } from './router.ts'
 import { Upgrade, type Handler } from './serve.ts'
 
 /** What a listener serves, and to whom. */
 export interface AppOptions {
   handlers: readonly Handler[]
-  /** The default is the routes of the handlers. A route without a handler answers `E_NOT_IN_ROLE`. */
-  routes?: readonly Route[]
+  /** The default holds the handlers and their routes. */
+  table?: RouteTable
   /**
    * The names that `Host` and `Origin` may carry besides loopback and the listener's own address. `any` turns both
    * checks off, which is safe only if every website may read what the listener serves without a token.
@@ -38,19 +39,21 @@ export class App {
   readonly #options: AppOptions
   readonly #dispatcher: Dispatcher
   readonly #context: CallContext
-  readonly #handlers: Map<Route, Handler>
+  readonly #table: RouteTable
 
   constructor(options: AppOptions, dispatcher: Dispatcher, context: Omit<CallContext, 'router'>) {
     this.#options = options
     this.#dispatcher = dispatcher
-    this.#handlers = new Map(options.handlers.map((handler) => [handler.route, handler]))
-    this.#context = { ...context, router: new Router(options.routes ?? [...this.#handlers.keys()]) }
+    this.#table = options.table ?? new RouteTable(options)
+    this.#context = { ...context, router: this.#table }
   }
 
   /** Other requests with an `Upgrade` header, such as offers of HTTP/2, are answered as if they had none. */
   isUpgrade({ method, url = '', headers }: IncomingMessage): boolean {
     try {
-      const route = this.#context.router.find(url).routes.find((route) => route.method === method)
+      const target = this.#table.find(url)
+      if (this.#table.isPending(target.path)) return headers.upgrade?.toLowerCase() === 'websocket'
+      const route = target.routes.find((route) => route.method === method)
       return route?.answers.upgrade !== undefined && route.answers.upgrade === headers.upgrade?.toLowerCase()
     } catch {
       return false
@@ -60,7 +63,7 @@ export class App {
   /** Never rejects. @param handOver - given only for an upgrade request */
   async handle(outgoing: ServerResponse, handOver?: HandOver): Promise<void> {
     const began = performance.now()
-    const { log, router } = this.#context
+    const { log } = this.#context
     const { method, url = '' } = outgoing.req
     let route: Route | undefined
     // Only declared paths appear in logs and labels, so that clients cannot make them grow.
@@ -68,7 +71,12 @@ export class App {
     let reply: Reply | Upgrade
     try {
       const isCors = allowOrigin(outgoing, this.#options.corsOrigins ?? [])
-      const target = router.find(url)
+      let target = this.#table.find(url)
+      if (this.#table.isPending(target.path)) {
+        this.#checkNames(outgoing.req, isCors)
+        await this.#table.load(target.path)
+        target = this.#table.find(url)
+      }
       route = target.routes.find((route) => route.method === (method === 'HEAD' ? 'GET' : method))
       path = (route ?? target.routes[0])?.path ?? path
       this.#checkNames(outgoing.req, isCors)
@@ -79,7 +87,7 @@ export class App {
       if (reply instanceof Upgrade) handOver!(reply)
     } catch (error) {
       if (kindOf(error).status === 500) log.error('request failed', { path, error })
-      const format = (route && this.#handlers.get(route)?.formatError) ?? this.#options.formatError ?? failure
+      const format = (route && this.#table.handlerOf(route)?.formatError) ?? this.#options.formatError ?? failure
       reply = format(error)
     }
     const seconds = (performance.now() - began) / 1000
@@ -110,7 +118,7 @@ export class App {
     }
     const caller = route.policy === 'none' ? ANONYMOUS : await this.#dispatcher.authenticate(outgoing.req)
     const call = new HttpCall(route, { caller, target }, outgoing, this.#context)
-    return this.#dispatcher.dispatch(this.#handlers.get(route), call)
+    return this.#dispatcher.dispatch(this.#table.handlerOf(route), call)
   }
 }
 

@@ -2,6 +2,7 @@ import { timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import type { Resource } from './rights.ts'
 import type { Policy } from './route.ts'
 
 /** Who makes a call. An authenticator may add fields of its own, which its authoriser can then read. */
@@ -10,6 +11,12 @@ export interface Caller {
   name: string
   /** The strictest policy that the caller satisfies. */
   right: Policy
+  /** The subject of a capability token. It owns what the caller creates, such as leases. */
+  subject?: string
+  /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
+  may?(action: string, resource: Resource): boolean
+  /** Aborts when the caller's token expires or is revoked. */
+  readonly ended?: AbortSignal
 }
 
 /** The holder of `api.token`. */

@@ -12,7 +12,7 @@ import { contentOf, Upgrade, type Call } from './serve.ts'
 
 /** What all calls of one listener share. */
 export interface CallContext {
-  router: Router
+  router: Pick<Router, 'pathValues'>
   log: Log
   /** Aborts when the listener stops. */
   signal: AbortSignal

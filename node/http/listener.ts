@@ -64,7 +64,7 @@ export class Listener implements Service {
     )
     // "100 Continue" is sent only when a handler reads the upload, so a client never sends one that is refused.
     server.on('request', onRequest).on('checkContinue', onRequest).on('clientError', this.#onClientError)
-    if (options.handlers.some(({ route }) => route.answers.upgrade !== undefined)) server.on('upgrade', this.#onUpgrade)
+    server.on('upgrade', this.#onUpgrade)
     await listen(server, options)
     this.#server = server
     this.url = urlOf(options, server.address() as AddressInfo)

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import type { OtherNeed, Resource } from './rights.ts'
 
 /** The path of the OpenAPI document. */
 export const API_DOCUMENT = '/api/v1/openapi.json'
@@ -38,6 +39,13 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   /** A segment `{name}` holds the parameter `name`. A final `/*` holds the parameter `rest`, which may contain slashes. */
   path: string
   policy: Policy
+  /** The right that a capability token needs, such as `pin.read`. No token can call a route without an action. */
+  action?: string
+  /**
+   * What the call touches. Without this function, the token needs the action for all resources. If the list is empty, the
+   * action for any resource is enough, and the handler must filter its answer with `mayAccess`.
+   */
+  resources?(params: z.output<P>): readonly (Resource | OtherNeed)[]
   /** The journal records calls to `admin` routes unless this is set. */
   isUnnoted?: true
   /**

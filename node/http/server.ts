@@ -8,6 +8,7 @@ import { Dispatcher, type ApiCall, type Authorizer } from './dispatcher.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
+import { RouteTable, type ServedRoutes } from './route-table.ts'
 import type { Content, Handler, TypedBytes } from './serve.ts'
 
 /** The kinds of content that the route declares. */
@@ -19,8 +20,8 @@ type ContentOf<R extends Route> = Route extends R
 
 /** What a feature gets as `node.api`. */
 export interface FeatureApi {
-  /** All routes of the API. */
-  readonly routes: readonly Route[]
+  /** Loads all routes of the API, including those of features that have not been used yet. */
+  routes(): Promise<readonly Route[]>
   /**
    * Calls a route within the process, with the same validation, authorisation and journal as over HTTP. It works once all
    * features have started. The caller must read a stream to its end, leave its loop, or abort the signal.
@@ -43,7 +44,7 @@ export interface Api extends Service {
 }
 
 export interface ApiInit {
-  routes: readonly Route[]
+  loadRoutes(): Promise<readonly Route[]>
   token: string
   config: Pick<Config, 'api'>
   metrics: Metrics
@@ -60,7 +61,7 @@ export class ApiHost {
   readonly #init: ApiInit
   readonly #dispatcher: Dispatcher
   readonly #stopping = new AbortController()
-  #handlers: Map<Route, Handler> | undefined
+  #table: RouteTable | undefined
 
   constructor(init: ApiInit) {
     const dispatcher = new Dispatcher(init.token)
@@ -70,7 +71,7 @@ export class ApiHost {
       admit: (authenticator) => void dispatcher.authenticators.push(authenticator),
       onCall: (listener) => void dispatcher.callListeners.push(listener),
       api: {
-        routes: init.routes,
+        routes: () => init.loadRoutes(),
         call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
         authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
@@ -81,15 +82,15 @@ export class ApiHost {
   }
 
   /** `checkConfig` has already decided whether the configured address may be exposed to other machines. */
-  serve(handlers: readonly Handler[]): Api {
-    const { routes, config, metrics, log } = this.#init
+  serve(served: ServedRoutes): Api {
+    const { config, metrics, log } = this.#init
     const { host, allow_hosts, cors_origins } = config.api
-    this.#handlers = new Map(handlers.map((handler) => [handler.route, handler]))
+    this.#table = new RouteTable(served)
     const listener = this.#listen({
       ...config.api,
       name: 'api',
-      routes,
-      handlers,
+      handlers: served.handlers,
+      table: this.#table,
       hosts: [host, ...allow_hosts],
       corsOrigins: cors_origins,
       onAnswer: requestMetrics(metrics),
@@ -119,7 +120,7 @@ export class ApiHost {
     return {
       ...handler,
       answer: async (call) => {
-        if (this.#handlers === undefined) throw stillStarting()
+        if (this.#table === undefined) throw stillStarting()
         this.#stopping.signal.throwIfAborted()
         return handler.answer(call)
       },
@@ -127,9 +128,11 @@ export class ApiHost {
   }
 
   async #call(route: Route, params: unknown, options: CallOptions): Promise<Content> {
-    if (this.#handlers === undefined) throw stillStarting()
+    if (this.#table === undefined) throw stillStarting()
+    const loading = this.#table.load(route.path)
+    if (loading !== undefined) await loading
     const call = new LocalCall(route, params, options, this.#stopping.signal)
-    return this.#dispatcher.dispatch(this.#handlers.get(route), call)
+    return this.#dispatcher.dispatch(this.#table.handlerOf(route), call)
   }
 }
 

@@ -1,5 +1,8 @@
+import { FEATURES } from '../features.ts'
+import { hasPath } from '../host/on-demand.ts'
+import type { RouteGroup } from '../http/route-table.ts'
 import { ApiHost } from '../http/server.ts'
-import { describeOwnApi, ROUTES } from '../routes.ts'
+import { describeOwnApi, loadRoutes, routesOf } from '../routes.ts'
 import { createToken, removeApiFiles, writeApiFiles } from '../storage/api-file.ts'
 import type { Runtime } from './runtime.ts'
 
@@ -13,7 +16,7 @@ export class Api {
   constructor(runtime: Runtime) {
     const { config, metrics, log } = runtime
     this.#runtime = runtime
-    this.#host = new ApiHost({ routes: ROUTES, token: this.#token, config, metrics, log })
+    this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log })
     this.hooks = this.#host.hooks
   }
 
@@ -21,12 +24,28 @@ export class Api {
   async start(): Promise<string> {
     const { paths, life, features } = this.#runtime
     const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
-    const api = await life.start('api', () => this.#host.serve(handlers))
+    const api = await life.start('api', async () => {
+      const routes = await loadRoutes(FEATURES.filter(({ onDemand }) => onDemand === undefined))
+      return this.#host.serve({ routes, handlers, groups: this.#groupsOnDemand() })
+    })
     await life.hold(
       'api file',
       () => writeApiFiles(paths, { url: api.url, token: this.#token }),
       () => removeApiFiles(paths),
     )
     return api.url
+  }
+
+  #groupsOnDemand(): RouteGroup[] {
+    const { features } = this.#runtime
+    return FEATURES.flatMap((feature) => {
+      const { onDemand } = feature
+      if (onDemand === undefined) return []
+      const load = async () => ({
+        routes: await routesOf(feature),
+        handlers: (await features.wake(feature))?.handlers ?? [],
+      })
+      return [{ has: (path: string) => hasPath(onDemand, path), load }]
+    })
   }
 }

@@ -26,6 +26,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     log,
     metrics,
     use: (feature) => runtime.features.use(feature),
+    load: (feature) => runtime.features.load(feature),
     store: (name) => database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
     judge,
     fatal,

@@ -11,7 +11,8 @@ import { FEATURES } from '../../node/features.ts'
 import { EventLog } from '../../node/host/events.ts'
 import type { RunningFeature } from '../../node/host/feature.ts'
 import type { NodeContext } from '../../node/host/node-context.ts'
-import { describeOwnApi, ROUTES } from '../../node/routes.ts'
+import { describeOwnApi, loadRoutes } from '../../node/routes.ts'
+import { CORE_ROUTES } from './routes.ts'
 import { NodeClock } from '../../node/clock/node-clock.ts'
 import { configSchema } from '../../node/configuration.ts'
 import type { ConfigInput } from '../../node/config/schema.ts'
@@ -48,12 +49,12 @@ export async function startApi(
   })
   const metrics = createMetrics()
   const directory = await mkdtemp(join(tmpdir(), 'k-api-'))
-  const host = new ApiHost({ routes: ROUTES, config, token: TOKEN, metrics, log })
+  const host = new ApiHost({ loadRoutes, config, token: TOKEN, metrics, log })
   const features = await featuresOf({ operations, config, metrics, log, ...host.hooks }, directory)
   for (const feature of features) await feature.start?.()
   const tasks = new Scheduler(log.forComponent('test')).schedule(features.flatMap((feature) => feature.tasks ?? []))
   const handlers = [...features.flatMap((feature) => feature.handlers ?? []), describeOwnApi]
-  const service = host.serve(handlers)
+  const service = host.serve({ routes: CORE_ROUTES, handlers })
   const stop = async (): Promise<void> => {
     await service.stop()
     await tasks.stop()

@@ -15,8 +15,7 @@ describe('monitoring', () => {
   const metrics = createMetrics()
   metrics.gauge('kairos_node_ready_ratio', '1 when ready, else 0').set(1)
   const reasons = ['no peer is connected']
-  const { api } = new ApiHost({ routes: [], token: '', log: createLog({ level: 'silent', format: 'structured' }) })
-    .hooks
+  const { api } = new ApiHost({ token: '', log: createLog({ level: 'silent', format: 'structured' }) }).hooks
   const node = { api, metrics, operations: { readiness: () => ({ ready: reasons.length === 0, reasons }) } }
   const open = (port?: number) =>
     create(node as unknown as NodeContext, { host: '127.0.0.1', ...(port === undefined ? {} : { port }) })

@@ -85,7 +85,7 @@ describe('a listener of a feature', () => {
     await listener.start()
     try {
       expect(await statuses()).to.eql([503, 200])
-      const api = host.serve([])
+      const api = host.serve({ handlers: [] })
       expect(await statuses()).to.eql([200, 200])
       await api.stop()
       expect(await statuses()).to.eql([503, 200])

@@ -69,7 +69,13 @@ const handlers = [
 export function createHost(settings = {}) {
   const config = configSchema.parse({ api: { port: 0, ...settings } })
   const log = createLog({ level: 'silent', format: 'structured' })
-  return new ApiHost({ routes: Object.values(routes), token: TOKEN, config, log, metrics: createMetrics() })
+  return new ApiHost({
+    loadRoutes: async () => Object.values(routes),
+    token: TOKEN,
+    config,
+    log,
+    metrics: createMetrics(),
+  })
 }
 
 /** An API with the routes above. The tokens `reader` and `shop`, and the cookie `page`, are callers besides the owner. */
@@ -85,7 +91,7 @@ export async function startToolkit(settings = {}) {
   })
   const calls = []
   onCall((call) => calls.push(call))
-  const server = host.serve(handlers)
+  const server = host.serve({ routes: Object.values(routes), handlers })
   await server.start()
   /** The calls recorded since the last time. They are reported in the event loop's next turn. */
   const recorded = async () => {

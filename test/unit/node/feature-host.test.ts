@@ -26,6 +26,41 @@ describe('the host of features', () => {
     expect(() => host.use(elsewhere)).to.throw('a light node does not run b')
   })
 
+  describe('with a feature that is loaded on demand', () => {
+    const logging = { ...node, log: { forComponent: () => ({ error: () => undefined }) } }
+    const onDemand = { paths: ['/a'] }
+
+    it('starts it once, at its first use, and stops it in its place in the order', async () => {
+      const seen: string[] = []
+      const noted = (name) => ({
+        provides: name,
+        start: async () => seen.push(`+${name}`),
+        stop: async () => seen.push(`-${name}`),
+      })
+      const lazy = feature('a', noted('a'), { onDemand })
+      const host = new FeatureHost([lazy, feature('b', noted('b'))], life)
+      await host.start(logging)
+      expect(await Promise.all([host.load(lazy), host.load(lazy)])).to.deep.equal(['a', 'a'])
+      await life.stop()
+      expect(seen).to.deep.equal(['+b', '+a', '-b', '-a'])
+    })
+
+    it('starts it with the node if it has work', async () => {
+      const lazy = feature('a', { provides: 1 }, { onDemand: { ...onDemand, isNeeded: () => true } })
+      const host = new FeatureHost([lazy], life)
+      await host.start(logging)
+      expect(host.use(lazy)).to.equal(1)
+    })
+
+    it('keeps the node running when it fails to start later', async () => {
+      const lazy = feature('a', { start: () => Promise.reject(new Error('no luck')) }, { onDemand })
+      const host = new FeatureHost([lazy], life)
+      await host.start(logging)
+      expect(await host.load(lazy).catch(({ message }) => message)).to.equal('a did not start: no luck')
+      expect(life.failure).to.equal(undefined)
+    })
+  })
+
   it('ignores gossip before its feature starts and after it stops', async () => {
     const gossip = [{ topic: 't/m', budget: { ratePerSecond: 1, burst: 2 }, validate: () => ACCEPT }]
     const host = new FeatureHost([feature('a', { gossip }, { gossip: (mesh: string) => [`t/${mesh}`] })], life)

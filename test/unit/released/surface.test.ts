@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { Command } from 'commander'
-import { ROUTES } from '../../../node/routes.ts'
+import { ROUTES } from '../../helpers/routes.ts'
 import { createProgram } from '../../../node/cli/program.ts'
 import { VERBS, ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/configuration.ts'

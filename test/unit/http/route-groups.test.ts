@@ -1,0 +1,52 @@
+import { expect } from 'chai'
+import { z } from 'zod'
+import { OWNER } from '../../../node/http/caller.ts'
+import { defineRoute } from '../../../node/http/route.ts'
+import { serve } from '../../../node/http/serve.ts'
+import { ApiHost } from '../../../node/http/server.ts'
+import { nothing } from '../../../node/http/shapes.ts'
+import { configSchema } from '../../../node/configuration.ts'
+import { createLog } from '../../../node/telemetry/log.ts'
+import { createMetrics } from '../../../node/telemetry/metrics.ts'
+
+describe('routes that are loaded on demand', () => {
+  const answers = { document: z.object({ isHere: z.boolean() }) }
+  const route = defineRoute({
+    method: 'GET',
+    path: '/late',
+    policy: 'none',
+    summary: 'Late.',
+    params: nothing,
+    answers,
+  })
+  let host, api, loads
+
+  beforeEach(async () => {
+    loads = 0
+    const load = async () => (loads++, { routes: [route], handlers: [serve(route, () => ({ isHere: true }))] })
+    const config = configSchema.parse({ api: { port: 0 } })
+    host = new ApiHost({
+      config,
+      token: 't',
+      metrics: createMetrics(),
+      log: createLog({ level: 'silent', format: 'structured' }),
+    })
+    api = host.serve({ handlers: [], groups: [{ has: (path) => path.startsWith('/late'), load }] })
+    await api.start()
+  })
+  afterEach(() => api.stop())
+
+  it('are loaded by the first request for one of their paths, and by no other', async () => {
+    expect([(await fetch(`${api.url}/other`)).status, loads]).to.deep.equal([404, 0])
+    expect(await (await fetch(`${api.url}/late`)).json()).to.deep.equal({ isHere: true })
+    expect([(await fetch(`${api.url}/later`)).status, loads]).to.deep.equal([404, 1])
+  })
+
+  it('are loaded by concurrent calls within the process', async () => {
+    const call = () => host.hooks.api.call(route, {}, { caller: OWNER })
+    expect(await Promise.all([call(), call()])).to.deep.equal([
+      { document: { isHere: true } },
+      { document: { isHere: true } },
+    ])
+  })
+})
