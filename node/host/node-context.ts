@@ -19,14 +19,17 @@ import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 import type { EventLog } from './events.ts'
 import type { Feature } from './feature.ts'
+import type { MeshTime } from './mesh-time.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** What the `early` part of a feature gets: the node before content, pins and the API have started. */
 export interface EarlyContext {
   config: Config
   paths: Paths
-  /** The only source of the time of day. */
+  /** The time of day, for whatever is recorded or expires. */
   clock: NodeClock
+  /** The time that the nodes of the mesh share, for comparing events between sites. */
+  meshTime: MeshTime
   /** For periodic work that begins and ends while the node runs. Other periodic work belongs in `tasks`. */
   scheduler: Scheduler
   membership: Membership

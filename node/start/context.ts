@@ -14,6 +14,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     config,
     paths,
     clock,
+    meshTime: { now: clock.now, boundMs: () => 0, fromHost: (hostMs) => hostMs },
     scheduler,
     membership,
     privateKey,
