@@ -70,4 +70,5 @@ export const tailLog = defineRoute({
   summary: 'Streams the last log lines, then each new line.',
   params: nothing,
   answers: { rows: logLine },
+  live: {},
 })

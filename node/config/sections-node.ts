@@ -65,6 +65,11 @@ export const api = z
   .strictObject({
     host: z.string().min(1).default('127.0.0.1').describe('Address that the HTTP API listens on.'),
     port: count(3333, 0, 65_535, 'Port of the HTTP API; 0 picks a free port.'),
+    socket: z
+      .string()
+      .min(1)
+      .default('api.sock')
+      .describe('Path of the API’s Unix socket, from the node’s directory; "off" for none.'),
     insecure_listen: flag(false, 'Allow an address other than loopback without TLS.'),
     allow_hosts: z
       .array(z.string().min(1))

@@ -42,6 +42,11 @@ export class EventLog {
     this.#types = types
   }
 
+  /** The cursor of the newest event. */
+  get cursor(): number {
+    return this.#cursor
+  }
+
   /** @throws {RangeError} if no feature declares the type */
   publish(type: string, data: Record<string, unknown>): void {
     if (this.#types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)

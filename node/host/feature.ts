@@ -2,6 +2,7 @@ import type { z } from 'zod'
 import type { AnyDefinition, Generation } from '../../consensus/cell-state/index.ts'
 import type { Role } from '../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
+import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Handler } from '../http/serve.ts'
 import type { DhtNamespace, TopicSpec } from '../network/index.ts'
 import type { ErrorTable } from './error-kinds.ts'
@@ -46,6 +47,8 @@ export interface Feature<Provided = unknown> {
   service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
+  /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */
+  takesOver?: RawProtocol
   /** A part that must not wait for content and pins to open, such as one that feeds the chain. */
   early?: Load<{ create: CreateFeature<EarlyContext, Provided> }>
 }
@@ -79,6 +82,8 @@ export interface RunningFeature<Provided = never> {
   onRewind?(generation: Generation): Promise<void>
   /** The handlers of the feature's routes. */
   handlers?: readonly Handler[]
+  /** Takes over a connection in the protocol that the feature declares in `takesOver`. */
+  accept?(connection: RawConnection): void
   /** The handlers of the feature's query topics. */
   answers?: Readonly<Record<string, QueryAnswer>>
   /** The handlers of the feature's gossip topics. They receive messages between `start` and `stop`. */

@@ -129,7 +129,8 @@ async function* endingInCut<T>(items: AsyncIterable<T>, { outgoing, brokenOff }:
 function cut(outgoing: NonNullable<Call['outgoing']>): void {
   const { socket, req } = outgoing
   // Node cannot reset a TLS connection, but there the missing close_notify reveals the cut.
-  if (req.httpVersion === '1.0' && socket !== null && !socket.destroyed && !('encrypted' in socket))
+  // A Unix socket, which has no remote address, cannot be reset either.
+  if (req.httpVersion === '1.0' && socket?.remoteAddress !== undefined && !socket.destroyed && !('encrypted' in socket))
     socket.resetAndDestroy()
   outgoing.destroy()
 }

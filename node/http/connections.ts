@@ -16,16 +16,18 @@ export class Connections {
     this.#maxUpgraded = maxUpgraded
   }
 
-  add(socket: Socket): void {
+  /** @returns false if there was no room, so that the connection has been closed */
+  add(socket: Socket): boolean {
     if (this.#open.size >= this.#maxOpen) {
       const [oldest = socket] = this.#silent
       this.#remove(oldest)
       oldest.destroy()
-      if (oldest === socket) return
+      if (oldest === socket) return false
     }
     this.#open.add(socket)
     this.#silent.add(socket)
     socket.once('close', () => this.#remove(socket))
+    return true
   }
 
   markActive(socket: Socket): void {
@@ -34,10 +36,17 @@ export class Connections {
 
   /** Moves a connection to the pool of upgraded connections. @returns false if that pool is full */
   markUpgraded(socket: Socket): boolean {
+    if (this.#upgraded.has(socket)) return true
     if (this.#upgraded.size >= this.#maxUpgraded) return false
     this.#remove(socket)
     this.#upgraded.add(socket)
     return true
+  }
+
+  /** Resolves when all present connections have closed. */
+  async closed(): Promise<void> {
+    const sockets = [...this.#open, ...this.#upgraded].filter((socket) => !socket.destroyed)
+    await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve))))
   }
 
   destroyAll(): void {

@@ -2,12 +2,14 @@ import { readFile } from 'node:fs/promises'
 import { createServer, ServerResponse, type IncomingMessage, type Server, type ServerOptions } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { isIPv6, type AddressInfo, type Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { App, type AppOptions } from './app.ts'
 import { Connections } from './connections.ts'
 import type { Dispatcher } from './dispatcher.ts'
+import { readProtocol, type RawProtocol, type Takeovers } from './first-bytes.ts'
 
 // Slow or idle clients must not hold sockets or memory.
 const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
@@ -29,6 +31,7 @@ export interface ListenerOptions extends AppOptions {
   maxConnections?: number
   /** Upgraded connections have their own limit and do not count towards `maxConnections`. */
   maxUpgraded?: number
+  takeovers?: Takeovers
 }
 
 /** An HTTP server on one port. The API is one, and features can have their own. */
@@ -41,11 +44,16 @@ export class Listener implements Service {
   readonly #connections: Connections
   readonly #stopping = new AbortController()
   readonly #uploads = new WeakSet<Socket>()
+  /** The connections whose first bytes have not arrived. */
+  readonly #undecided = new Set<Socket>()
+  readonly #log: Log
   #server: Server | undefined
+  #serveHttp: ((socket: Socket) => void) | undefined
 
   constructor(options: ListenerOptions, dispatcher: Dispatcher, log: Log) {
     this.name = options.name
     this.#options = options
+    this.#log = log
     this.#connections = new Connections(options.maxConnections ?? MAX_CONNECTIONS, options.maxUpgraded ?? MAX_UPGRADED)
     const expectUpload = ({ socket }: IncomingMessage) => void this.#uploads.add(socket)
     this.#app = new App(options, dispatcher, { log, signal: this.#stopping.signal, expectUpload })
@@ -59,9 +67,11 @@ export class Listener implements Service {
       this.#connections.markActive(socket)
       void this.#app.handle(outgoing)
     }
-    server.on(options.tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) =>
-      this.#connections.add(socket),
-    )
+    // The HTTP server still listens itself, because only then does it enforce its timeouts. It gets its connections from us.
+    const event = options.tls === undefined ? 'connection' : 'secureConnection'
+    const [serveHttp] = server.listeners(event)
+    this.#serveHttp = (socket) => void serveHttp!.call(server, socket)
+    server.removeAllListeners(event).on(event, this.#onConnection)
     // "100 Continue" is sent only when a handler reads the upload, so a client never sends one that is refused.
     server.on('request', onRequest).on('checkContinue', onRequest).on('clientError', this.#onClientError)
     server.on('upgrade', this.#onUpgrade)
@@ -75,7 +85,8 @@ export class Listener implements Service {
     this.#server = undefined
     this.#stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
     if (server === undefined) return
-    const closed = new Promise<void>((resolve) => server.close(() => resolve()))
+    const closed = Promise.all([new Promise((resolve) => server.close(resolve)), this.#connections.closed()])
+    for (const socket of this.#undecided) socket.destroy()
     server.closeIdleConnections()
     const force = setTimeout(() => {
       server.closeAllConnections()
@@ -85,9 +96,47 @@ export class Listener implements Service {
     clearTimeout(force)
   }
 
+  /** Serves a connection to the Unix socket, with the same limits and timeouts as those to the port. */
+  acceptLocal(socket: Socket): void {
+    if (this.#server === undefined) socket.destroy()
+    else if (this.#connections.add(socket)) this.#choose(socket, ['http2', 'lines'])
+  }
+
+  readonly #onConnection = (socket: Socket): void => {
+    const { tls, takeovers } = this.#options
+    if (!this.#connections.add(socket)) return
+    if (takeovers?.http2 === undefined) this.#serveHttp!(socket)
+    else if (tls === undefined) this.#choose(socket, ['http2'])
+    else if ((socket as TLSSocket).alpnProtocol === 'h2') void this.#handOver(socket, 'http2')
+    else this.#serveHttp!(socket)
+  }
+
+  #choose(socket: Socket, offered: readonly RawProtocol[]): void {
+    this.#undecided.add(socket)
+    readProtocol(socket, LIMITS.headersTimeout, (protocol) => {
+      this.#undecided.delete(socket)
+      if (protocol === undefined) return
+      if (protocol !== 'http1' && offered.includes(protocol)) return void this.#handOver(socket, protocol)
+      this.#serveHttp!(socket)
+      socket.resume()
+    })
+  }
+
+  async #handOver(socket: Socket, protocol: RawProtocol): Promise<void> {
+    socket.on('error', destroy)
+    try {
+      const accept = await this.#options.takeovers?.[protocol]?.()
+      if (accept === undefined || socket.destroyed || this.#server === undefined) socket.destroy()
+      else accept({ socket, keep: () => !socket.destroyed && this.#connections.markUpgraded(socket) })
+    } catch (error) {
+      this.#log.error('a connection could not be handed over', { protocol, error })
+      socket.destroy()
+    }
+  }
+
   /** Node gives an upgrade request no response object. It gets one here, so that it can be refused like any other. */
   readonly #onUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
-    socket.on('error', () => socket.destroy())
+    socket.on('error', destroy)
     this.#connections.markActive(socket)
     const outgoing = new ServerResponse(request)
     outgoing.shouldKeepAlive = false
@@ -114,14 +163,27 @@ export class Listener implements Service {
   }
 }
 
+function destroy(this: Socket): void {
+  this.destroy()
+}
+
 async function createHttpServer(
-  { tls }: ListenerOptions,
+  { tls, takeovers }: ListenerOptions,
   shouldUpgradeCallback: (request: IncomingMessage) => boolean,
 ): Promise<Server> {
   const options = { ...LIMITS, connectionsCheckingInterval: TIMEOUT_CHECK_MS, shouldUpgradeCallback }
   if (tls === undefined) return createServer(options satisfies ServerOptions)
   const [cert, key] = await Promise.all([readFile(tls.cert), readFile(tls.key)])
-  return createTlsServer({ ...options, cert, key, minVersion: 'TLSv1.2', handshakeTimeout: TLS_HANDSHAKE_MS })
+  // The order is the server's preference. Browsers and curl offer both and must get HTTP/1.1; gRPC offers only h2.
+  const ALPNProtocols = takeovers?.http2 === undefined ? ['http/1.1'] : ['http/1.1', 'h2']
+  return createTlsServer({
+    ...options,
+    cert,
+    key,
+    ALPNProtocols,
+    minVersion: 'TLSv1.2',
+    handshakeTimeout: TLS_HANDSHAKE_MS,
+  })
 }
 
 async function listen(server: Server, { name, host, port }: ListenerOptions): Promise<void> {

@@ -63,6 +63,23 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   answers: A
   /** The content types of the answer. */
   produces: readonly string[]
+  /** Declares that the route's stream does not end by itself. */
+  live?: Live
+}
+
+/** Describes an endless stream to the transports of docs/programs.md. */
+export interface Live {
+  /** The boolean parameter that makes the stream endless, if it is not always so. */
+  when?: string
+  /**
+   * Returns the parameters that continue the stream after this row. If it returns undefined, the row is delivered together
+   * with the next row that has a position.
+   */
+  // oxlint-disable-next-line no-explicit-any -- each route knows the type of its own rows
+  resume?(row: any): object | undefined
+  /** Identifies rows that only report the position. A stream that starts at the present should begin with one. */
+  // oxlint-disable-next-line no-explicit-any -- each route knows the type of its own rows
+  isMarker?(row: any): boolean
 }
 
 /** The part of a route that a client needs. */

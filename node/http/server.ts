@@ -5,11 +5,13 @@ import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 import type { Admit, Caller } from './caller.ts'
 import { Dispatcher, type ApiCall, type Authorizer } from './dispatcher.ts'
+import type { Takeovers } from './first-bytes.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
 import { RouteTable, type ServedRoutes } from './route-table.ts'
 import type { Content, Handler, TypedBytes } from './serve.ts'
+import { UnixSocket } from './unix-socket.ts'
 
 /** The kinds of content that the route declares. */
 type ContentOf<R extends Route> = Route extends R
@@ -36,6 +38,10 @@ export interface FeatureApi {
    * while the API is, because the journal and other features' authorisers may not be running before and after.
    */
   createListener(options: ListenerOptions): Listener
+  /** Aborts when the API begins to stop. A feature then has a second to close the connections that it has taken over. */
+  readonly stopping: AbortSignal
+  /** Says why the node has no Unix socket although it should have one. */
+  socketProblem(): string | undefined
 }
 
 export interface Api extends Service {
@@ -62,6 +68,7 @@ export class ApiHost {
   readonly #dispatcher: Dispatcher
   readonly #stopping = new AbortController()
   #table: RouteTable | undefined
+  #socket: UnixSocket | undefined
 
   constructor(init: ApiInit) {
     const dispatcher = new Dispatcher(init.token)
@@ -75,14 +82,20 @@ export class ApiHost {
         call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
         authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
+        stopping: this.#stopping.signal,
+        socketProblem: () => this.#socket?.problem,
         createListener: (options) =>
           this.#listen({ ...options, handlers: options.handlers.map((handler) => this.#whileServing(handler)) }),
       },
     }
   }
 
-  /** `checkConfig` has already decided whether the configured address may be exposed to other machines. */
-  serve(served: ServedRoutes): Api {
+  /**
+   * `checkConfig` has already decided whether the configured address may be exposed to other machines.
+   *
+   * @param options.directory - the node's directory; without it there is no Unix socket
+   */
+  serve(served: ServedRoutes, { directory, takeovers = {} }: { directory?: string; takeovers?: Takeovers } = {}): Api {
     const { config, metrics, log } = this.#init
     const { host, allow_hosts, cors_origins } = config.api
     this.#table = new RouteTable(served)
@@ -94,7 +107,10 @@ export class ApiHost {
       hosts: [host, ...allow_hosts],
       corsOrigins: cors_origins,
       onAnswer: requestMetrics(metrics),
+      takeovers,
     })
+    if (directory !== undefined)
+      this.#socket = new UnixSocket(directory, config.api.socket, (socket) => listener.acceptLocal(socket))
     return {
       name: listener.name,
       get url() {
@@ -102,11 +118,14 @@ export class ApiHost {
       },
       start: async () => {
         await listener.start()
-        log.forComponent('kairos:api').info('API listening', { url: listener.url })
+        await this.#socket?.start()
+        const [apiLog, problem] = [log.forComponent('kairos:api'), this.#socket?.problem]
+        if (problem !== undefined) apiLog.warn('the API has no Unix socket', { problem })
+        apiLog.info('API listening', { url: listener.url })
       },
-      stop: () => {
+      stop: async () => {
         this.#stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
-        return listener.stop()
+        await Promise.all([listener.stop(), this.#socket?.stop()])
       },
     }
   }

@@ -36,6 +36,7 @@ export const listJournal = defineRoute({
     follow: z.boolean().default(false).describe('Keep streaming new entries until the client disconnects'),
   }),
   answers: { rows: journalRow },
+  live: { when: 'follow', resume: ({ index }) => ({ after: index }) },
 })
 
 const place = z.string().max(160).regex(PLACE, 'is no NODE#INDEX')

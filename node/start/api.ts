@@ -1,5 +1,6 @@
 import { FEATURES } from '../features.ts'
 import { hasPath } from '../host/on-demand.ts'
+import type { Takeovers } from '../http/first-bytes.ts'
 import type { RouteGroup } from '../http/route-table.ts'
 import { ApiHost } from '../http/server.ts'
 import { describeOwnApi, loadRoutes, routesOf } from '../routes.ts'
@@ -26,7 +27,8 @@ export class Api {
     const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
     const api = await life.start('api', async () => {
       const routes = await loadRoutes(FEATURES.filter(({ onDemand }) => onDemand === undefined))
-      return this.#host.serve({ routes, handlers, groups: this.#groupsOnDemand() })
+      const served = { routes, handlers, groups: this.#groupsOnDemand() }
+      return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers() })
     })
     await life.hold(
       'api file',
@@ -34,6 +36,18 @@ export class Api {
       () => removeApiFiles(paths),
     )
     return api.url
+  }
+
+  #takeovers(): Takeovers {
+    const takeovers: Takeovers = {}
+    for (const feature of FEATURES) {
+      if (feature.takesOver === undefined) continue
+      takeovers[feature.takesOver] = async () => {
+        const running = await this.#runtime.features.wake(feature)
+        return running?.accept?.bind(running)
+      }
+    }
+    return takeovers
   }
 
   #groupsOnDemand(): RouteGroup[] {

@@ -74,4 +74,5 @@ export const watchEvents = defineRoute({
   summary: 'Streams server-sent events, resuming after the Last-Event-ID header or the `cursor` parameter.',
   params: z.strictObject({ cursor: z.number().int().min(0).exactOptional() }),
   answers: { bytes: [EVENTS_TYPE] },
+  live: { resume: ({ cursor }) => ({ cursor }) },
 })
