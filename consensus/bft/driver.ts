@@ -6,7 +6,7 @@ import { decoded, Height } from './height.ts'
 import { LagDetector } from './lag-detector.ts'
 import { PendingMessages, type PendingMessage } from './pending-messages.ts'
 import { BFT_OPTIONS, type BftInit, type BftOptions, type ProposedBlock } from './ports.ts'
-import { InterruptibleTimer, untilBegin } from './timers.ts'
+import { InterruptibleTimer, untilBegin, untilComplete } from './timers.ts'
 
 export interface BftStatus {
   /** The next height to be decided. */
@@ -247,11 +247,18 @@ export class BftDriver {
   get #untilBegin(): number | undefined {
     if (!this.#isValidator) return undefined
     const { messages } = this.#pending
-    if (messages.some((one) => this.#isProposal(one))) return 0
     const { application, clock, pace } = this.#init
     // Buffered messages mean that other validators have begun. Staying idle would cost them a round.
     const isBusy = application.isBusy || messages.length > 0
-    return untilBegin(pace(), clock.now() - this.#decidedAt, isBusy)
+    const waitedMs = clock.now() - this.#decidedAt
+    const ms = messages.some((one) => this.#isProposal(one)) ? 0 : untilBegin(pace(), waitedMs, isBusy)
+    if (ms > 0 || application.isIncomplete !== true || this.#hasQuorumBegun) return ms
+    return untilComplete(pace(), waitedMs)
+  }
+
+  /** A precommit shows that a quorum has prevoted without this node, so waiting would only leave it behind. */
+  get #hasQuorumBegun(): boolean {
+    return this.#pending.messages.some(({ message }) => message.type === 'vote' && message.kind === 'precommit')
   }
 
   /** Whether the message is a proposal that came directly from the round's proposer. */

@@ -41,6 +41,8 @@ export interface Application {
   readonly validators: readonly Validator[]
   /** Whether there is anything new to agree on, so that the idle pace does not apply. */
   readonly isBusy: boolean
+  /** Whether something that this node's precommit should name is still expected. The height then begins later. */
+  readonly isIncomplete?: boolean | undefined
   /** Builds the block of `height + 1`, and fetches any required content that this node lacks. */
   propose(round: number, signal: AbortSignal): Promise<ProposedBlock>
   /**

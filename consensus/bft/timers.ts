@@ -37,6 +37,15 @@ export function untilBegin({ epochMs, idleEpochMs }: Pace, waitedMs: number, isB
   return Math.min(Math.max(epochMs, IDLE_LOOK_MS), wholeMs - waitedMs)
 }
 
+/** A height begins at most this much later than its pace allows while the application is incomplete. */
+const COMPLETION_MS = 2000
+const COMPLETION_LOOK_MS = 20
+
+/** @returns the time in ms until an incomplete application is asked again; 0 when the wait is over */
+export function untilComplete({ epochMs }: Pace, waitedMs: number): number {
+  return Math.max(0, Math.min(COMPLETION_LOOK_MS, epochMs + COMPLETION_MS - waitedMs))
+}
+
 /** The engine's timers of one height. */
 export class Timeouts {
   readonly #clock: Clock

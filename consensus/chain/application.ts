@@ -105,6 +105,10 @@ export class EpochApplication implements Application {
     return this.pending.isBusy || this.reports.isMoving
   }
 
+  get isIncomplete(): boolean {
+    return this.reports.isIncomplete
+  }
+
   /**
    * For the only validator, when it has lost reports that it named with the last epoch: it names none. The next epoch
    * would have to carry them, and nobody else can bring them.

@@ -36,17 +36,21 @@ export const attestationCodec: Codec<Attestation> = defineCanonical(
   withOptional(
     'generation',
     whole(1),
-    record<Omit<Attestation, 'generation'>>({
-      mesh: cidBytes,
-      cell: cellName,
-      epoch: whole(),
-      index: whole(),
-      root: bytes(36),
-      t: orNull(complex),
-      members: keys(MAX_CELL_MEMBERS),
-      validators: keys(MAX_CELL_VALIDATORS),
-      revoked: keys(MAX_REVOKED_AT_ONCE),
-    }),
+    withOptional(
+      'sites',
+      keys(MAX_CELL_MEMBERS),
+      record<Omit<Attestation, 'generation' | 'sites'>>({
+        mesh: cidBytes,
+        cell: cellName,
+        epoch: whole(),
+        index: whole(),
+        root: bytes(36),
+        t: orNull(complex),
+        members: keys(MAX_CELL_MEMBERS),
+        validators: keys(MAX_CELL_VALIDATORS),
+        revoked: keys(MAX_REVOKED_AT_ONCE),
+      }),
+    ),
   ),
 )
 

@@ -2,6 +2,7 @@ import { equalBytes } from '../light/bytes.ts'
 import { openAttestation, type OpenedAttestation } from './attestation-codec.ts'
 import { problemOf, withOperator, type Draft } from './draft.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
+import { countsSites } from './sites.ts'
 import type { Attestation, Operator } from './types.ts'
 import { includesKey } from './validators.ts'
 
@@ -18,9 +19,11 @@ export function applyAttestation(draft: Draft, bytes: Uint8Array, signatures: Si
   if (attestation.cell <= draft.lastAttested) return 'E_EPOCH_ORDER'
   if (attestation.epoch >= draft.height) return 'E_ATTESTATION_EPOCH'
   if (!isNewer(attestation, operator)) return 'E_ATTESTATION_STALE'
-  const { epoch, index, root, t, members, validators } = attestation
-  const next: Operator = { ...operator, members, validators, attested: { epoch, index, root, t } }
+  const { epoch, index, root, t, members, validators, sites } = attestation
+  const { sites: _former, ...kept } = operator
+  const next: Operator = { ...kept, members, validators, ...(sites && { sites }), attested: { epoch, index, root, t } }
   return (
+    problemOfSites(draft, attestation) ??
     problemOfKeys(draft, attestation, operator, signatures) ??
     problemOf(withOperator(draft.operators, next), SET_CODES) ??
     problemOfSigners(opened, operator, signatures) ??
@@ -36,6 +39,12 @@ function take(draft: Draft, next: Operator, { cell, revoked }: Attestation): und
 
 function isNewer({ epoch, index }: Attestation, { attested }: Operator): boolean {
   return attested === undefined || epoch > attested.epoch || (epoch === attested.epoch && index > attested.index)
+}
+
+function problemOfSites({ policy }: Draft, { members, sites }: Attestation): string | undefined {
+  if (sites === undefined) return undefined
+  const isValid = countsSites(policy) && sites.length > 0 && sites.every((key) => includesKey(members, key))
+  return isValid ? undefined : 'E_ATTESTATION_SITES'
 }
 
 function problemOfKeys(

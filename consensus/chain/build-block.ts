@@ -12,7 +12,7 @@ import { Draft } from './draft.ts'
 import { applyEvidence } from './evidence.ts'
 import { applyCommand } from './governance.ts'
 import { MAX_COMMANDS, MAX_EVIDENCE, MAX_OPERATORS, MAX_SUNDRY_BYTES } from './limits.ts'
-import { compareReports, recompute, type IncludedReport } from './reports.ts'
+import { compareReports, includedOf, recompute, type IncludedReport } from './reports.ts'
 import { TRUSTED } from './signed-bytes.ts'
 import type { Sundry } from './transition.ts'
 import type { MeshState } from './types.ts'
@@ -56,7 +56,7 @@ export function witnessesFor(state: MeshState, certificate: CommitCertificate | 
 function opened(bytes: Uint8Array, { openReport }: Pick<EpochPorts, 'openReport'>): IncludedReport {
   const report = openReport(bytes, hex(sha256(bytes)))
   if (report === undefined) throw new CodedError('E_EPOCH_REPORT', 'a report that is to be included does not hold')
-  return { author: report.author, epoch: report.epoch, t: report.t, bytes }
+  return includedOf(report, bytes)
 }
 
 /** What of the pending parts can go in, in the order in which they are applied. Signatures were checked on the way in. */

@@ -1,8 +1,8 @@
-import { cellName, keys, oneOf, personName, record, refuse, whole, type Read } from './fields.ts'
-import { MAX_CELL_VALIDATORS, MAX_FIRST_MEMBERS, MAX_TOTAL_WEIGHT } from './limits.ts'
+import { cellName, keys, oneOf, orNull, personName, record, refuse, whole, withOptional, type Read } from './fields.ts'
+import { MAX_CELL_VALIDATORS, MAX_FIRST_MEMBERS, MAX_OMEGA, MAX_TOTAL_WEIGHT } from './limits.ts'
 import type { Change, Policy } from './types.ts'
 
-const policyFields: { readonly [K in keyof Policy]: Read<Policy[K]> } = {
+const requiredFields = {
   epochMs: whole(1, 86_400_000),
   idleEpochMs: whole(1, 864_000_000),
   trustingMs: whole(60_000, 31_536_000_000),
@@ -11,12 +11,23 @@ const policyFields: { readonly [K in keyof Policy]: Read<Policy[K]> } = {
   doubleVote: oneOf('remove', 'note'),
 }
 
-export const readPolicy: Read<Policy> = record(policyFields)
+const omega: Read<number> = (value) =>
+  typeof value === 'number' && value > 0 && value <= MAX_OMEGA ? value : refuse('not an angular frequency')
+
+const policyFields = { ...requiredFields, arithmetic: oneOf('sites'), rhythm: orNull(omega) }
+
+export const readPolicy: Read<Policy> = withOptional(
+  'arithmetic',
+  policyFields.arithmetic,
+  withOptional('rhythm', policyFields.rhythm, record<Omit<Policy, 'arithmetic' | 'rhythm'>>(requiredFields)),
+)
 
 const readSomePolicy: Read<Partial<Policy>> = (value) => {
   const names = Object.keys(value ?? {}).filter((name): name is keyof Policy => Object.hasOwn(policyFields, name))
   if (names.length === 0) refuse('a policy without a field')
-  return record(Object.fromEntries(names.map((name) => [name, policyFields[name]])) as typeof policyFields)(value)
+  return record<Policy>(Object.fromEntries(names.map((name) => [name, policyFields[name]])) as typeof policyFields)(
+    value,
+  )
 }
 
 const operatorSet = record<Extract<Change, { type: 'operator-set' }>>({

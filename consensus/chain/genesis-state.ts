@@ -7,6 +7,8 @@ import { inOrder } from './validators.ts'
 
 /** Of a genesis (`protocols/admission`), the state that the chain begins with. */
 export interface GenesisLike {
+  /** A genesis of version 2 starts with the arithmetic `sites`. */
+  readonly version?: number
   readonly created: number
   readonly collapseThreshold: number
   readonly epochMs: number
@@ -54,7 +56,7 @@ export function genesisState(genesis: GenesisLike, mesh: Uint8Array): MeshState 
   }
 }
 
-function firstPolicy({ epochMs, collapseThreshold }: GenesisLike): Policy {
+function firstPolicy({ version, epochMs, collapseThreshold }: GenesisLike): Policy {
   return {
     epochMs,
     idleEpochMs: epochMs * IDLE_FACTOR,
@@ -62,6 +64,7 @@ function firstPolicy({ epochMs, collapseThreshold }: GenesisLike): Policy {
     collapseThreshold: Math.min(2 ** 30 - 1, Math.max(1, Math.round(collapseThreshold * 2 ** 30))),
     maxValidators: FOUNDING_VALIDATORS,
     doubleVote: 'remove',
+    ...(version === 2 && { arithmetic: 'sites' }),
   }
 }
 

@@ -22,6 +22,8 @@ export const MAX_CERTIFICATE_BYTES = NAMING_BYTES + 16_384
 /** Whole envelope of a report (`/kairos/phase/1`). */
 export const MAX_REPORT_BYTES = 512
 export const MAX_REPORTS = 1024
+/** The highest rhythm of a policy, in rad/s. */
+export const MAX_OMEGA = 1e15
 /** Attestations, governance and evidence of one block together: what the reports leave. */
 export const MAX_SUNDRY_BYTES = 49_152
 

@@ -5,6 +5,7 @@ import { extensionCodec } from './certificate-codec.ts'
 import { hex } from './cid.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
 import { reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
+import { countsSites, knowsSites } from './sites.ts'
 import type { ComplexQ30, MeshState, Reporter } from './types.ts'
 
 /** Epochs held before and after the last final one: late ones are asked for, early ones come from who is ahead. */
@@ -12,6 +13,8 @@ const EPOCHS_BEFORE = 1
 const EPOCHS_AFTER = 2
 /** Two show that an author said two things; more show nothing else. */
 const MAX_OF_AUTHOR = 2
+/** Validators wait for a member that has reported for one of this many latest final epochs. */
+const LATELY_EPOCHS = 2
 
 interface Held extends OpenedReport {
   readonly bytes: Uint8Array
@@ -39,6 +42,8 @@ export class ReportPool {
   #members: ReadonlySet<string> | undefined
   /** what the reports in the last block said, by author */
   #counted = new Map<string, ComplexQ30>()
+  /** The highest epoch of each member's reports, by key in hex. Reports that were too late for their block count too. */
+  readonly #latest = new Map<string, number>()
 
   constructor(state: MeshState, open: OpenReport) {
     this.#state = state
@@ -56,6 +61,7 @@ export class ReportPool {
     this.#wanted = new Set()
     this.#members = undefined
     for (const epoch of this.#epochs.keys()) if (!this.#isTimely(epoch)) this.#epochs.delete(epoch)
+    for (const [author, epoch] of this.#latest) if (epoch <= state.height - LATELY_EPOCHS) this.#latest.delete(author)
   }
 
   /**
@@ -71,9 +77,12 @@ export class ReportPool {
     const report = checked ?? this.#open(bytes, name)
     if (report === undefined) return 'E_REPORT_MALFORMED'
     if (!this.#isTimely(report.epoch)) return 'E_REPORT_EPOCH'
+    // Validators of earlier releases would refuse a block with such a report, so it must not be named.
+    if (report.omega !== undefined && !knowsSites(this.#state)) return 'E_REPORT_EPOCH'
     const author = hex(report.author)
     this.#members ??= membersOf(this.#state)
     if (!this.#members.has(author)) return 'E_REPORT_UNCOUNTED'
+    this.#latest.set(author, Math.max(report.epoch, this.#latest.get(author) ?? 0))
     const { byDigest, byAuthor } = this.#epoch(report.epoch)
     const others = byAuthor.get(author) ?? []
     if (others.length >= MAX_OF_AUTHOR && !this.#wanted.has(name)) return 'E_REPORT_KNOWN'
@@ -137,6 +146,12 @@ export class ReportPool {
       const byAuthor = this.#epochs.get(epoch)?.byAuthor
       return this.#reporters.some(({ key }) => byAuthor?.get(hex(key))?.some(isNews) === true)
     })
+  }
+
+  /** Whether a member that reported lately has not yet reported for the epoch that is decided now. */
+  get isIncomplete(): boolean {
+    const { policy, height } = this.#state
+    return countsSites(policy) && this.#reporters.some(({ key }) => (this.#latest.get(hex(key)) ?? Infinity) <= height)
   }
 
   get size(): number {

@@ -1,12 +1,13 @@
 import { sha256 } from '../../protocols/shared/sha256.ts'
-import { compareBytes } from '../light/bytes.ts'
+import { compareBytes, equalBytes } from '../light/bytes.ts'
 import { partsOf } from '../light/powers.ts'
 import type { Validator } from '../../wasm/bft/types.ts'
 import { maxNames, type Witness } from './certificate.ts'
 import { hex } from './cid.ts'
 import { MAX_REPORTS } from './limits.ts'
+import { agreementOf, countsSites, rhythmOf, sitesOf, type WeightedT } from './sites.ts'
 import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter } from './types.ts'
-import { isOneHonest, totalPower } from './validators.ts'
+import { includesKey, isOneHonest, totalPower } from './validators.ts'
 
 /** A report whose signature and numbers hold (`/kairos/phase/1`), by its bytes alone. */
 export interface OpenedReport {
@@ -14,6 +15,8 @@ export interface OpenedReport {
   readonly epoch: number
   /** T_sync */
   readonly t: ComplexQ30
+  /** ω in rad/s. A report of version 1 has none. */
+  readonly omega?: number
 }
 
 /**
@@ -21,13 +24,6 @@ export interface OpenedReport {
  * @returns undefined for bytes that are no report of this mesh, or one whose T_sync is not the mean of its halves
  */
 export type OpenReport = (envelope: Uint8Array, digest: string) => OpenedReport | undefined
-
-export interface WeightedT {
-  /** in parts */
-  readonly weight: number
-  readonly re: number
-  readonly im: number
-}
 
 export interface Agreement {
   /** ⌊Σ w·T / totalWeight⌋: silent weight is zero T */
@@ -49,12 +45,12 @@ export interface Named {
 }
 
 /**
- * Whose reports of the epoch after `state` count. An operator's weight is shared by those of its nodes that report, so
- * where not all members of all fit into the validators' extensions, each operator has some, and no weight is lost.
+ * Whose reports of the epoch after `state` count. Where not all members fit into the validators' extensions, each
+ * operator has some, its signal sites first. These share its weight, so no weight is lost.
  *
  * @returns by key
  */
-export function reportersAfter(state: MeshState): readonly Reporter[] {
+export function reportersAfter(state: Weighing): readonly Reporter[] {
   const known = reporters.get(state)
   if (known !== undefined) return known
   const found = inTurns(state)
@@ -63,19 +59,26 @@ export function reportersAfter(state: MeshState): readonly Reporter[] {
 }
 
 /** Asked for each precommit that comes. */
-const reporters = new WeakMap<MeshState, readonly Reporter[]>()
+const reporters = new WeakMap<Weighing, readonly Reporter[]>()
 
-function inTurns({ operators, validators }: MeshState): Reporter[] {
+function inTurns({ operators, validators }: Weighing): Reporter[] {
   const room = Math.min(MAX_REPORTS, maxNames(validators.length))
   const inTurn: Reporter[] = []
+  const queues = operators.map((operator) => ({ cell: operator.cell, members: sitesFirst(operator) }))
   const turns = Math.max(0, ...operators.map(({ members }) => members.length))
   for (let turn = 0; turn < turns && inTurn.length < room; turn++) {
-    for (const { cell, members } of operators) {
+    for (const { cell, members } of queues) {
       const key = members[turn]
       if (key !== undefined) inTurn.push({ key, cell })
     }
   }
   return inTurn.slice(0, room).sort((a, b) => compareBytes(a.key, b.key))
+}
+
+function sitesFirst(operator: Operator): readonly Uint8Array[] {
+  if (operator.sites === undefined) return operator.members
+  const sites = sitesOf(operator)
+  return [...sites, ...operator.members.filter((member) => !includesKey(sites, member))]
 }
 
 /**
@@ -116,6 +119,10 @@ export interface IncludedReport extends OpenedReport {
   readonly bytes: Uint8Array
 }
 
+export function includedOf({ author, epoch, t, omega }: OpenedReport, bytes: Uint8Array): IncludedReport {
+  return { author, epoch, t, bytes, ...(omega !== undefined && { omega }) }
+}
+
 /** In the order that a block has them: by author, then by bytes. */
 export function compareReports(a: IncludedReport, b: IncludedReport): number {
   return compareBytes(a.author, b.author) || compareBytes(a.bytes, b.bytes)
@@ -140,39 +147,71 @@ export function checkReports(
     const author = wanted.get(digest)?.key
     if (opened === undefined || opened.epoch !== epoch || compareBytes(opened.author, author!) !== 0)
       return 'E_EPOCH_REPORT'
-    included.push({ author: opened.author, epoch, t: opened.t, bytes })
+    included.push(includedOf(opened, bytes))
   }
   const isOrdered = included.every((each, at) => at === 0 || compareReports(included[at - 1]!, each) < 0)
   return isOrdered ? included : 'E_EPOCH_REPORT_ORDER'
 }
 
+type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators'>
+
 /** What the reports of an epoch come to, by the weights of the state before the block that carries them. */
 export function recompute(
-  state: Pick<MeshState, 'operators' | 'policy' | 'reporters'>,
-  included: readonly IncludedReport[],
+  state: Weighing,
+  included: readonly OpenedReport[],
   agree: Agree,
 ): Pick<EpochHeader, 't' | 'median' | 'decision'> {
-  const weight = state.operators.reduce((sum, operator) => sum + operator.weight, 0)
-  const parts = partsOf(weight)
-  const counted = countedReports(state.operators, state.reporters, included)
-  const weighted = counted.map(({ t, operator, sharers }) => ({
-    weight: Math.floor((operator.weight * parts) / sharers),
-    re: t[0],
-    im: t[1],
-  }))
-  const totalWeight = weight * parts
-  const { t, median, agreeingWeight, collapsed } = agree(weighted, state.policy.collapseThreshold, totalWeight)
+  const { policy } = state
+  const weighted = countedReports(state, included).map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))
+  const weight = totalWeightOf(state)
+  const totalWeight = weight * partsOf(weight)
+  const { t, median, ...aroundMedian } = agree(weighted, policy.collapseThreshold, totalWeight)
+  const { agreeingWeight, collapsed } = countsSites(policy)
+    ? agreementOf(weighted, policy.collapseThreshold, totalWeight)
+    : aroundMedian
   const reportingWeight = weighted.reduce((sum, { weight }) => sum + weight, 0)
   const decision: EpochDecision = { collapsed, agreeingWeight, reportingWeight, totalWeight }
   return { t, median, decision }
 }
 
+interface CountedReport extends OpenedReport {
+  readonly operator: Operator
+  /** The number of nodes that share the operator's weight. */
+  readonly sharers: number
+  /** in parts */
+  readonly weight: number
+}
+
+/** @param included - the reports of one block, in its order */
+export function countedReports(state: Weighing, included: readonly OpenedReport[]): CountedReport[] {
+  const parts = partsOf(totalWeightOf(state))
+  const single = singleReports(state, included)
+  const isBySites = countsSites(state.policy)
+  const sharing = isBySites ? reportingSites(state) : Map.groupBy(single, ({ operator }) => operator)
+  const weighted = single.flatMap((report) => {
+    const sharers: readonly { author: Uint8Array }[] = sharing.get(report.operator) ?? []
+    if (isBySites && !sharers.some(({ author }) => equalBytes(author, report.author))) return []
+    return { ...report, sharers: sharers.length, weight: Math.floor((report.operator.weight * parts) / sharers.length) }
+  })
+  if (!isBySites) return weighted
+  const rhythm = rhythmOf(state.policy, weighted)
+  return weighted.filter(({ omega }) => omega === rhythm)
+}
+
+function totalWeightOf({ operators }: Weighing): number {
+  return operators.reduce((sum, { weight }) => sum + weight, 0)
+}
+
+/** The sites of each operator. A site for whose report the extensions have no room does not hold any weight. */
+function reportingSites(state: Weighing): Map<Operator, { author: Uint8Array }[]> {
+  const withRoom = new Set(reportersAfter(state).map(({ key }) => hex(key)))
+  const authorsOf = (operator: Operator) =>
+    sitesOf(operator).flatMap((author) => (withRoom.has(hex(author)) ? { author } : []))
+  return new Map(state.operators.map((operator) => [operator, authorsOf(operator)]))
+}
+
 /** Of authors with one report that are still members; who said two things about one epoch counts for nothing. */
-function countedReports(
-  operators: readonly Operator[],
-  reporters: readonly Reporter[],
-  included: readonly IncludedReport[],
-) {
+function singleReports({ operators, reporters }: Weighing, included: readonly OpenedReport[]) {
   const cells = new Map(reporters.map(({ key, cell }) => [hex(key), cell]))
   const members = new Map(operators.flatMap((operator) => operator.members.map((key) => [hex(key), operator] as const)))
   const isDouble = (at: number): boolean =>
@@ -180,13 +219,10 @@ function countedReports(
       const neighbour = included[other]
       return neighbour !== undefined && compareBytes(neighbour.author, included[at]!.author) === 0
     })
-  const counted = included
+  return included
     .filter((_, at) => !isDouble(at))
-    .flatMap(({ author, t }) => {
-      const operator = members.get(hex(author))
-      return operator !== undefined && operator.cell === cells.get(hex(author)) ? [{ t, operator }] : []
+    .flatMap((report) => {
+      const operator = members.get(hex(report.author))
+      return operator !== undefined && operator.cell === cells.get(hex(report.author)) ? [{ ...report, operator }] : []
     })
-  const sharers = new Map<Operator, number>()
-  for (const { operator } of counted) sharers.set(operator, (sharers.get(operator) ?? 0) + 1)
-  return counted.map((each) => ({ ...each, sharers: sharers.get(each.operator)! }))
 }

@@ -38,7 +38,7 @@ import type { Attested, MeshState, Motion, Operator, RecoveryRecord, Reporter, R
 
 const attested = record<Attested>({ epoch: whole(), index: whole(), root: bytes(36), t: orNull(complex) })
 
-const firstOperator = record<Omit<Operator, 'generation'>>({
+const firstOperator = record<Omit<Operator, 'generation' | 'sites'>>({
   name: personName,
   cell: cellName,
   weight: whole(1, MAX_TOTAL_WEIGHT - 1),
@@ -47,7 +47,7 @@ const firstOperator = record<Omit<Operator, 'generation'>>({
   attested: orUndefined(attested),
 })
 
-const operator = withOptional('generation', whole(1), firstOperator)
+const operator = withOptional('generation', whole(1), withOptional('sites', keys(MAX_CELL_MEMBERS), firstOperator))
 
 const motion = record<Motion>({
   id: bytes(32),

@@ -9,12 +9,14 @@ export interface Operator {
   readonly cell: string
   /** whole, ≥ 1; Σ < 2³³ */
   readonly weight: number
-  /** full nodes: their reports count, in equal parts of the operator's weight */
+  /** The operator's full nodes. */
   readonly members: readonly Uint8Array[]
   /** of the members, who vote on epochs, in equal parts of the operator's weight */
   readonly validators: readonly Uint8Array[]
   /** what the cell last attested; undefined before it first did */
   readonly attested: Attested | undefined
+  /** The members that the cell attests as signal sites. It is absent while there are none; see `sitesOf`. */
+  readonly sites?: readonly Uint8Array[]
   /** The generation of the cell whose attestations count. It is absent for generation 0. */
   readonly generation?: number
 }
@@ -44,6 +46,10 @@ export interface Policy {
   readonly maxValidators: number
   /** what becomes of the author of a double vote */
   readonly doubleVote: 'remove' | 'note'
+  /** With `sites`, an operator's signal sites share its weight. Without this key, those of its nodes that report do. */
+  readonly arithmetic?: 'sites'
+  /** The ω whose reports count, in rad/s. If it is absent or null, the ω with the most weight counts. */
+  readonly rhythm?: number | null
 }
 
 /** One change of the set or the policy. */
@@ -270,6 +276,8 @@ export interface Attestation {
   readonly validators: readonly Uint8Array[]
   /** keys revoked since the attestation before, at most 64 at once */
   readonly revoked: readonly Uint8Array[]
+  /** The members that are signal sites. It is absent if there are none, and before the arithmetic `sites`. */
+  readonly sites?: readonly Uint8Array[]
   /** The generation of the cell. It is absent for generation 0. */
   readonly generation?: number
 }

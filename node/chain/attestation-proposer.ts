@@ -11,6 +11,8 @@ import {
   type Attestation,
   type OpenReport,
 } from '../../consensus/chain/index.ts'
+import { countedReports } from '../../consensus/chain/reports.ts'
+import { countsSites } from '../../consensus/chain/sites.ts'
 import { equalBytes, compareBytes } from '../../consensus/light/bytes.ts'
 import {
   attestedOf,
@@ -29,6 +31,7 @@ import { peerIdFromKey, strictKeyFrom } from '../../protocols/admission/index.ts
 import { sha256 } from '../../protocols/shared/sha256.ts'
 import { type CellState, standing } from '../cell/index.ts'
 import type { Log } from '../telemetry/log.ts'
+import { signalSites } from './commands.ts'
 
 /** An attestation that has not reached the chain after this many epochs is proposed again. */
 export const PATIENCE = 4
@@ -143,8 +146,9 @@ function hasAttestedT({ attested }: Operator, t: ComplexQ30 | null): boolean {
   return attested !== undefined && attested.t?.[0] === t?.[0] && attested.t?.[1] === t?.[1]
 }
 
-function hasAttestedFacts({ members, validators, attested }: Operator, now: CellFacts): boolean {
-  const isUnchanged = isSameList(members, now.members) && isSameList(validators, now.validators)
+function hasAttestedFacts({ members, validators, sites = [], attested }: Operator, now: CellFacts): boolean {
+  const isUnchanged =
+    isSameList(members, now.members) && isSameList(validators, now.validators) && isSameList(sites, now.sites ?? [])
   return attested !== undefined && now.revoked.length === 0 && isUnchanged
 }
 
@@ -153,7 +157,7 @@ function isSameList(one: readonly Uint8Array[], other: readonly Uint8Array[]): b
 }
 
 /** What a cell attests beside its state and its T. */
-export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation'>
+export type CellFacts = Pick<Attestation, 'members' | 'validators' | 'revoked' | 'generation' | 'sites'>
 
 /**
  * Builds the cell's attestation for one entry of its log. Every member must compute the same bytes.
@@ -187,8 +191,10 @@ export function factsOf(cell: string, tree: Tree, state: MeshState): CellFacts |
   const kept = byRaftId(members).slice(0, MAX_MEMBERS - taken.length)
   if (kept.length === 0) return undefined
   const room = MAX_VALIDATORS - others.reduce((sum, { validators }) => sum + validators.length, 0)
+  const sites = kept.filter(({ key }) => countsSites(state.policy) && signalSites.get(tree, peerIdFromKey(key)))
   return {
     ...(generation === undefined ? {} : { generation }),
+    ...(sites.length === 0 ? {} : { sites: keysOf(sites) }),
     members: keysOf(kept),
     validators: keysOf(
       kept.slice(0, Math.min(room, state.policy.maxValidators, validatorLimit(kept.length, others.length))),
@@ -244,7 +250,8 @@ function keysOf(members: readonly Pick<Candidate, 'key'>[]): Uint8Array[] {
 }
 
 /**
- * Computes T_cell, the mean of the members' reports in one block. The same reports count as for T_global.
+ * Computes T_cell, the mean of the members' reports in one block. The same reports count as for T_global, and a
+ * silent site counts as zero.
  *
  * @param before - the chain's state before the block, which determines the reporters and the epoch
  * @returns the means of both parts, rounded down; null if no report counts
@@ -252,22 +259,16 @@ function keysOf(members: readonly Pick<Candidate, 'key'>[]): Uint8Array[] {
 export function cellMean(
   cell: string,
   reports: readonly Uint8Array[],
-  before: Pick<MeshState, 'height' | 'reporters' | 'operators'>,
+  before: MeshState,
   open: OpenReport,
 ): ComplexQ30 | null {
-  const members = new Set(operatorOf(cell, before)?.members.map(hex))
-  const reporters = new Set(before.reporters.filter((one) => one.cell === cell).map(({ key }) => hex(key)))
-  const said = new Map<string, ComplexQ30 | undefined>()
-  for (const envelope of reports) {
-    const report = open(envelope, hex(sha256(envelope)))
-    if (report === undefined || report.epoch !== before.height) continue
-    const author = hex(report.author)
-    if (!members.has(author) || !reporters.has(author)) continue
-    // If a member has two reports for one epoch, neither counts.
-    said.set(author, said.has(author) ? undefined : report.t)
-  }
-  const counted = [...said.values()].filter((t) => t !== undefined)
-  if (counted.length === 0) return null
-  const mean = (part: 0 | 1): number => Math.floor(counted.reduce((sum, t) => sum + t[part], 0) / counted.length)
+  const included = reports
+    .flatMap((envelope) => open(envelope, hex(sha256(envelope))) ?? [])
+    .filter(({ epoch }) => epoch === before.height)
+    .sort((a, b) => compareBytes(a.author, b.author))
+  const counted = countedReports(before, included).filter(({ operator }) => operator.cell === cell)
+  const sharers = counted[0]?.sharers
+  if (sharers === undefined) return null
+  const mean = (part: 0 | 1): number => Math.floor(counted.reduce((sum, { t }) => sum + t[part], 0) / sharers)
   return [mean(0), mean(1)]
 }

@@ -23,6 +23,7 @@ import type { CellState } from '../cell/index.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { AttestationProposer, attestationOf, operatorOf, cellMean } from './attestation-proposer.ts'
+import { signalSites } from './commands.ts'
 import { release } from './member-exit.ts'
 import type { MeshService, MeshServiceInit } from './types.ts'
 import type { Naming } from './documents.ts'
@@ -159,7 +160,8 @@ export class Attester implements Service {
 
   #changed(keys: readonly string[]): void {
     if (keys.includes('meta/attested')) this.#build()
-    if (keys.some((key) => /^(member|revoked)\/|^meta\/shared$/.test(key))) this.#proposer.propose()
+    if (keys.some((key) => /^(member|revoked)\/|^meta\/shared$/.test(key) || key.startsWith(signalSites.keyOf(''))))
+      this.#proposer.propose()
   }
 
   /** Builds the attestation once this node has both the log entry and the epoch that the entry names. */

@@ -1,10 +1,11 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Policy } from '../../consensus/chain/types.ts'
-import { listMotions, showValidators, voteOnMotion, moveMotion } from './routes.ts'
+import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion } from './routes.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples, countArgument, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
+import { printable } from '../cli/text.ts'
 import { motionsText, motionText, validatorsText, ONE_Q30 } from './text.ts'
 import type { ChangeDocument } from './types.ts'
 import { parseDuration } from '../config/units.ts'
@@ -28,6 +29,13 @@ export const register: Register = (program, io) => {
     examples: ['kairos validators motions'],
     isTable: true,
     text: ({ motions }, width) => motionsText(motions, width),
+  })
+  routeVerb(validators, io, removeSignalSite, {
+    name: 'remove-site',
+    arguments: ['peer'],
+    description: 'remove a silent signal site of this cell, so that the other sites share its weight',
+    examples: ['kairos validators remove-site south'],
+    text: ({ name }) => `${printable(name)} is no longer a signal site; the chain follows within a few epochs\n`,
   })
   registerMove(validators, io)
   registerVote(validators, io)
@@ -134,6 +142,8 @@ function registerPolicy(move: Command, io: Io): void {
     command,
     'kairos validators move policy epochMs=500ms idleEpochMs=5s',
     'kairos validators move policy doubleVote=note',
+    'kairos validators move policy arithmetic=sites',
+    'kairos validators move policy rhythm=50Hz',
   )
 }
 
@@ -152,13 +162,28 @@ async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: 
   await io.document(document, () => motionText(document))
 }
 
-const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | undefined>> = {
+const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | null | undefined>> = {
   epochMs: milliseconds,
   idleEpochMs: milliseconds,
   trustingMs: milliseconds,
   collapseThreshold: (text) => (Number(text) > 0 && Number(text) < 1 ? Math.round(Number(text) * ONE_Q30) : undefined),
   maxValidators: (text) => (/^\d+$/.test(text) ? Number(text) : undefined),
   doubleVote: (text) => (text === 'remove' || text === 'note' ? text : undefined),
+  arithmetic: (text) => (text === 'sites' ? text : undefined),
+  rhythm: (text) => (text === 'auto' ? null : omegaOf(text)),
+}
+
+const FORMS: Partial<Record<string, string>> = {
+  arithmetic: ' The only value is sites: a mesh cannot switch back.',
+  rhythm: ' Give a frequency (50Hz), a period (2s, 1d), ω (2rad/s) or auto.',
+}
+
+/** A number alone is refused, because it could be a frequency, a period or ω. */
+function omegaOf(text: string): number | undefined {
+  const [, number, unit] = /^(.+?)\s*(hz|rad\/s)$/.exec(text.toLowerCase()) ?? []
+  const periodS = /[a-z]$/.test(text) ? parseDuration(text) : undefined
+  const omega = unit === undefined ? (2 * Math.PI) / (periodS ?? 0) : Number(number) * (unit === 'hz' ? 2 * Math.PI : 1)
+  return omega > 0 && Number.isFinite(omega) ? omega : undefined
 }
 
 /** A number alone is milliseconds, as the key's name says. */
@@ -172,6 +197,6 @@ function policyArgument(text: string): Partial<Policy> {
   if (!Object.hasOwn(POLICY, key))
     throw new InvalidArgumentError(`Give KEY=VALUE; keys: ${Object.keys(POLICY).join(', ')}.`)
   const parsed = POLICY[key as keyof Policy](value)
-  if (parsed === undefined) throw new InvalidArgumentError(`${value} is no value of ${key}.`)
+  if (parsed === undefined) throw new InvalidArgumentError(`${value} is no value of ${key}.${FORMS[key] ?? ''}`)
   return { [key]: parsed }
 }

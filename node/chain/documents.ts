@@ -2,6 +2,8 @@ import { openAttestation } from '../../consensus/chain/attestation-codec.ts'
 import { openCommand } from '../../consensus/chain/command-codec.ts'
 import { holdsFrom } from '../../consensus/chain/governance.ts'
 import { evidenceCodec } from '../../consensus/chain/evidence-codec.ts'
+import { countedReports } from '../../consensus/chain/reports.ts'
+import { countsSites } from '../../consensus/chain/sites.ts'
 import type { Change, ComplexQ30, FinalEpoch, MeshState, Motion } from '../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../consensus/bft/index.ts'
 import { toleratedFaults } from '../../protocols/admission/index.ts'
@@ -9,6 +11,7 @@ import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../pr
 import { cidText } from '../../consensus/light/text.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { dequantise } from '../coherence/index.ts'
+import { countedReport } from './epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import type { MotionRow } from './types.ts'
 import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
@@ -48,8 +51,16 @@ export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): 
   }
 }
 
-/** @param validators - the set that decided the epoch; if it is no longer stored, it is empty and all powers are 0 */
-export function epochDocument(final: FinalEpoch, validators: readonly Validator[], naming: Names): EpochDocument {
+/**
+ * @param validators - the set that decided the epoch; if it is no longer stored, it is empty and all powers are 0
+ * @param before - the state before the epoch; without it, reports of other rhythms or of no site are shown as counted
+ */
+export function epochDocument(
+  final: FinalEpoch,
+  validators: readonly Validator[],
+  naming: Names,
+  before?: MeshState,
+): EpochDocument {
   const { header } = final.block
   const { collapsed, agreeingWeight, reportingWeight, totalWeight } = header.decision
   const part = (weight: number): number => (totalWeight === 0 ? 0 : weight / totalWeight)
@@ -62,7 +73,7 @@ export function epochDocument(final: FinalEpoch, validators: readonly Validator[
     decision: { collapsed, agreeing: part(agreeingWeight), reporting: part(reportingWeight) },
     validators: { cid: cidText(header.validators), nextCid: cidText(header.nextValidators) },
     certificate: certificateDocument(final.certificate, validators, naming),
-    ...listRows(final, naming),
+    ...listRows(final, naming, before),
   }
 }
 
@@ -80,10 +91,10 @@ function certificateDocument(
   return { round, signers, power, total: totalOf(validators) }
 }
 
-function listRows({ block }: FinalEpoch, naming: Names) {
+function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | undefined) {
   const { mesh } = block.header
   return {
-    reportRows: reportRows(block.reports, mesh, naming),
+    reportRows: reportRows(block.reports, mesh, naming, before),
     attestations: block.attestations.flatMap((bytes) => {
       const opened = openAttestation(mesh, bytes)
       if (typeof opened === 'string') return []
@@ -107,15 +118,23 @@ function listRows({ block }: FinalEpoch, naming: Names) {
 }
 
 /** A report does not count if its author has two reports in the epoch, or if its T is not the mean of its halves. */
-function reportRows(envelopes: readonly Uint8Array[], mesh: Uint8Array, { named, cellOf }: Names) {
+function reportRows(
+  envelopes: readonly Uint8Array[],
+  mesh: Uint8Array,
+  { named, cellOf }: Names,
+  before: MeshState | undefined,
+) {
   const reports = envelopes.map((bytes) => readReport(bytes, mesh)).filter((one): one is PhaseReport => isReport(one))
   const said = new Map<string, number>()
   for (const { author } of reports) said.set(text(author), (said.get(text(author)) ?? 0) + 1)
+  const opened = reports.flatMap((report) => countedReport(report) ?? [])
+  const counted = before && new Set(countedReports(before, opened).map(({ author }) => text(author)))
   return reports.map((report) => ({
     ...named(report.author),
     cell: cellOf(report.author),
     t: complexOf(report.sync),
-    counted: said.get(text(report.author)) === 1 && isMeanOfHalves(report),
+    counted: counted?.has(text(report.author)) ?? (said.get(text(report.author)) === 1 && isMeanOfHalves(report)),
+    ...(report.omega !== undefined && { omega: report.omega }),
   }))
 }
 
@@ -123,13 +142,14 @@ export function validatorsDocument(state: MeshState, { named, isSelf, isConnecte
   const powers = new Map(state.validators.map(({ key, power }) => [text(key), power]))
   return {
     height: state.height,
-    operators: state.operators.map(({ name, cell, weight, members, validators, attested }) => ({
+    operators: state.operators.map(({ name, cell, weight, members, validators, sites = [], attested }) => ({
       name,
       cell,
       weight,
       members: members.map((key) => ({
         ...named(key),
         isValidator: validators.some((one) => text(one) === text(key)),
+        ...(countsSites(state.policy) && { isSite: sites.some((one) => text(one) === text(key)) }),
         power: powers.get(text(key)) ?? 0,
         isSelf: isSelf(key),
         isConnected: isConnected(key),
@@ -192,7 +212,7 @@ export function changeText(change: Change): string {
       return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
     case 'policy-set':
       return `policy: ${Object.entries(change.policy)
-        .map(([key, value]) => `${key} ${value}`)
+        .map(([key, value]) => `${key} ${value ?? 'auto'}`)
         .join(', ')}`
   }
 }

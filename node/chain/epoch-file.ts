@@ -60,7 +60,7 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
     path: [...path],
     recoveries: verified.recoveries.map(recoveryRow),
     recomputed: state !== undefined,
-    epoch: epochDocument(final, readSet(content.validators).validators, namesIn(genesis)),
+    epoch: epochDocument(final, readSet(content.validators).validators, namesIn(genesis), state),
   }
 }
 

@@ -22,7 +22,8 @@ export function createEpochPorts(mesh: Uint8Array): EpochPorts {
 
 /** @returns undefined for a report that has no T to count */
 export function countedReport(report: PhaseReport): OpenedReport | undefined {
-  return isMeanOfHalves(report) ? { author: report.author, epoch: report.epoch, t: report.sync } : undefined
+  const { author, epoch, sync, omega } = report
+  return isMeanOfHalves(report) ? { author, epoch, t: sync, ...(omega !== undefined && { omega }) } : undefined
 }
 
 /** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */

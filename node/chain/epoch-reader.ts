@@ -7,6 +7,7 @@ import {
   type FinalEpoch,
   type MeshState,
 } from '../../consensus/chain/index.ts'
+import { countsSites } from '../../consensus/chain/sites.ts'
 import { buildExport, type ExportChain } from '../../consensus/light/build-export.ts'
 import { genesisCodec } from '../../protocols/admission/codec.ts'
 import type { Genesis } from '../../protocols/admission/index.ts'
@@ -56,7 +57,18 @@ export class EpochReader {
   /** @throws {CodedError} E_EPOCH_UNKNOWN */
   async document(height: number | 'latest'): Promise<EpochDocument> {
     const final = await this.#final(height)
-    return epochDocument(final, await this.#init.record.set(final.block.header.validators), this.#init.naming)
+    const { record, naming } = this.#init
+    const { header, reports } = final.block
+    const before =
+      reports.length > 0 && countsSites(record.state.policy) ? await this.#before(header.height) : undefined
+    return epochDocument(final, await record.set(header.validators), naming, before)
+  }
+
+  async #before(height: number): Promise<MeshState | undefined> {
+    const known = this.#states.find((state) => state?.height === height - 1)
+    if (known !== undefined) return known
+    const bytes = await this.#exportChain().stateBefore(height)
+    return bytes && stateCodec.decode(bytes)
   }
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN, E_INVALID_INPUT, E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE */

@@ -95,6 +95,8 @@ export const ERRORS: ErrorTable = {
 
   // The chain's API.
   E_EPOCH_UNKNOWN: refused('The epoch is not final yet, or this node has pruned it.', 404),
+  E_SITE_UNKNOWN: refused('The node is not a signal site of this cell.', 404),
+  E_SITE_REPORTS: refused('The signal site still reports, so it cannot be removed.'),
   E_MOTION_UNKNOWN: refused('No open motion has this id.', 404),
 
   // Epochs that are invalid by their bytes alone.
@@ -160,7 +162,9 @@ export const ERRORS: ErrorTable = {
   ),
   E_GOVERNANCE_LAST: refused('The motion would leave the chain without validators.'),
   E_GOVERNANCE_FULL: refused('The chain would exceed its limit of operators, members or validators.'),
-  E_GOVERNANCE_POLICY: invalid('The idle pace may not be faster than the pace.'),
+  E_GOVERNANCE_POLICY: invalid(
+    'The idle pace may not be faster than the pace, and a rhythm needs the arithmetic `sites`.',
+  ),
   E_ATTESTATION_MALFORMED: invalid('The data is not an attestation of a cell.'),
   E_ATTESTATION_MESH: invalid('The attestation is for another mesh.'),
   E_ATTESTATION_GENERATION: refused(
@@ -170,6 +174,9 @@ export const ERRORS: ErrorTable = {
   E_ATTESTATION_EPOCH: refused('The attestation is about an epoch that is not final yet.'),
   E_ATTESTATION_STALE: refused('The chain already has an equally recent or newer attestation of the cell.'),
   E_ATTESTATION_VALIDATORS: invalid('The cell names too many validators, or validators that are not its members.'),
+  E_ATTESTATION_SITES: refused(
+    'The cell names signal sites that are not its members, or the chain does not count sites.',
+  ),
   E_ATTESTATION_REVOKED: refused('The cell names a member whose key it revoked, or that voted twice.'),
   E_ATTESTATION_TAKEN: refused('The cell names a member of another cell.'),
   E_ATTESTATION_KEY: refused('The cell names a key that is not a strictly valid ed25519 key.'),

@@ -12,6 +12,7 @@ export const chain = defineFeature({
   },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
   events: ['epoch', 'equivocation', 'motion'],
   queries: QUERIES,
   service: () => import('./handlers.ts'),

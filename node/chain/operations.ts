@@ -1,4 +1,5 @@
 import { strictKeyFrom } from '../../protocols/admission/index.ts'
+import { roundedOmega } from '../../protocols/phase/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
@@ -39,6 +40,8 @@ function documentOf({ change, ...motion }: MotionRow): MotionDocument {
 }
 
 function changeOf(change: ChangeDocument, parts: MeshParts): Change {
+  if (change.type === 'policy-set' && typeof change.policy.rhythm === 'number')
+    return { ...change, policy: { ...change.policy, rhythm: roundedOmega(change.policy.rhythm) } }
   if (!('members' in change)) return change
   return { ...change, members: change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare) }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
-import { nothing } from '../http/shapes.ts'
+import { nothing, peer } from '../http/shapes.ts'
 import { changeDocument, epochDocument, epochRow, motionDocument, validatorsDocument } from './schemas.ts'
 
 const height = z.number().int().min(1).max(Number.MAX_SAFE_INTEGER)
@@ -42,6 +42,15 @@ export const showValidators = defineRoute({
   summary: 'Lists the operators with their weights and validators, and the policy.',
   params: nothing,
   answers: { document: validatorsDocument },
+})
+
+export const removeSignalSite = defineRoute({
+  method: 'POST',
+  path: '/api/v1/validators/remove-site',
+  policy: 'admin',
+  summary: 'Removes a silent signal site of this cell, so that the other sites share its weight.',
+  params: z.strictObject({ peer }),
+  answers: { document: z.object({ peerId: z.string(), name: z.string() }) },
 })
 
 export const listMotions = defineRoute({

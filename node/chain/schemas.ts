@@ -79,7 +79,14 @@ export const epochDocument = epochRow
       })
       .describe('The signers, with their share of the voting power'),
     reportRows: z.array(
-      z.object({ peerId: z.string(), name: z.string(), cell: z.string(), t: complex, counted: z.boolean() }),
+      z.object({
+        peerId: z.string(),
+        name: z.string(),
+        cell: z.string(),
+        t: complex,
+        counted: z.boolean(),
+        omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+      }),
     ),
     attestations: z.array(attested.extend({ cell: z.string(), revoked: z.array(z.string()) })),
     governanceRows: z.array(z.object({ by: z.string(), kind: z.enum(['move', 'vote']), text: z.string() })),
@@ -101,6 +108,17 @@ const policy = z.strictObject({
     .describe('I_c in units of 2⁻³⁰'),
   maxValidators: z.number().int().min(1).max(16).describe('Of one operator'),
   doubleVote: z.enum(['remove', 'note']).describe('What happens to a validator that votes twice'),
+  arithmetic: z
+    .literal('sites')
+    .exactOptional()
+    .describe('Signal sites share their operator’s weight; without this key, the nodes that report do'),
+  rhythm: z
+    .number()
+    .positive()
+    .max(1e15)
+    .nullable()
+    .exactOptional()
+    .describe('The ω whose reports count, in rad/s; null or absent for the ω with the most weight'),
 })
 
 export const validatorsDocument = z
@@ -116,6 +134,7 @@ export const validatorsDocument = z
             peerId: z.string(),
             name: z.string(),
             isValidator: z.boolean(),
+            isSite: z.boolean().exactOptional().describe('Whether the cell attests it as a signal site'),
             power,
             isSelf: z.boolean(),
             isConnected: z.boolean(),
@@ -141,6 +160,8 @@ const policyChange = z.strictObject({
   collapseThreshold: policy.shape.collapseThreshold.exactOptional(),
   maxValidators: policy.shape.maxValidators.exactOptional(),
   doubleVote: policy.shape.doubleVote.exactOptional(),
+  arithmetic: policy.shape.arithmetic,
+  rhythm: policy.shape.rhythm,
 })
 
 /** The name of an operator's cell, in the form that certificates use. */

@@ -24,6 +24,7 @@ import { readMemory } from './recovery/memory-file.ts'
 import { RecoveryOperations } from './recovery/operations.ts'
 import { ChainRecovery } from './recovery/service.ts'
 import { ReportFetch } from './report-fetch.ts'
+import { requireReadable } from './sites.ts'
 import { createServing, createMeshWire } from './wire.ts'
 import { ChainCounters } from './counters.ts'
 import { Validating } from './validating.ts'
@@ -324,6 +325,7 @@ export class NodeMesh implements MeshService {
   readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
   readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
   readonly move: MeshOperations['move'] = async (change, options) => {
+    requireReadable(change, { ...this.#init, state: this.state, naming: this.#naming })
     await this.recovery.checkMotion(change)
     return this.#motions.move(change, options)
   }

@@ -66,7 +66,9 @@ export function epochText(epoch: EpochDocument, width?: number): string {
   parts.push(
     `\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(decision.agreeing * 100)} % agrees):\n`,
   )
-  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED'], epoch.reportRows.map(reportColumns)))
+  const hasRhythms = epoch.reportRows.some(({ omega }) => omega !== undefined)
+  const rows = epoch.reportRows.map((row) => [...reportColumns(row), ...(hasRhythms ? [rhythmText(row.omega)] : [])])
+  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...(hasRhythms ? ['RHYTHM'] : [])], rows))
   return parts.join('')
 }
 
@@ -111,6 +113,10 @@ function reportColumns({ name, peerId, cell, t: [re, im], counted }: EpochDocume
   return [nameOr(name, peerId), cell, (re * re + im * im).toFixed(3), counted ? 'yes' : 'no']
 }
 
+function rhythmText(omega: number | undefined): string {
+  return omega === undefined ? '-' : `${omega} rad/s`
+}
+
 export function nameOr(name: string, peerId: string): string {
   return printable(name === '' ? peerId : name)
 }
@@ -153,6 +159,7 @@ export function validatorsText(document: ValidatorsDocument, width?: number): st
     ['who', `${counted(voting, 'validator')} of ${counted(operators.length, 'operator')}; ${faults}`],
     ['next', `${counted(next.validators.length, 'validator')} from epoch ${next.height} on`],
     ...policyPairs(policy),
+    ...sitePairs(document),
     ...out.map((key): [string, string] => ['out for good', key]),
     ...revoked.map((row): [string, string] => ['revoked', `${row.peerId}, by cell ${row.cell} in epoch ${row.height}`]),
   ]
@@ -192,6 +199,16 @@ function policyPairs(policy: Policy): [string, string][] {
     ['collapse', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
+  ]
+}
+
+function sitePairs({ policy: { arithmetic, rhythm }, operators }: ValidatorsDocument): Pair[] {
+  if (arithmetic === undefined) return [['arithmetic', 'the nodes that report share their operator’s weight']]
+  const sites = operators.flatMap(({ members }) => members.filter(({ isSite }) => isSite))
+  return [
+    ['arithmetic', 'the signal sites share their operator’s weight'],
+    ['signal sites', sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ') || 'none yet'],
+    ['rhythm', typeof rhythm === 'number' ? rhythmText(rhythm) : 'the one with the most weight'],
   ]
 }
 

@@ -271,6 +271,9 @@ export function withNamedReports(
       get isBusy() {
         return application.isBusy
       },
+      get isIncomplete() {
+        return application.isIncomplete
+      },
       propose: (round, signal) => application.propose(round, signal),
       check: (block, proposer) => application.check(block, proposer),
       extension(round, value) {

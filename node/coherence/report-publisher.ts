@@ -51,6 +51,10 @@ export interface ReportPublisherInit {
   height: () => number
   /** Least time between two epochs, ms. */
   paceMs: () => number
+  /** The ω that this node's reports carry. It is undefined while the mesh uses reports of version 1. */
+  omega?: () => number | undefined
+  /** Whether all peers can read reports of version 2. Until then they are not forwarded, because peers would punish that. */
+  acceptsOmega?: () => boolean
   /** Whether this node's reports count in the record: then it makes one for each epoch. */
   byEpoch: boolean
   /** Told of every valid signed report, this node's own included. */
@@ -146,6 +150,7 @@ export class ReportPublisher implements Service {
     const isOpen = (epoch: number): boolean => this.#isOpen(epoch)
     const report = openReport(data, { mesh: this.#mesh, from: key.raw, nowMs: this.#now(), isOpen })
     if (!isReport(report)) return report
+    if (report.omega !== undefined && this.#init.acceptsOmega?.() === false) return ignore('E_REPORT_EPOCH')
     this.#opened = { data, report }
     return ACCEPT
   }
@@ -207,13 +212,15 @@ function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): Pha
 }
 
 function reportOf(
-  { coherence, privateKey, heads }: ReportPublisherInit,
+  { coherence, privateKey, heads, omega: omegaOf }: ReportPublisherInit,
   stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch' | 'time'>,
 ): PhaseReport {
   const { own } = coherence.engine
   const { emissary, master, sync } = coherence.engine.document()
+  const omega = omegaOf?.()
   return {
     ...stamp,
+    ...(omega !== undefined && { omega }),
     author: privateKey.publicKey.raw,
     emissary: q30(emissary?.t ?? [0, 0]),
     master: master === null ? null : q30(master.t),

@@ -1,11 +1,15 @@
+import { countsSites, knowsSites } from '../../consensus/chain/sites.ts'
+import { roundedOmega } from '../../protocols/phase/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { EarlyContext } from '../host/node-context.ts'
 import { ROLES } from '../host/roles.ts'
 import { createAuthorLookup, type AuthorLookup } from '../network/index.ts'
 import { createHistory, type History } from './history.ts'
+import { signalOmega } from './ingest/index.ts'
 import { ReportPublisher } from './report-publisher.ts'
 import { ReportPool } from './reports.ts'
 import { createCoherence, type CoherenceService } from './service.ts'
+import { signalConfig } from './settings.ts'
 import { warningsOf } from './warnings.ts'
 
 type Head = () => Uint8Array | undefined
@@ -26,6 +30,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   const { config, membership, events, mesh } = node
   const pool = new ReportPool({
     operators: () => mesh.state.operators,
+    chain: () => mesh.state,
     collapseThreshold: membership.genesis.collapseThreshold,
     member: (peerId) => membership.member(peerId),
     stalePeriods: config.phase.stale_periods,
@@ -50,7 +55,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
     provides: { coherence, pool, history, announceHead: (head) => void heads.push(head) },
     gossip: [publisher.topic],
     tasks: [history.task],
-    warnings: () => warningsOf(node, coherence),
+    warnings: () => warningsOf(node, coherence, pool),
     async start() {
       await coherence.start()
       await publisher.start()
@@ -70,6 +75,7 @@ function createPublisher(
   parts: Pick<Reporting, 'coherence' | 'pool'> & { heads: readonly Head[]; authors: AuthorLookup },
 ): ReportPublisher {
   const { membership, network, mesh } = node
+  const omega = roundedOmega(signalOmega(signalConfig(node.config)))
   return new ReportPublisher({
     privateKey: node.privateKey,
     meshId: membership.meshId,
@@ -80,6 +86,8 @@ function createPublisher(
     now: node.clock.system,
     height: () => mesh.state.height,
     paceMs: () => mesh.state.policy.epochMs,
+    omega: () => (countsSites(mesh.state.policy) ? omega : undefined),
+    acceptsOmega: () => knowsSites(mesh.state),
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
     onReport: (envelope, report) => mesh.onReport(envelope, report),

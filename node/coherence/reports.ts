@@ -1,9 +1,12 @@
+import { equals } from 'uint8arrays/equals'
+import { agreementOf, countsSites, rhythmOf, sitesOf } from '../../consensus/chain/sites.ts'
+import type { MeshState } from '../../consensus/chain/types.ts'
 import type { Member } from '../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../protocols/phase/index.ts'
 import type { GlobalCoherence, ReportRow } from './schemas.ts'
 import { decide, type Decision } from './global/decision.ts'
 import { dequantise, type QuantisedT } from './global/quantise.ts'
-import type { WeightedReport } from './global/reports.ts'
+import { orderedReports, type WeightedReport } from './global/reports.ts'
 import { weightedSum } from './global/weighted-sum.ts'
 import { falseAlarm, syncFalseAlarm } from './statistics.ts'
 
@@ -14,7 +17,11 @@ const WEIGHT_PARTS = 720_720
 /** A node that fell silent is shown as stale for this long, then forgotten. */
 const FORGET_AFTER_MS = 10 * 60_000
 
+type Chain = Pick<MeshState, 'operators' | 'policy'>
+
 export interface ReportPoolInit {
+  /** The chain's state, which names the signal sites and the rhythm; undefined while it is not known. */
+  chain?: () => Chain | undefined
   /** By cell: as the record of the mesh has them now, or its genesis. */
   operators: () => readonly { cell: string; weight: number }[]
   /** I_c of the mesh. */
@@ -38,6 +45,9 @@ interface Weighed {
   parts: number
   /** the weight of all operators, in parts */
   whole: number
+  rhythm: number | undefined
+  /** The peer ids of the sites on another rhythm. */
+  apart: string[]
 }
 
 /** The latest report of every author, and what the mesh makes of them (docs/coherence.md P7, P8, P11). */
@@ -70,7 +80,8 @@ export class ReportPool {
   global(): GlobalCoherence {
     this.#forget()
     const all = this.#weighed()
-    const { whole } = all
+    const { whole, rhythm, apart } = all
+    const nameOf = (peerId: string): string => this.#init.member(peerId)?.name ?? peerId
     const reports = [...all.reports.values()]
     const reporting = reports.reduce((sum, { weight }) => sum + weight, 0)
     const { median, collapsed, agreeingWeight, dissenters } = this.#decision(all)
@@ -88,7 +99,8 @@ export class ReportPool {
         reports.map(({ peer, weight }) => ({ weight, nEff: (this.#entries.get(peer)?.report.nEffMilli ?? 0) / 1000 })),
         this.#init.collapseThreshold,
       ),
-      dissenters: dissenters.map((peerId) => this.#init.member(peerId)?.name ?? peerId),
+      dissenters: dissenters.map(nameOf),
+      ...(rhythm !== undefined && { rhythm, otherRhythm: apart.map(nameOf).sort() }),
     }
   }
 
@@ -116,6 +128,7 @@ export class ReportPool {
         ageSeconds: this.#ageMs(entry) / 1000,
         state: this.#isFresh(entry) ? 'fresh' : 'stale',
         dissents: dissenters.has(peerId),
+        ...(entry.report.omega !== undefined && { omega: entry.report.omega }),
       }
     })
   }
@@ -126,28 +139,59 @@ export class ReportPool {
     return entry === undefined ? null : this.#ageMs(entry) / 1000
   }
 
-  /** Only full nodes of an operator with weight are weighed, in equal parts of the operator's weight. */
-  #weighed(): Weighed {
-    const operators = new Map(this.#init.operators().map(({ cell, weight }) => [cell, weight]))
-    const totalWeight = [...operators.values()].reduce((sum, weight) => sum + weight, 0)
-    const parts = Math.min(WEIGHT_PARTS, Math.floor((2 ** 33 - 1) / totalWeight))
+  /** The peer ids of a cell's full nodes whose reports are fresh and can be weighed. */
+  reporting(cell: string): string[] {
+    return this.#byCell().get(cell) ?? []
+  }
+
+  #byCell(): Map<string, string[]> {
     const cells = new Map<string, string[]>()
     for (const [peerId, entry] of this.#entries) {
       const member = this.#init.member(peerId)
-      if (member?.role !== 'full' || !operators.has(member.cell)) continue
-      if (!this.#isFresh(entry) || !isMeanOfHalves(entry.report)) continue
+      if (member?.role !== 'full' || !this.#isFresh(entry) || !isMeanOfHalves(entry.report)) continue
       cells.set(member.cell, [...(cells.get(member.cell) ?? []), peerId])
     }
-    const reports = new Map<string, WeightedReport>()
-    for (const [cell, peers] of cells) {
-      const weight = Math.floor(((operators.get(cell) ?? 0) * parts) / peers.length)
-      for (const peer of peers) reports.set(peer, { peer, weight, t: quantised(this.#entries.get(peer)!.report) })
-    }
-    return { reports, parts, whole: totalWeight * parts }
+    return cells
+  }
+
+  /** The chain's state, if the chain uses the arithmetic `sites`. */
+  get #bySites(): Chain | undefined {
+    const chain = this.#init.chain?.()
+    return chain !== undefined && countsSites(chain.policy) ? chain : undefined
+  }
+
+  /** Only full nodes of an operator with weight are weighed, in equal parts of the operator's weight. */
+  #weighed(): Weighed {
+    const [operators, chain, cells] = [this.#init.operators(), this.#bySites, this.#byCell()]
+    const totalWeight = operators.reduce((sum, { weight }) => sum + weight, 0)
+    const parts = Math.min(WEIGHT_PARTS, Math.floor((2 ** 33 - 1) / totalWeight))
+    const sitesByCell = new Map(chain?.operators.map((operator) => [operator.cell, sitesOf(operator)]))
+    const all = operators.flatMap(({ cell, weight }) => {
+      const [peers, sites] = [cells.get(cell) ?? [], sitesByCell.get(cell)]
+      return peers.flatMap((peer) => {
+        const { report } = this.#entries.get(peer)!
+        if (sites?.some((site) => equals(site, report.author)) === false) return []
+        const share = Math.floor((weight * parts) / (sites ?? peers).length)
+        return { peer, weight: share, t: quantised(report), omega: report.omega }
+      })
+    })
+    const rhythm = chain && rhythmOf(chain.policy, all)
+    const counted = all.filter(({ omega }) => chain === undefined || omega === rhythm)
+    const reports = new Map(counted.map((report) => [report.peer, report]))
+    const apart = all.map(({ peer }) => peer).filter((peer) => !reports.has(peer))
+    return { reports, parts, whole: totalWeight * parts, rhythm, apart }
   }
 
   #decision({ reports, whole }: Weighed): Decision {
-    return decide([...reports.values()], { threshold: this.#init.collapseThreshold, totalWeight: whole })
+    const all = [...reports.values()]
+    const policy = this.#bySites?.policy
+    const threshold = policy === undefined ? this.#init.collapseThreshold : dequantise(policy.collapseThreshold)
+    const aroundMedian = decide(all, { threshold, totalWeight: whole })
+    if (policy === undefined) return aroundMedian
+    const points = orderedReports(all).map(({ peer, weight, t }) => ({ peer, weight, ...t }))
+    const { agreeing, agreeingWeight, collapsed } = agreementOf(points, policy.collapseThreshold, whole)
+    const outside = points.filter((point) => !agreeing.includes(point)).map(({ peer }) => peer)
+    return { ...aroundMedian, agreeingWeight, collapsed, dissenters: collapsed ? outside : aroundMedian.dissenters }
   }
 
   #forget(): void {

@@ -25,9 +25,11 @@ export const globalCoherence = z
     median: complex,
     collapsed: z.boolean(),
     weightReporting: share.describe('Share of the weight of all operators whose reports are fresh'),
-    weightAgreeing: share.describe('Share of that weight that collapsed in the direction of the median'),
+    weightAgreeing: share.describe('Share of that weight that collapsed in a common direction'),
     falseAlarm,
     dissenters: z.array(z.string()).describe('Names of the nodes whose reports count and disagree with the mesh'),
+    rhythm: z.number().exactOptional().describe('The ω whose reports count, in rad/s'),
+    otherRhythm: z.array(z.string()).exactOptional().describe('Names of the nodes that count as zero for their ω'),
   })
   .meta({ id: 'GlobalCoherence' })
 export type GlobalCoherence = z.output<typeof globalCoherence>
@@ -58,6 +60,7 @@ const reportRow = z
     ageSeconds: z.number(),
     state: z.enum(['fresh', 'stale']),
     dissents: z.boolean(),
+    omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
   })
   .meta({ id: 'ReportRow' })
 export type ReportRow = z.output<typeof reportRow>

@@ -9,8 +9,10 @@ export function coherenceText(value: CoherenceValue): string {
 export function globalText(value: GlobalCoherence): string {
   const { magnitudeSquared, collapsed, weightReporting, weightAgreeing, dissenters, falseAlarm } = value
   const dissent = dissenters.length === 0 ? '' : `, dissent: ${dissenters.join(', ')}`
+  const { otherRhythm = [] } = value
+  const apart = otherRhythm.length === 0 ? '' : `, on another rhythm: ${otherRhythm.join(', ')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}; ${chance(falseAlarm)})`
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}${apart}; ${chance(falseAlarm)})`
 }
 
 /** Chance that noise alone looks like this. */

@@ -6,8 +6,9 @@ import { durationArgument, examples, longFlag, type Register } from '../cli/prog
 import { narrowTable } from '../cli/narrow.ts'
 import { list } from '../cli/text.ts'
 import { readText } from '../storage/text-file.ts'
+import { arithmeticOption, genesisVersion, type ArithmeticFlags } from './arithmetic-option.ts'
 
-interface Flags {
+interface Flags extends ArithmeticFlags {
   name: string
   weight?: Weights
   omega?: number
@@ -40,11 +41,13 @@ function registerCreate(genesis: Command, io: Io): void {
     .option('--omega <rad/s>', 'ω of the mesh’s oscillator', positiveArgument)
     .option('--threshold <i_c>', 'the value of |T|² at which a signal collapses', positiveArgument)
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
+    .addOption(arithmeticOption())
     .action(async (files: string[], flags: Flags) => {
       const { createGenesis, meshIdOf } = await import('../../protocols/admission/index.ts')
       const { genesisText } = await import('./files.ts')
       const founders = await Promise.all(files.map(readFounder))
       const made = createGenesis(founders, {
+        version: genesisVersion(flags),
         name: flags.name,
         operators: operatorsOf(founders, flags.weight ?? {}),
         ...(flags.omega === undefined ? {} : { omega: flags.omega }),

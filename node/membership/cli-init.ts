@@ -11,6 +11,7 @@ import {
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
 import { addressAdvice, configuredScope } from './address-advice.ts'
+import { arithmeticOption, genesisVersion, type ArithmeticFlags } from './arithmetic-option.ts'
 import { writeMembership } from './files.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
@@ -21,7 +22,7 @@ import { writeConfig } from '../configuration.ts'
 import { list } from '../cli/text.ts'
 import { readText } from '../storage/text-file.ts'
 
-interface Flags extends ProfileFlags {
+interface Flags extends ProfileFlags, ArithmeticFlags {
   name?: string
   role?: Role
   cell?: string
@@ -40,6 +41,7 @@ export const register: Register = (program, io) => {
     .addOption(profileOption())
     .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
     .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
+    .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
     .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
 }
@@ -55,7 +57,7 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
   })
   const { peerId } = await ensureKey(place)
   const entry: Founder = { peerId, name: config.name, role: config.node.role, cell: config.node.cell }
-  const mesh = flags.founder === undefined ? (adopted?.genesis ?? meshOfOne(entry, config)) : undefined
+  const mesh = flags.founder === undefined ? (adopted?.genesis ?? meshOfOne(entry, config, flags)) : undefined
   await writeConfig(place, changes)
   if (flags.founder !== undefined) return io.document(entry, () => JSON.stringify(entry))
   if (mesh !== undefined) await writeMembership(place.paths, { genesis: mesh, chain: [] })
@@ -66,10 +68,10 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
 }
 
 /** Only a full node can be a mesh by itself; others wait for a ticket. */
-function meshOfOne(entry: Founder, config: Config): Genesis | undefined {
+function meshOfOne(entry: Founder, config: Config, flags: Flags): Genesis | undefined {
   if (entry.role !== 'full') return undefined
   const { omega, coherence_threshold: collapseThreshold } = config.kairos
-  return createGenesis([entry], { name: entry.name, omega, collapseThreshold })
+  return createGenesis([entry], { version: genesisVersion(flags), name: entry.name, omega, collapseThreshold })
 }
 
 /** @throws {CodedError} E_NOT_FOUNDER, E_ALREADY_MEMBER, E_GENESIS_INVALID */

@@ -5,6 +5,7 @@ import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import {
   ADMISSION_VERSION,
   brokenBy,
+  CHAIN_VERSION,
   checkChain,
   checkVersion,
   decodeTicket,
@@ -86,6 +87,7 @@ const DEFAULT_EXPIRY_SECONDS = 86_400
 const CELL_WAIT_MS = 4_000
 /** Its issuer's clock may be a little ahead. */
 const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
+const MAX_OUTDATED = 4096
 
 /** Who belongs to the mesh, as far as this node can prove it, and whom it brings in itself. */
 export class Membership extends TypedEventEmitter<MembershipEvents> {
@@ -105,6 +107,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #known: KnownMembers
   readonly #issuers: Issuers
   readonly #network = Promise.withResolvers<IssuerNetwork>()
+  /** The peers that could follow only version 1 of the chain when they were last admitted, oldest first. */
+  readonly #outdated = new Set<string>()
+  #hasSwitched = false
 
   constructor(init: MembershipInit) {
     super()
@@ -132,7 +137,11 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     })
     this.host = {
       hello: () => this.#hello(),
-      admit: (remote, hello) => this.#admit(remote, hello),
+      admit: async (remote, hello) => {
+        const admission = await this.#admit(remote, hello)
+        this.#noteVersion(remote.toString(), hello)
+        return admission
+      },
       accepted: (remote, { member, expires }) => {
         this.#known.add(member, expires)
         this.safeDispatchEvent('admitted', { detail: { peerId: remote.toString(), member } })
@@ -164,7 +173,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /** Takes over what the mesh's record says of who was put out: at the start, and with each epoch. */
-  noteRecord(record: MeshView): void {
+  noteRecord(record: MeshView & { readonly policy?: { readonly arithmetic?: string } }): void {
+    this.#hasSwitched = record.policy?.arithmetic !== undefined
     this.#issuers.noteRecord(record)
     const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
     stored.catch(this.#fatal)
@@ -214,8 +224,25 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return mark
   }
 
+  /** Whether the peer ran a release without the arithmetic `sites` when this process last admitted it. */
+  isOutdated(peerId: string): boolean {
+    return this.#outdated.has(peerId)
+  }
+
+  #noteVersion(peerId: string, { chainVersion = 1 }: Hello): void {
+    this.#outdated.delete(peerId)
+    if (chainVersion < CHAIN_VERSION) this.#outdated.add(peerId)
+    if (this.#outdated.size > MAX_OUTDATED) this.#outdated.delete(this.#outdated.values().next().value!)
+  }
+
   #hello(): Hello {
-    return { mesh: this.meshId, version: ADMISSION_VERSION, name: this.#name, chain: this.#chain }
+    return {
+      mesh: this.meshId,
+      version: ADMISSION_VERSION,
+      chainVersion: CHAIN_VERSION,
+      name: this.#name,
+      chain: this.#chain,
+    }
   }
 
   /** Every check of protocols/admission/spec.md, "What is checked", in its order. */
@@ -224,6 +251,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const ticket = hello.ticket === undefined ? undefined : decodeTicket(hello.ticket)
     if (ticket !== undefined && ticket.mesh !== this.meshId) throw refuse('E_TICKET_MESH')
     if (hello.mesh !== this.meshId) throw refuse('E_MESH_MISMATCH')
+    // Such a node could not follow the chain, and would ban its peers for reports that it cannot read.
+    if ((hello.chainVersion ?? 1) < CHAIN_VERSION && (this.genesis.version === 2 || this.#hasSwitched))
+      throw refuse('E_VERSION_UNSUPPORTED', 'the peer runs a release that cannot follow the chain of this mesh')
     strictKeyOf(remote)
     const chain = hello.chain ?? []
     this.#requireStanding(remote.toString(), chain)

@@ -64,7 +64,7 @@ export const foundersSchema = z.array(
 ) satisfies z.ZodType<Founder[]>
 
 export const genesisSchema = z.strictObject({
-  version: z.literal(1),
+  version: z.literal([1, 2]),
   name: nameSchema,
   created: timeSchema,
   open: z.boolean(),
@@ -91,6 +91,7 @@ export const genesisSchema = z.strictObject({
 const helloSchema = z.object({
   mesh: meshIdSchema,
   version: z.int().min(1),
+  chainVersion: z.int().min(1).exactOptional(),
   name: nameSchema,
   chain: chainSchema.exactOptional(),
   ticket: z.instanceof(Uint8Array).exactOptional(),

@@ -16,6 +16,8 @@ export const NOISE_ADMISSION_PROLOGUE = fromString(NOISE_ADMISSION_PROTOCOL)
 /** What this release speaks after the encryption, and the oldest it still understands. */
 export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
+/** Version 2 of the chain has the arithmetic `sites`. */
+export const CHAIN_VERSION = 2
 
 /**
  * For the handshake and the exchange together, a few round trips. Under the upgrader's own 3 s,

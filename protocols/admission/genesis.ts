@@ -20,6 +20,8 @@ const SHA2_256 = 0x12
 const OPERATORS_TO_TOLERATE_ONE = 4
 
 export interface GenesisOptions {
+  /** The default is 1. */
+  version?: Genesis['version']
   name: string
   /** Unix milliseconds; now unless told. */
   created?: number
@@ -43,7 +45,7 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
   const stray = Object.keys(options.operators ?? {}).find((cell) => !cells.includes(cell))
   if (stray !== undefined) throw invalid(`operators names the cell ${stray}, which has no founder`)
   const genesis = parseGenesis({
-    version: 1,
+    version: options.version ?? 1,
     name: options.name,
     created: options.created ?? Date.now(),
     open: options.open ?? false,

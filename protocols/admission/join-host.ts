@@ -1,6 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { ADMISSION_VERSION, MIN_ADMISSION_VERSION } from './constants.ts'
+import { ADMISSION_VERSION, CHAIN_VERSION, MIN_ADMISSION_VERSION } from './constants.ts'
 import { ticketCodec } from './codec.ts'
 import { meshIdOf, parseGenesis } from './genesis.ts'
 import { refuse } from './refusals.ts'
@@ -37,7 +37,13 @@ export function joinHost(init: JoinHostInit): { host: AdmissionHost; joined: () 
   return {
     joined: () => joined,
     host: {
-      hello: () => ({ mesh: ticket.mesh, version: ADMISSION_VERSION, name, ticket: ticketCodec.encode(ticket) }),
+      hello: () => ({
+        mesh: ticket.mesh,
+        version: ADMISSION_VERSION,
+        chainVersion: CHAIN_VERSION,
+        name,
+        ticket: ticketCodec.encode(ticket),
+      }),
       admit: async (remote, hello) => {
         const { admission, mine } = checkWelcome(hello, { ticket, self, remote, now: now() })
         pending = mine

@@ -34,7 +34,8 @@ export interface GenesisOperator {
 
 /** The document whose CID is the mesh id. */
 export interface Genesis {
-  version: 1
+  /** With 2, the chain starts with the arithmetic `sites`, and nodes of earlier releases cannot join. */
+  version: 1 | 2
   /** The mesh's name, for people. */
   name: string
   /** Unix milliseconds. */
@@ -102,6 +103,8 @@ export interface Hello {
   mesh: string
   /** Admission protocol version of the sender. */
   version: number
+  /** The newest version of the chain that the sender can follow. A sender that names none follows version 1. */
+  chainVersion?: number
   name: string
   /** From the certificate signed by a founder to the sender's own; absent or empty for a founder. */
   chain?: Certificate[]

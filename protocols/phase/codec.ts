@@ -31,6 +31,8 @@ export interface PhaseReport {
   alignment: { magnitude: number; argument: number } | null
   /** CIDs (bytes) of the heads of memory and of the witness log, when there are any. */
   heads: Uint8Array[]
+  /** ω of the author's oscillator in rad/s, from `roundedOmega`. A report with it has version 2. */
+  omega?: number
 }
 
 const Q30_ONE = 2 ** 30
@@ -42,7 +44,7 @@ const complex = z
 const counter = z.int().min(0)
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is not bytes')
 
-const body = z.strictObject({
+const fields = z.strictObject({
   a: bytes.refine((key) => key.byteLength === 32, 'is not a 32-byte key'),
   c: z.int().min(0).max(7),
   d: z.tuple([z.int().min(0).max(Q30_ONE), z.int().min(0).max(3_141_593)]).nullable(),
@@ -56,8 +58,10 @@ const body = z.strictObject({
   q: counter,
   s: complex,
   t: counter,
-  v: z.literal(1),
+  v: z.literal([1, 2]),
+  w: z.number().min(0).exactOptional(),
 })
+const body = fields.refine(({ v, w }) => (v === 2) === (w !== undefined), 'has ω exactly if its version is 2')
 
 const bodyCodec = defineCodec('phase report', MAX_REPORT_BYTES, body)
 
@@ -89,7 +93,7 @@ export function encodeReport(report: PhaseReport): Uint8Array {
     q: report.seq,
     s: report.sync,
     t: report.time,
-    v: 1,
+    ...(report.omega === undefined ? { v: 1 } : { v: 2, w: report.omega }),
   })
 }
 
@@ -110,5 +114,6 @@ export function decodeReport(bytes: Uint8Array): PhaseReport {
     collapsed: { emissary: (wire.c & 1) !== 0, master: (wire.c & 2) !== 0, sync: (wire.c & 4) !== 0 },
     alignment: wire.d === null ? null : { magnitude: wire.d[0], argument: wire.d[1] },
     heads: wire.h,
+    ...(wire.w !== undefined && { omega: wire.w }),
   }
 }

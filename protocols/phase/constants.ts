@@ -13,3 +13,8 @@ export const MAX_PERIOD_MS = 60_000
 export function phaseTopic(meshId: string): string {
   return `${PHASE_TOPIC_PREFIX}/${meshId}`
 }
+
+/** Rounds ω to twelve digits, so that one rhythm has one value whether it came from a period or from a frequency. */
+export function roundedOmega(omega: number): number {
+  return Number(omega.toPrecision(12))
+}

@@ -128,8 +128,8 @@ export class RealCell extends CellApi {
     return running
   }
 
-  async found(name: string, { port, announce }: JoinOptions = {}): Promise<void> {
-    await this.#did(name, ['init', '--name', name, '--profile', 'test', '-q', ...(await listen(port))])
+  async found(name: string, { port, announce }: JoinOptions = {}, ...flags: string[]): Promise<void> {
+    await this.#did(name, ['init', '--name', name, '--profile', 'test', '-q', ...flags, ...(await listen(port))])
     await this.#begin(name, announce)
   }
 

@@ -86,6 +86,8 @@ export class Pen {
       collapsed: { emissary: false, master: false, sync: false },
       alignment: null,
       heads: [],
+      // The default of `kairos.omega`, which the honest nodes use.
+      omega: 2,
     })
   }
 }

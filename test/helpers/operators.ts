@@ -78,14 +78,19 @@ export class Operators {
   }
 
   /** One founder of each operator, named alike. @param weights - `alpha=3`, where they are not 1 */
-  async found(names: readonly string[], epochMs = 1000, weights: readonly string[] = []): Promise<void> {
+  async found(
+    names: readonly string[],
+    epochMs = 1000,
+    weights: readonly string[] = [],
+    ...flags: string[]
+  ): Promise<void> {
     const entries: string[] = []
     for (const name of names) {
       const entry = await this.stage.did(name, ['init', '--founder', '--name', name, '--role', 'full', '--cell', name])
       await writeFile(this.stage.path(`${name}.json`), entry)
       entries.push(this.stage.path(`${name}.json`))
     }
-    const shape = ['--name', 'mesh', '--weight', '1', ...weights, '--epoch', `${epochMs}ms`]
+    const shape = ['--name', 'mesh', '--weight', '1', ...weights, '--epoch', `${epochMs}ms`, ...flags]
     const genesis = this.stage.path('genesis')
     await writeFile(genesis, await this.stage.did(names[0]!, ['genesis', 'create', ...shape, ...entries]))
     await Promise.all(names.map((name) => this.stage.did(name, ['init', '--genesis', genesis, ...PROFILE])))

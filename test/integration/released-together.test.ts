@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import type { CellDocument, EpochRow, PinListDocument, QueryRow } from '../../node/operations.ts'
 import { Checkout } from '../helpers/checkout.ts'
-import { document, eventually, LONGEST_START_MS, Stage } from '../helpers/processes.ts'
+import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../helpers/processes.ts'
 import { RELEASES } from '../helpers/releases.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
@@ -10,6 +10,7 @@ for (const release of RELEASES) {
   describe(`a node of release ${release} and one of today`, () => {
     let checkout: Checkout | undefined
     let stage: Stage
+    let oldNode: RunningProcess
     const did = (node: string, ...args: string[]): Promise<string> => stage.did(node, args, binOf(node))
     const read = async <T>(node: string, ...args: string[]): Promise<T> =>
       JSON.parse(await did(node, ...args, '--json')) as T
@@ -24,7 +25,7 @@ for (const release of RELEASES) {
       if (checkout === undefined) return this.skip()
       stage = await Stage.open()
       await did('old', 'init', '--name', 'old', ...PROFILE)
-      await stage.runApart('old', [], binOf('old'))
+      oldNode = await stage.runApart('old', [], binOf('old'))
       const ticket = (await did('old', 'invite', '--role', 'full', '-q')).trim()
       await did('new', 'join', ticket, '--name', 'new', ...PROFILE)
       await stage.run('new')
@@ -110,6 +111,28 @@ for (const release of RELEASES) {
           ['old', undefined],
         ])
       }
+    })
+
+    it('switch the arithmetic only after the upgrade, and then turn the release away', async function () {
+      this.timeout(3 * LONGEST_START_MS)
+      const motion = ['validators', 'move', 'policy', 'arithmetic=sites']
+      expect((await stage.kairos('new', motion)).stderr).to.include(
+        'need an upgrade before they can read this motion: old',
+      )
+      if (release !== '5d40c5f') return
+      const [before, after] = [stage.path('before'), stage.path('after')]
+      await did('old', 'epoch', 'export', 'latest', '-o', before)
+      await oldNode.stop()
+      await stage.run('old')
+      await stage.did('old', motion)
+      await eventually('both have switched', async () => (await did('new', 'validators')).includes('signal sites'))
+      await did('new', 'epoch', 'export', 'latest', '-o', after)
+      for (const file of [before, after])
+        expect(await read('new', 'epoch', 'verify', file)).to.include({ recomputed: true })
+      const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
+      const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
+      expect(stderr).to.include('E_VERSION_UNSUPPORTED')
+      await stage.did('late', ['join', ticket, '--name', 'late', ...PROFILE])
     })
   })
 }

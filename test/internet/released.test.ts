@@ -19,7 +19,7 @@ for (const release of RELEASES) {
         const [server, relay] = [await internet.publicHost('server'), await internet.publicHost('relay')]
         const router = await internet.router()
         const [inviter, old] = [await router.host('inviter'), await router.host('old')]
-        await found(server)
+        await found(server, '--arithmetic', 'reports')
         await join(relay, server, { invite: ['--role', 'relay'] })
         await join(inviter, server, { invite: ['--rights', 'issue'] })
         const { ticket, addresses } = await eventually('the ticket names the relay', async () => {

@@ -103,7 +103,7 @@ describe('a recovery beside a node of a released version', function () {
     const cell = await RealCell.open({ apart: true })
     try {
       const released = { bin: checkout.bin }
-      await cell.found('a')
+      await cell.found('a', {}, '--arithmetic', 'reports')
       await cell.enter('old', await cell.ticket('a'))
       await cell.run('old', released)
       await cell.voters(2)

@@ -23,7 +23,7 @@ describe('two operators, one of which loses the majority of its cell', function 
 
   it('recover the halted chain once the other accepts the survivor, and name a released node', async () => {
     // With this weight, one of beta's two validators has more than a third of the power.
-    await mesh.found(['alpha', 'beta'], 100, ['beta=3'])
+    await mesh.found(['alpha', 'beta'], 100, ['beta=3'], '--arithmetic', 'reports')
     await Promise.all([mesh.run('alpha'), mesh.run('beta')])
     await mesh.join('second', 'beta', 'full')
     await mesh.run('second')

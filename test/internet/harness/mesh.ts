@@ -2,8 +2,8 @@ import { eventually } from '../../helpers/processes.ts'
 import type { Host } from './host.ts'
 
 /** Founds a mesh on a host, as the owner of a server does, and starts its node. */
-export async function found(host: Host): Promise<void> {
-  await host.did(['init', '--name', host.name, '--profile', 'server'])
+export async function found(host: Host, ...flags: string[]): Promise<void> {
+  await host.did(['init', '--name', host.name, '--profile', 'server', ...flags])
   await host.start()
 }
 

@@ -53,6 +53,7 @@ export class LightNode {
     this.#membership = createMembership({ privateKey: this.#key, genesis, chain, name, store: values, revocations })
     this.#pool = new ReportPool({
       operators: () => this.#mesh?.operators ?? genesis.operators,
+      chain: () => this.#mesh,
       collapseThreshold: genesis.collapseThreshold,
       member: (peerId) => this.#member(peerId),
       stalePeriods: STALE_PERIODS,

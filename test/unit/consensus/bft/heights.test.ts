@@ -41,6 +41,25 @@ describe('mesh driver: one height after another', () => {
     expect(started(node)).to.deep.equal([1, 2, 3])
   })
 
+  it('waits for an incomplete application until it is complete, and at most two seconds', async () => {
+    node.pace = { epochMs: 1000, idleEpochMs: 1000 }
+    await begin()
+    node.application.isIncomplete = true
+    await decideHere(1)
+    await node.clock.pass(2999)
+    expect(started(node)).to.deep.equal([1])
+    await node.clock.pass(1)
+    expect(started(node)).to.deep.equal([1, 2])
+    await settle()
+    await decideHere(2)
+    node.receive(proposal(3, block(3)))
+    await node.clock.pass(1500)
+    expect(started(node), 'a proposal does not end this wait').to.deep.equal([1, 2])
+    node.application.isIncomplete = false
+    await node.clock.pass(20)
+    expect(started(node)).to.deep.equal([1, 2, 3])
+  })
+
   it('a proposal of the next height by its proposer ends the wait, and the engine gets it', async () => {
     node.pace = { epochMs: 1000, idleEpochMs: 9000 }
     await begin()

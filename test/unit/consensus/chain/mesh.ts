@@ -98,13 +98,14 @@ export class TestMesh {
   certificate: CommitCertificate | null = null
 
   /** @param sizes - nodes of each cell; @param weights - of each operator, 1 unless told */
-  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}) {
+  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}, version: 1 | 2 = 1) {
     const cellOf = ([cell, size]: [string, number]): [string, TestNode[]] => [cell, nodesOf(cell, size)]
     this.cells = new Map(Object.entries(sizes).map(cellOf))
     const entries = [...this.cells.values()].flat()
     this.founding = createGenesis(
       entries.map(({ peerId, name, cell }) => ({ peerId, name, cell, role: 'full' as const })),
       {
+        version,
         name: 'test',
         created: CREATED,
         operators: Object.fromEntries(Object.entries(weights).map(([cell, weight]) => [cell, { weight }])),
@@ -139,11 +140,12 @@ export class TestMesh {
     return nodes
   }
 
-  report(author: TestNode, t: ComplexQ30, epoch = this.state.height + 1, seq = 1): Uint8Array {
-    const says = { mesh: this.mesh, epoch, seq, time: CREATED, alignment: null, ...withT(t) }
+  report(author: TestNode, t: ComplexQ30, epoch = this.state.height + 1, seq = 1, omega?: number): Uint8Array {
+    const rhythm = omega === undefined ? {} : { omega }
+    const says = { ...rhythm, mesh: this.mesh, epoch, seq, time: CREATED, alignment: null, ...withT(t) }
     const body = encodeReport(reportBy({ publicKey: { raw: author.key } }, says))
     const envelope = envelopeCodec.encode({ b: body, s: author.sign('kairos/phase/1', body) })
-    this.#known.set(hex(sha256(envelope)), { author: author.key, epoch, t, bytes: envelope })
+    this.#known.set(hex(sha256(envelope)), { author: author.key, epoch, t, bytes: envelope, ...rhythm })
     return envelope
   }
 
