@@ -18,6 +18,7 @@ import { pins } from './pins/feature.ts'
 import { practice } from './practice/feature.ts'
 import { query } from './query/feature.ts'
 import { risks } from './risks/feature.ts'
+import { signals } from './signals/feature.ts'
 import { status } from './status/feature.ts'
 import { witness } from './witness/feature.ts'
 
@@ -39,6 +40,7 @@ export const FEATURES: readonly Feature[] = [
   practice,
   chain,
   coherence,
+  signals,
   journal,
   witness,
   risks,

@@ -10,6 +10,7 @@ import { queryCodecs } from './query/index.ts'
 import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
 import { recoveryCodecs } from './recovery/index.ts'
+import { signalsCodec } from './signals/index.ts'
 import { statusCodec } from './status/index.ts'
 import { syncCodecs } from './sync/index.ts'
 
@@ -34,6 +35,7 @@ export const DECODERS: readonly Decoder[] = [
   ...raftCodecs,
   ...reachCodecs,
   ...recoveryCodecs,
+  signalsCodec,
   statusCodec,
   ...syncCodecs,
 ]

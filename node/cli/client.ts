@@ -13,6 +13,8 @@ import type { Io } from './io.ts'
 
 /** The running node, as verbs see it: through its HTTP API only. */
 export interface Client {
+  /** The address of the node's API. */
+  url(): Promise<string>
   /** The one document that a route answers with. */
   ask<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): Promise<DocumentOf<R>>
   /** Rows of a stream, until it ends or `--timeout` is over. */
@@ -48,6 +50,7 @@ export function createClient(io: Io): Client {
     return answerOf(sent, takesJson ? JSON.stringify(remaining) : undefined)
   }
   return {
+    url: async () => (await (known ??= findNode(io))).url,
     ask: async (route, params) => documentOf(await open(route, params)),
     async *rows(route, params) {
       yield* rowsOf(await open(route, params))

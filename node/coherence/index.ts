@@ -8,10 +8,12 @@ export { dequantise, dequantiseT, Q30_ONE, quantise, quantiseT } from './global/
 export { orderedReports, type WeightedReport } from './global/reports.ts'
 export { weightedSum } from './global/weighted-sum.ts'
 export { blockStep, checkBlocks, createBlocks, goertzel, type Reading } from './goertzel.ts'
+export { CountedTimes } from './ingest/counted-times.ts'
 export {
   createIngest,
   gaussian,
   mulberry32,
+  signalOmega,
   signalStep,
   type Clock,
   type IngestEvent,
@@ -24,6 +26,7 @@ export { phasorFromComplex, phasorFromPhase } from './phasor.ts'
 export type { Reporting } from './reporting.ts'
 export { showCoherence } from './routes.ts'
 export { coherenceValue, globalCoherence, type CoherenceValue } from './schemas.ts'
+export { signalConfig } from './settings.ts'
 export { effectiveSamples, falseAlarm, syncFalseAlarm, tauOf } from './statistics.ts'
 export { createSync, readSync, syncStep, type SyncState } from './sync-layer.ts'
 export { coherenceText, globalText } from './text.ts'

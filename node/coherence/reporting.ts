@@ -43,6 +43,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
     config,
     role: membership.self.role,
     peerId: membership.self.peerId,
+    meshTime: node.meshTime,
     log: node.log.forComponent('kairos:coherence'),
     onEvent: (event) => events.publish('signal', { ...event }),
     onKernelFault: ({ kind }) => faults.inc({ kind }),

@@ -3,14 +3,16 @@ import { messageOf } from '../../protocols/shared/errors.ts'
 import type { KernelFault } from '../../wasm/index.ts'
 import type { Config } from '../config/schema.ts'
 import { errorBody, type ErrorDocument } from '../host/errors.ts'
+import type { MeshTime } from '../host/mesh-time.ts'
 import type { SignalDocument } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { createEngine, SILENT, type Engine } from './engine.ts'
-import { createIngest, signalStep, type IngestEvent, type SignalConfig } from './ingest/index.ts'
+import { createIngest, signalStep, type IngestDeps, type IngestEvent, type SignalConfig } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
 import { engineInit, signalConfig } from './settings.ts'
+import type { Sample } from './transducer.ts'
 
 /** Bad samples of one stream that are told one by one; the rest is counted. */
 const MAX_TOLD_BAD_SAMPLES = 10
@@ -22,6 +24,10 @@ export interface CoherenceService extends Service {
   readonly signal: SignalDocument
   /** Whether samples still come: a T that nothing feeds any more is neither reported nor shown. */
   readonly isLive: boolean
+  /** The source is open, but its samples are overdue. */
+  readonly isStalled: boolean
+  /** Calls `listener` with each batch of samples that the transducers get. */
+  onSamples(listener: (samples: readonly Sample[]) => void): void
   /** What the transducers say now; null where the role runs none or the signal is silent. */
   document(): ReturnType<Engine['document']>
 }
@@ -41,6 +47,7 @@ export interface CoherenceInit {
   /** Counts what went wrong below the batched kernels. */
   onKernelFault: (fault: KernelFault) => void
   stdin?: AsyncIterable<Uint8Array>
+  meshTime?: MeshTime
 }
 
 /**
@@ -58,9 +65,10 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   const signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
   const told = new Set<string>()
   const abort = new AbortController()
-  const kernels = kernelsOf(init)
   const patienceMs = silenceAfterMs(config, source)
   let lastSampleAt = -Infinity
+  const startedAt = performance.now()
+  const listeners: ((samples: readonly Sample[]) => void)[] = []
   let done: Promise<void> = Promise.resolve()
 
   function onEvent(event: IngestEvent): void {
@@ -73,14 +81,9 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   async function run(): Promise<void> {
     signal.state = 'running'
     try {
-      const deps = {
-        signal: abort.signal,
-        onEvent,
-        kernels,
-        ...(init.stdin === undefined ? {} : { stdin: init.stdin }),
-      }
-      for await (const batch of createIngest(source, deps)) {
+      for await (const batch of createIngest(source, { signal: abort.signal, onEvent, ...depsOf(init) })) {
         engine.advance(batch)
+        for (const listener of listeners) listener(batch)
         signal.samples += batch.length
         lastSampleAt = performance.now()
       }
@@ -102,6 +105,10 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
     get isLive() {
       return isLive()
     },
+    get isStalled() {
+      return signal.state === 'running' && !isLive() && performance.now() - startedAt > patienceMs
+    },
+    onSamples: (listener) => void listeners.push(listener),
     document: () => (isLive() ? engine : SILENT).document(),
     async start() {
       if (listens) done = run()
@@ -111,6 +118,12 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
       await done
     },
   }
+}
+
+function depsOf(init: CoherenceInit): Pick<IngestDeps, 'kernels' | 'stdin' | 'meshTime'> {
+  // A keyed reference is numbered by the sensor's own times, so they must stay as they are.
+  const meshTime = init.config.signal.reference === 'keyed' ? undefined : init.meshTime
+  return { kernels: kernelsOf(init), meshTime, ...(init.stdin === undefined ? {} : { stdin: init.stdin }) }
 }
 
 function kernelsOf({ log, onKernelFault }: CoherenceInit): ReturnType<typeof kernelSource> {

@@ -36,6 +36,11 @@ export const signal = z
     phase_column: text('Column of phases in rad, when there is no `block`; by default phase.'),
     reference_column: text('Column with the phase of a second signal, which takes the place of the oscillator.'),
     time_column: text('Column of times: seconds, Unix times or dates. Without it, times are derived from rate_hz.'),
+    times: z
+      .enum(['host', 'utc', 'count'])
+      .exactOptional()
+      .describe('stdin: the clock of the times. By default, dates are host times and other rows are counted.'),
+    delay_ms: z.number().min(0).exactOptional().describe('stdin: a known latency, which is taken off each time.'),
     rate_hz: positive('Samples per second of signal time.'),
     period_s: positive(
       'One cycle of the rhythm, seconds of signal time; takes the place of kairos.omega = 2π / period_s.',

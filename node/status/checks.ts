@@ -1,6 +1,6 @@
 import { access, constants } from 'node:fs/promises'
 import type { Parts } from '../host/node-context.ts'
-import { bad, good, type Finding } from '../host/findings.ts'
+import { bad, good, warning, type Finding } from '../host/findings.ts'
 import { expectsPeers } from './expects-peers.ts'
 import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
 
@@ -93,6 +93,8 @@ async function quota({ content }: Parts): Promise<Finding> {
 
 function signal({ coherence }: Parts): Finding {
   const { state, error, badSamples } = coherence.signal
+  if (coherence.isStalled)
+    return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
   const texts = {
     none: 'no signal is configured',
     running: 'the signal runs',

@@ -9,9 +9,11 @@ import { until } from '../ingest/transforms.ts'
 import { falseAlarm } from '../statistics.ts'
 import type { TransducerState } from '../transducer.ts'
 import { createTransducer, step } from '../transducer.ts'
+import { readEdfHeader } from './edf.ts'
+import { edfTable } from './edf-table.ts'
 import { evenRate, headOf, isEven, readHead, type Head } from './even.ts'
 import type { AnalyzeOptions } from './options.ts'
-import { signalOf, transducerOf } from './options.ts'
+import { isOne, need, signalOf, transducerOf } from './options.ts'
 import type { SeriesPoint, Trace } from './trace.ts'
 import { createTrace, finish, MAX_INTERVALS, MAX_POINTS, note } from './trace.ts'
 
@@ -54,6 +56,23 @@ export interface AnalysisResult {
  *   cannot work; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when no sample of T came of it
  */
 export async function analyze(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
+  const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
+  if (edf === undefined) return analyzeTable(options, deps)
+  const { column, phaseColumn, referenceColumn } = options
+  need(
+    isOne(column, phaseColumn),
+    `say which signal to read with --column: ${edf.channels.map(({ label }) => label).join(', ')}`,
+  )
+  const wanted = [column ?? phaseColumn!, ...(referenceColumn === undefined ? [] : [referenceColumn])]
+  const table = edfTable(edf, wanted, column !== undefined, options)
+  const [name, reference] = table.names
+  const columns = { [column === undefined ? 'phaseColumn' : 'column']: name, referenceColumn: reference }
+  return table.described(
+    await analyzeTable({ ...options, ...table.options, ...columns }, { ...deps, stdin: table.stdin }),
+  )
+}
+
+async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
   const signal = signalOf(options)
   transducerOf(options, signal, signalOmega(signal))
   if (signal.time_column === undefined) return run(options, signal, deps)

@@ -50,7 +50,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
   const command = coherence
     .command('analyze')
     .description('analyse the coherence of a recording, offline')
-    .argument('<file>', 'CSV or NDJSON, or - for stdin')
+    .argument('<file>', 'CSV, NDJSON or EDF, or - for stdin')
     .option('--column <name>', 'the column of raw samples, by name or number; needs --block')
     .option('--block <n>', 'samples per Goertzel block, at least one cycle', countArgument(2))
     .option('--phase-column <name>', 'phases in rad')
@@ -88,7 +88,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       const { rate, period, tau, tauMax, svg, ...rest } = flags
       const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
       const result = await analyze(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
-      for (const warning of result.warnings) io.note(`warning: ${warning}`)
+      for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
       if (svg !== undefined) {
         const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
         if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return

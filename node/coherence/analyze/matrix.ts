@@ -10,6 +10,8 @@ import { TableReader } from '../ingest/table.ts'
 import { until } from '../ingest/transforms.ts'
 import { kernelSource, UnitPhasors } from '../kernels.ts'
 import { falseAlarm } from '../statistics.ts'
+import { readEdfHeader } from './edf.ts'
+import { edfTable } from './edf-table.ts'
 import { type AnalyzeOptions, isOne, need } from './options.ts'
 import { PairSums } from './pair-sums.ts'
 
@@ -69,6 +71,19 @@ export interface MatrixResult {
  *   much at once; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when there was nothing to compare
  */
 export async function analyzeMatrix(options: MatrixOptions, deps: IngestDeps): Promise<MatrixResult> {
+  const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
+  if (edf === undefined) return analyzeTable(options, deps)
+  const { columns, phaseColumns, matrix, block, omega, periodS } = options
+  need(isOne(columns, phaseColumns, matrix), 'say which columns: one of --columns, --phase-columns, --matrix')
+  const isRaw = phaseColumns === undefined && (columns ?? block ?? omega ?? periodS) !== undefined
+  const table = edfTable(edf, columns ?? phaseColumns, isRaw, options)
+  const named = { matrix: undefined, [isRaw ? 'columns' : 'phaseColumns']: table.names }
+  return table.described(
+    await analyzeTable({ ...options, ...table.options, ...named }, { ...deps, stdin: table.stdin }),
+  )
+}
+
+async function analyzeTable(options: MatrixOptions, deps: IngestDeps): Promise<MatrixResult> {
   const omega = checkedOmega(options)
   const { file } = options
   const { kernels = kernelSource(), stdin = process.stdin, signal } = deps

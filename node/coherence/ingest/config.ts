@@ -34,6 +34,10 @@ export interface SignalConfig {
   time_column?: string | undefined
   /** samples per second. Without a time column it gives the times; with one it makes gaps count as lost samples */
   rate_hz?: number | undefined
+  /** stdin: which clock the times come from (docs/signals.md, "Times"); by default they tell it themselves */
+  times?: 'host' | 'utc' | 'count' | undefined
+  /** stdin: a known latency, which is taken off each time */
+  delay_ms?: number | undefined
   /** ω, rad/s of the reference oscillator */
   omega?: number | undefined
   /** 2π/ω, seconds, in place of `omega` */

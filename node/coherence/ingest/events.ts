@@ -1,4 +1,5 @@
 import type { CodedError } from '../../../protocols/shared/errors.ts'
+import type { MeshTime } from '../../host/mesh-time.ts'
 import type { KernelSource } from '../kernels.ts'
 
 /** What an ingest says while it runs. Bad samples come one by one: a listener that logs them limits itself. */
@@ -27,6 +28,8 @@ export interface IngestDeps {
   readonly signal: AbortSignal
   readonly onEvent?: OnIngestEvent
   readonly clock?: Clock
+  /** if given, a live stream's times are converted to it */
+  readonly meshTime?: MeshTime | undefined
   /** bytes of the live stream, for source `stdin`; default the process's own */
   readonly stdin?: AsyncIterable<Uint8Array>
   /** characters of stdin to read ahead until it is clear how it is written; default none, for a stream that may be slow */

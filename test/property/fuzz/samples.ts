@@ -30,6 +30,7 @@ import {
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
 import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocols/phase/codec.ts'
 import { pinsAnswerCodec, pinsRequestCodec } from '../../../protocols/pins/codec.ts'
+import { signalsCodec, slotsToBytes } from '../../../protocols/signals/index.ts'
 import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
 import { answerCodec, messageCodec as raftMessageCodec, openingCodec } from '../../../protocols/raft/codec.ts'
 import * as recovery from '../../../protocols/recovery/codec.ts'
@@ -131,6 +132,18 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
       absent: [CID.parse(mesh).bytes],
     }),
   ),
+  'signal slots': signalsCodec.encode({
+    periodMs: 1000,
+    signals: [
+      {
+        name: 'mains',
+        omega: 314.5,
+        slotUs: 1e6,
+        stalled: false,
+        slots: slotsToBytes([{ number: 7, re: 0.6, im: 0.8, value: 325, boundMs: 0.2 }]),
+      },
+    ],
+  }),
   'phase report': body,
   'phase envelope': envelopeCodec.encode({ b: body, s: new Uint8Array(64).fill(9) }),
   'pins request': pinsRequestCodec.encode({ op: 'add', args: ['bafkqaaa', { name: 'a', metadata: { k: 'v' } }] }),

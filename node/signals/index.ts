@@ -1,0 +1,5 @@
+// What other features may import from this one.
+export { signals } from './feature.ts'
+export { showSignal, type SignalComparison } from './routes.ts'
+export { togetherText } from './text.ts'
+export type { Signals, SlotEvent } from './types.ts'
