@@ -20,6 +20,7 @@ import { query } from './query/feature.ts'
 import { risks } from './risks/feature.ts'
 import { signals } from './signals/feature.ts'
 import { status } from './status/feature.ts'
+import { tokens } from './tokens/feature.ts'
 import { witness } from './witness/feature.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
@@ -36,6 +37,7 @@ export const FEATURES: readonly Feature[] = [
   content,
   pins,
   names,
+  tokens,
   glyphs,
   practice,
   chain,
@@ -63,6 +65,15 @@ export const OTHER_NAMES: NonNullable<Feature['otherNames']> = Object.assign(
 
 /** The types of events that a node publishes. */
 export const EVENT_TYPES: readonly string[] = FEATURES.flatMap(({ events = [] }) => events)
+
+/** The rights that capability tokens need to see events, by type. */
+export const EVENT_RIGHTS: NonNullable<Feature['eventRights']> = Object.assign(
+  {},
+  ...FEATURES.map(({ eventRights }) => eventRights),
+)
+
+/** The actions that features declare besides those of their routes. */
+export const ACTIONS: readonly string[] = FEATURES.flatMap(({ actions = [] }) => actions)
 
 /** The topics of `kairos query`. */
 export const QUERIES: NonNullable<Feature['queries']> = Object.assign({}, ...FEATURES.map(({ queries }) => queries))

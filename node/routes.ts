@@ -11,6 +11,7 @@ const showApi = defineRoute({
   method: 'GET',
   path: API_DOCUMENT,
   policy: 'read',
+  isOpenToTokens: true,
   summary: 'This description.',
   params: nothing,
   answers: { document: z.record(z.string(), z.unknown()) },

@@ -25,7 +25,7 @@ export const register: Register = (program, io) => {
     name: 'rm',
     arguments: ['peer'],
     description: 'remove a member (peer id or name) and permanently revoke its certificate',
-    examples: [`kairos members rm ${PEER}`, 'kairos members rm alpha-2 --reason "disk stolen"'],
+    examples: [`kairos members rm ${PEER}`, 'kairos members rm alpha-2 --stolen --reason "disk stolen"'],
     text: removalText,
   })
   routeVerb(members, io, grantRight, {

@@ -25,5 +25,6 @@ export const cell = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./agreed.ts'),
   events: ['cell'],
+  eventRights: { cell: { action: 'status.read' } },
   service: () => import('./handlers.ts'),
 })

@@ -1,7 +1,10 @@
 import { generationOf } from '../../consensus/cell-state/index.ts'
+import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import type { ParamsOf } from '../http/route.ts'
 import { serve } from '../http/serve.ts'
+import { tokens } from '../tokens/index.ts'
 import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './generation-checks.ts'
@@ -26,8 +29,8 @@ export function create(node: NodeContext): RunningFeature {
     stop: async () => links?.stop(),
     handlers: [
       serve(route.listMembers, async ({ params }) => ({ members: await cell.members(params) })),
-      serve(route.removeMember, ({ params: { peer, reason } }) => cell.remove(peer, reason)),
-      serve(route.removePeer, ({ params: { peer, reason } }) => cell.remove(peer, reason)),
+      serve(route.removeMember, ({ params }) => remove(node, params)),
+      serve(route.removePeer, ({ params }) => remove(node, params)),
       serve(route.grantRight, ({ params }) => cell.grant(params.peer)),
       serve(route.labelMember, ({ params: { peer, key, value } }) => cell.label(peer, key, value)),
       serve(route.drainMember, ({ params }) => cell.drain(params.peer, true)),
@@ -42,4 +45,16 @@ export function create(node: NodeContext): RunningFeature {
       ...checkGeneration(node),
     ],
   }
+}
+
+/** The member is removed first, so that it cannot issue further tokens. */
+async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof route.removeMember>) {
+  const removal = await node.operations.cell.remove(peer, reason)
+  try {
+    if (stolen === true) await (await node.load(tokens)).endIssuedBy(removal.peerId)
+  } catch (error) {
+    const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
+    throw new CodedError(codeOf(error), message, { hint: `run \`kairos members rm ${removal.peerId} --stolen\`` })
+  }
+  return removal
 }

@@ -17,12 +17,14 @@ import {
 const removal = z.strictObject({
   peer,
   reason: lineOfText(256).default('removed by its operator').describe('Kept with the removal'),
+  stolen: z.boolean().exactOptional().describe('Also end the capability tokens that the node issued'),
 })
 
 export const listMembers = defineRoute({
   method: 'GET',
   path: '/api/v1/members',
   policy: 'read',
+  action: 'status.read',
   summary: 'Lists the members of the cell with a linearizable read, or from this node’s own copy with `stale`.',
   params: z.strictObject({
     stale: z.boolean().default(false).describe('Read this node’s own copy, which works without a quorum'),
@@ -92,6 +94,7 @@ export const showCell = defineRoute({
   method: 'GET',
   path: '/api/v1/cell',
   policy: 'read',
+  action: 'status.read',
   summary: 'The cell as this node sees it.',
   params: nothing,
   answers: { document: cellDocument },

@@ -14,6 +14,11 @@ export const chain = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   events: ['epoch', 'equivocation', 'motion'],
+  eventRights: {
+    epoch: { action: 'chain.read' },
+    equivocation: { action: 'chain.read' },
+    motion: { action: 'chain.read' },
+  },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
 })

@@ -97,13 +97,13 @@ function takesStale(route: Endpoint | Route): boolean {
 async function findNode({ flags, env }: Io): Promise<Access> {
   const url = flags.api === undefined ? undefined : checkedUrl(flags.api)
   if (url !== undefined && flags.token !== undefined) return { url, token: flags.token, isOwn: false }
-  const own = await readApiFiles(resolvePaths({ path: flags.path, env })).catch((error: unknown) => {
+  const own = await readApiFiles(resolvePaths({ path: flags.path, env }), flags.token).catch((error: unknown) => {
     if (url === undefined || codeOf(error) !== 'E_NODE_NOT_RUNNING') throw error
     throw tokenNeeded(url)
   })
   const ownUrl = checkedUrl(own.url)
   if (url !== undefined && new URL(url).origin !== new URL(ownUrl).origin) throw tokenNeeded(url)
-  return { url: url ?? ownUrl, token: flags.token ?? own.token, isOwn: true }
+  return { url: url ?? ownUrl, token: own.token, isOwn: true }
 }
 
 function tokenNeeded(url: string): CodedError {

@@ -18,7 +18,7 @@ export function createProgram(stdout: Streams['stdout'] = process.stdout): Comma
     .addOption(switchOf('--json', 'print JSON (NDJSON for streams)', 'KAIROS_JSON'))
     .addOption(new Option('--api <url>', 'URL of the node’s API; by default read from --path').env('KAIROS_API'))
     .addOption(
-      new Option('--token <token>', 'bearer token for the API; by default read from --path').env('KAIROS_TOKEN'),
+      new Option('--token <token>', 'capability token; by default the owner’s from --path').env('KAIROS_TOKEN'),
     )
     .addOption(new Option('--path <dir>', 'the node’s directory; by default the XDG directories').env('KAIROS_PATH'))
     .addOption(

@@ -10,6 +10,11 @@ export const coherence = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   events: ['coherence', 'collapse', 'signal'],
+  eventRights: {
+    coherence: { action: 'coherence.read' },
+    collapse: { action: 'coherence.read' },
+    signal: { action: 'coherence.read' },
+  },
   queries: QUERIES,
   gossip: (meshId) => [phaseTopic(meshId)],
   early: () => import('./reporting.ts'),

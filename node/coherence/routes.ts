@@ -7,6 +7,7 @@ export const showCoherence = defineRoute({
   method: 'GET',
   path: '/api/v1/coherence',
   policy: 'read',
+  action: 'coherence.read',
   summary: 'T of this node and of the mesh, with the reports that it is computed from.',
   params: nothing,
   answers: { document: coherenceDocument },
@@ -16,6 +17,7 @@ export const coherenceHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/coherence/history',
   policy: 'read',
+  action: 'coherence.read',
   summary: 'Lists the past coherence of this node and of the mesh, oldest first.',
   params: z.strictObject({
     since: z.number().min(0).exactOptional().describe('Unix milliseconds'),

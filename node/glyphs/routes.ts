@@ -32,6 +32,7 @@ export const listGlyphs = defineRoute({
   method: 'GET',
   path: '/api/v1/glyphs',
   policy: 'read',
+  action: 'glyph.read',
   summary: 'Lists the pinned glyphs, or those that match a case-insensitive search.',
   params: z.strictObject({
     text: search.describe('Words that must all occur in the glyph, including its guidance'),
@@ -46,6 +47,7 @@ export const getGlyph = defineRoute({
   method: 'GET',
   path: '/api/v1/glyphs/get',
   policy: 'read',
+  action: 'glyph.read',
   summary: 'One glyph, its signature checked.',
   params: z.strictObject({ path }),
   answers: { document: glyphDocument },
@@ -55,6 +57,7 @@ export const addGlyph = defineRoute({
   method: 'POST',
   path: '/api/v1/glyphs/add',
   policy: 'admin',
+  action: 'glyph.write',
   summary:
     'Signs a glyph, unless it comes signed, and pins it with its media, which were added before. With `replaces` it is ' +
     'the next version of that one, and is pinned in its place.',

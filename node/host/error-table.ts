@@ -33,6 +33,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_PORT_TAKEN: failed('Another program listens on a port of this node.'),
   E_LISTEN: failed('The node cannot listen on a configured address.'),
   E_UNAUTHORIZED: denied('The request has no token, or a token that this node does not accept.', 401),
+  E_FORBIDDEN: denied('The capability token does not allow the call, or the policy of the cell forbids it.'),
   E_READ_ONLY: denied('A read-only page tried to change something.'),
   E_TOKEN_NEEDED: denied(
     'The address is not that of the node on this path, so that node’s token is not sent to it.',

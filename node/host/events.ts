@@ -1,3 +1,4 @@
+import type { Caller } from '../http/caller.ts'
 import { machineTime } from './wall-clock.ts'
 
 export interface NodeEvent {
@@ -11,7 +12,15 @@ export interface NodeEvent {
   data: Record<string, unknown>
 }
 
+export interface EventRight {
+  action: string
+  /** The field of the event's data that holds the resource. Without it, the token needs the action for all resources. */
+  resource?: string
+}
+
 interface EventLogOptions {
+  /** By type. */
+  rights?: Readonly<Record<string, EventRight>>
   now?: () => number
   /** The types that may be published. Without this list any type is accepted. */
   types?: readonly string[]
@@ -30,16 +39,27 @@ export class EventLog {
   readonly #first: number
   readonly #now: () => number
   readonly #types: readonly string[] | undefined
+  readonly #rights: Readonly<Record<string, EventRight>>
   #cursor: number
   /** The cursor of the newest event that was dropped. */
   #dropped = 0
 
   /** @param first - cursors of this run of the node are greater, and those of earlier runs are not (`firstCursor`) */
-  constructor(first = 0, { now = machineTime, types }: EventLogOptions = {}) {
+  constructor(first = 0, { now = machineTime, types, rights = {} }: EventLogOptions = {}) {
     this.#first = first
     this.#cursor = first
     this.#now = now
     this.#types = types
+    this.#rights = rights
+  }
+
+  /** A capability token needs `event.read` for the event's type, and the right that the event's feature declares. */
+  isVisible({ may }: Caller, { type, data }: NodeEvent): boolean {
+    if (may === undefined || type === 'gap') return true
+    const right = this.#rights[type]
+    if (right === undefined || !may('event.read', type)) return false
+    const resource = right.resource === undefined ? undefined : data[right.resource]
+    return may(right.action, typeof resource === 'string' ? resource : { prefix: '' })
   }
 
   /** The cursor of the newest event. */

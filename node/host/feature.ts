@@ -6,6 +6,7 @@ import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Handler } from '../http/serve.ts'
 import type { DhtNamespace, TopicSpec } from '../network/index.ts'
 import type { ErrorTable } from './error-kinds.ts'
+import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'
 import type { OnDemand } from './on-demand.ts'
@@ -37,6 +38,10 @@ export interface Feature<Provided = unknown> {
   errors?: ErrorTable
   /** The types of events that the feature publishes. */
   events?: readonly string[]
+  /** The right that a capability token needs to see an event, by type. Events of other types are the owner's alone. */
+  eventRights?: Readonly<Record<string, EventRight>>
+  /** The actions that no route of the feature has as its `action`, such as those that only an `OtherNeed` names. */
+  actions?: readonly string[]
   /** The topics of `kairos query` that the running feature `answers`. */
   queries?: Readonly<Record<string, QueryDeclaration>>
   /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */

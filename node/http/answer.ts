@@ -2,6 +2,7 @@ import { errorBody, kindOf } from '../host/errors.ts'
 import { dataHead, endFrame, FRAMES_HEADER } from './frames.ts'
 import { withKeepAlives } from './keep-alive.ts'
 import { Reply } from './reply.ts'
+import { untilTokenEnds } from './rights.ts'
 import { JSON_TYPE, NDJSON_TYPE } from './route.ts'
 import type { Call } from './serve.ts'
 
@@ -32,7 +33,7 @@ export function failure(error: unknown): Reply {
   return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge }, body)
 }
 
-type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'>
+type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'> & Partial<Pick<Call, 'caller'>>
 
 /**
  * Streams bytes. An error before the first chunk is answered with its status. A later error is reported in the last frame
@@ -40,7 +41,7 @@ type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'
  * cannot mistake a part for the whole.
  */
 export async function bytes(call: StreamingCall, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
-  const source = await afterFirstItem(chunks)
+  const source = await afterFirstItem(untilTokenEnds(call.caller, chunks))
   if (wantsFrames(call)) return new Reply(200, { ...headers(type), [FRAMES_HEADER]: '1' }, inFrames(source, call))
   if (!/\btrailers\b/i.test(call.header('te') ?? '')) return new Reply(200, headers(type), endingInCut(source, call))
   // Trailers exist in the chunked coding only.
@@ -59,7 +60,8 @@ export async function ndjson(
   rows: AsyncIterable<unknown>,
   options: { live?: boolean } = {},
 ): Promise<Reply> {
-  const source = options.live === true ? rows : await afterFirstItem(rows)
+  const allowed = untilTokenEnds(call.caller, rows)
+  const source = options.live === true ? allowed : await afterFirstItem(allowed)
   const lines = linesEndingInError(source, call)
   const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
   if (!wantsFrames(call)) return new Reply(200, plain, lines)

@@ -15,6 +15,13 @@ export interface Caller {
   subject?: string
   /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
   may?(action: string, resource: Resource): boolean
+  /**
+   * Says why `may` refuses. Without a resource, the action for any resource is enough. Without an action, the answer says
+   * whether the token has ended.
+   */
+  refusal?(action?: string, resource?: Resource): CodedError | undefined
+  /** When the caller's token expires, in Unix milliseconds. */
+  expiresAtMs?: number
   /** Aborts when the caller's token expires or is revoked. */
   readonly ended?: AbortSignal
 }
@@ -44,8 +51,11 @@ export function checkRight({ right }: Caller, policy: Policy): void {
   })
 }
 
+/** Finds the token after `Bearer` or `Token`, or in the password of basic authentication, whose user name is ignored. */
 export function bearerOf(authorization: string | undefined): string | undefined {
-  return /^Bearer ([\w.~+/=-]+)$/i.exec(authorization ?? '')?.[1]
+  const [, basic, value] = /^(?:Bearer|Token|(Basic)) +([\w.~+/=-]+)$/i.exec(authorization ?? '') ?? []
+  if (basic === undefined) return value
+  return /^[^:]*:([\w.~+/=-]+)$/.exec(Buffer.from(value!, 'base64').toString())?.[1]
 }
 
 /** @throws {CodedError} E_UNAUTHORIZED unless the Authorization header holds the node's token */

@@ -1,6 +1,7 @@
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { authenticateOwner, checkRight, type Admit, type Caller, type Credentials } from './caller.ts'
 import { validateParams } from './params.ts'
+import { checkAction, checkResources, withoutSuggestion } from './rights.ts'
 import type { Route } from './route.ts'
 import type { Call, Handler } from './serve.ts'
 import { cidIn, subjectOf } from './subject.ts'
@@ -67,17 +68,20 @@ export class Dispatcher {
   }
 
   /**
-   * Checks the caller's right, validates the parameters, asks the authorisers, runs the handler and records the call.
-   * A call that fails one of the first two steps is not recorded, so that readers cannot make the journal grow.
+   * Checks the caller's right and action, validates the parameters, checks the resources, asks the authorisers, runs the
+   * handler and records the call. A call that fails one of the first two steps is not recorded,
+   * so that readers cannot make the journal grow.
    *
    * @param handler - undefined if this node's role does not run the route
    */
   async dispatch<Response>(handler: Handler | undefined, call: Exchange<Response> & Call): Promise<Response> {
     const { route } = call
     checkRight(call.caller, route.policy)
+    checkAction(call.caller, route)
     call.params = validateParams(route.params, await call.readInput())
     const record = route.policy === 'admin' && !route.isUnnoted ? this.#recorder(call) : undefined
     try {
+      checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)
       if (handler === undefined) throw notInRole(route)
       const response = await call.respond(await handler.answer(call))
@@ -85,7 +89,7 @@ export class Dispatcher {
       return response
     } catch (error) {
       record?.(codeOf(error))
-      throw error
+      throw withoutSuggestion(call.caller, error)
     }
   }
 

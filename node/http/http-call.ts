@@ -43,7 +43,7 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
 
   /** The signal is created on first use, because most calls never need it. */
   get signal(): AbortSignal {
-    return (this.#signal ??= signalOf(this.outgoing, this.#context.signal))
+    return (this.#signal ??= signalOf(this.outgoing, this.#context.signal, this.caller.ended))
   }
 
   readonly header = (name: string): string | undefined => this.outgoing.req.headers[name]?.toString()
@@ -69,6 +69,7 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
   }
 
   respond(answer: unknown): Reply | Upgrade | Promise<Reply> {
+    if (answer instanceof Upgrade && this.route.action !== undefined) return closedWith(this.caller.ended, answer)
     if (answer instanceof Reply || answer instanceof Upgrade) return answer
     const content = contentOf(this.route, this, answer)
     if ('document' in content) return json(content.document)
@@ -84,7 +85,19 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
   }
 }
 
-function signalOf(outgoing: ServerResponse, stopping: AbortSignal): AbortSignal {
+/** Closes an upgraded connection when its caller's token ends. */
+function closedWith(ended: AbortSignal | undefined, upgrade: Upgrade): Upgrade {
+  if (ended === undefined) return upgrade
+  return new Upgrade((request, socket, head) => {
+    const close = (): void => void socket.destroy()
+    if (ended.aborted) return close()
+    ended.addEventListener('abort', close)
+    socket.once('close', () => ended.removeEventListener('abort', close))
+    upgrade.accept(request, socket, head)
+  })
+}
+
+function signalOf(outgoing: ServerResponse, stopping: AbortSignal, ended: AbortSignal | undefined): AbortSignal {
   const gone = new AbortController()
   // A response also closes when it is complete. After HEAD nobody reads the body, so its source must stop.
   const onClose = () => {
@@ -93,5 +106,5 @@ function signalOf(outgoing: ServerResponse, stopping: AbortSignal): AbortSignal 
   }
   if (outgoing.closed) onClose()
   else outgoing.once('close', onClose)
-  return AbortSignal.any([gone.signal, stopping])
+  return AbortSignal.any([gone.signal, stopping, ...(ended ? [ended] : [])])
 }

@@ -4,6 +4,7 @@ import { Exchange } from './dispatcher.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { Reply } from './reply.ts'
 import { checkContentType } from './request.ts'
+import { untilTokenEnds } from './rights.ts'
 import { BYTES_TYPE, JSON_TYPE, NDJSON_TYPE, type Route } from './route.ts'
 import { contentOf, type Call, type Content, type TypedBytes } from './serve.ts'
 
@@ -33,9 +34,9 @@ export class LocalCall extends Exchange<Content> implements Call {
   }
 
   get signal(): AbortSignal {
-    const { signal } = this.#options
     this.#abandoned ??= new AbortController()
-    return (this.#signal ??= AbortSignal.any([this.#abandoned.signal, this.#stopping, ...(signal ? [signal] : [])]))
+    const sources = [this.#abandoned.signal, this.#stopping, this.#options.signal, this.caller.ended]
+    return (this.#signal ??= AbortSignal.any(sources.filter((source) => source !== undefined)))
   }
 
   readonly header = (name: string): string | undefined =>
@@ -78,7 +79,7 @@ export class LocalCall extends Exchange<Content> implements Call {
 
   /** This is not a generator, because `return` must also interrupt a source that is waiting for its next item. */
   #observed<T>(source: AsyncIterable<T>): AsyncIterable<T> {
-    const iterator = source[Symbol.asyncIterator]()
+    const iterator = untilTokenEnds(this.caller, source)[Symbol.asyncIterator]()
     const next = async (): Promise<IteratorResult<T>> => {
       try {
         const step = await iterator.next()

@@ -26,7 +26,9 @@ export function describeApi(routes: readonly Route[], version: string): Json {
     info: { title: 'Kairos node', version, license: { name: 'Apache-2.0 OR MIT' } },
     paths,
     components: {
-      securitySchemes: { token: { type: 'http', scheme: 'bearer', description: 'The content of `api.token`.' } },
+      securitySchemes: {
+        token: { type: 'http', scheme: 'bearer', description: 'The content of `api.token`, or a capability token.' },
+      },
       schemas: schemas.named,
     },
   }
@@ -78,6 +80,7 @@ function describeRoute(route: Route, schemas: Schemas): Json {
     operationId: `${method.toLowerCase()}${words.replace(/[/.]+(\w)/g, (_, first: string) => first.toUpperCase())}`,
     summary,
     'x-kairos-policy': policy,
+    ...(route.action !== undefined && { 'x-kairos-action': route.action }),
     security: policy === 'none' ? [] : [{ token: [] }],
     ...(parameters && { parameters: takesJson ? parameters.filter((one) => one['in'] === 'path') : parameters }),
     ...(accepts.length === 0 ? {} : { requestBody: { required: true, content: bodyOf(route, schemas) } }),

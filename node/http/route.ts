@@ -42,10 +42,12 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   /** The right that a capability token needs, such as `pin.read`. No token can call a route without an action. */
   action?: string
   /**
-   * What the call touches. Without this function, the token needs the action for all resources. If the list is empty, the
-   * action for any resource is enough, and the handler must filter its answer with `mayAccess`.
+   * What the call touches. Without this function, the token needs the action for all resources. If the list has no
+   * resource of this action, the action for any resource is enough, and the handler must filter with `mayAccess`.
    */
   resources?(params: z.output<P>): readonly (Resource | OtherNeed)[]
+  /** Every valid capability token may call the route, which then has no action. */
+  isOpenToTokens?: true
   /** The journal records calls to `admin` routes unless this is set. */
   isUnnoted?: true
   /**

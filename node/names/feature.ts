@@ -16,6 +16,7 @@ export const names = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./all-commands.ts'),
   events: ['name'],
+  eventRights: { name: { action: 'name.read', resource: 'name' } },
   queries: QUERIES,
   dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
   service: () => import('./service.ts'),

@@ -3,6 +3,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { notInCell } from '../cell/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { mayAccess } from '../http/rights.ts'
 import { serve } from '../http/serve.ts'
 import { claimsOn, editClaims, claimDocumentOf, follows } from '../pins/index.ts'
 import { Follower } from './follower.ts'
@@ -33,9 +34,10 @@ export function createFollowing(
   return {
     tasks: follower === undefined ? [] : [follower.task],
     handlers: [
-      serve(route.listFollowed, async function* ({ params }) {
+      serve(route.listFollowed, async function* ({ params, caller }) {
         if (params.stale !== true) await cell().read()
-        for (const [name, { held, next }] of follows.entries(cell().tree)) yield { name: typedName(name), held, next }
+        for (const [name, { held, next }] of follows.entries(cell().tree))
+          if (mayAccess(caller, 'name.read', name)) yield { name: typedName(name), held, next }
       }),
       serve(route.followName, async ({ params: { name: asked, pin: options }, signal }) => {
         await cell().read()

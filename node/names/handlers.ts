@@ -1,5 +1,6 @@
 import { parsePath } from '../../protocols/shared/content-path.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { namesOf, pinCidOf, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
@@ -33,8 +34,8 @@ export function createHandlers(
 
 function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
   return [
-    serve(route.listNames, async ({ params }) => {
-      const { found, next } = await own().page(params)
+    serve(route.listNames, async ({ params, caller }) => {
+      const { found, next } = await own().page(params, (name) => mayAccess(caller, 'name.read', name))
       const authors = new Set(found.map(([, [, by]]) => by))
       return {
         entries: found.map(([name, newest]) => ({ ...rowOf(name, newest), ...ipns.about(name) })),
@@ -58,7 +59,9 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
     serve(route.proveName, async function* ({ params: { name }, signal }) {
       yield await proofs.file(...resolver.parts(name), signal)
     }),
-    serve(route.exportNames, ({ params }) => own().export(params.stale)),
+    serve(route.exportNames, async function* ({ params, caller }) {
+      for await (const row of own().export(params.stale)) if (mayAccess(caller, 'name.read', row.name)) yield row
+    }),
   ]
 }
 

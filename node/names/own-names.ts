@@ -48,9 +48,16 @@ export class OwnNames {
     return this.get(name) ?? this.refuse(name)
   }
 
-  async page({ start, after, limit, stale }: { start?: string; after?: string; limit: number; stale?: boolean }) {
+  async page(
+    { start, after, limit, stale }: { start?: string; after?: string; limit: number; stale?: boolean },
+    isVisible = (_name: string) => true,
+  ) {
     if (stale !== true) await this.#cell.read()
-    const found = [...this.#rows(after, start).take(limit + 1)]
+    const found = [
+      ...this.#rows(after, start)
+        .filter(([name]) => isVisible(name))
+        .take(limit + 1),
+    ]
     return found.length > limit ? { found: found.slice(0, limit), next: found[limit - 1]![0] } : { found, next: null }
   }
 

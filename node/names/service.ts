@@ -6,6 +6,7 @@ import { AttestedStates } from './attested-states.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing } from './follow-service.ts'
+import { NameKeys } from './ipns/keys.ts'
 import { createIpns } from './ipns/service.ts'
 import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn } from './proofs.ts'
@@ -15,6 +16,8 @@ import { Resolver } from './resolver.ts'
 export interface Names {
   /** Turns `@NAME[/path]` into `CID[/path]`. */
   resolvePath: NameResolver
+  /** Seals secrets with the secret that the cell's members share. Call it only on a full node. */
+  secrets(): Pick<NameKeys, 'sealSecret' | 'unsealSecret'>
 }
 
 /** The names of this node's cell, and `@NAME` wherever a CID may stand. */
@@ -41,7 +44,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const following = createFollowing(node, resolver)
   let end = (): void => undefined
   return {
-    provides: { resolvePath },
+    provides: { resolvePath, secrets: () => new NameKeys(cellState!, self, node.privateKey) },
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end

@@ -19,6 +19,7 @@ export const network = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   events: ['peer.connected', 'peer.disconnected', 'peer.refused', 'peer.banned'],
+  eventRights: { 'peer.connected': { action: 'status.read' }, 'peer.disconnected': { action: 'status.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
 })

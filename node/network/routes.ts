@@ -7,6 +7,7 @@ export const listPeers = defineRoute({
   method: 'GET',
   path: '/api/v1/peers',
   policy: 'read',
+  action: 'status.read',
   summary: 'Connected and known members.',
   params: nothing,
   answers: { document: z.object({ peers: z.array(peerRow) }) },

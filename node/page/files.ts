@@ -40,7 +40,8 @@ const headersOf = (name: string) => ({
   ].join('; '),
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'no-referrer',
+  // The cookie admits a GET by its Referer where the browser sends no Sec-Fetch-Site.
+  'referrer-policy': 'same-origin',
   'x-content-type-options': 'nosniff',
   vary: 'accept-encoding',
 })

@@ -72,12 +72,8 @@ export class Sessions {
 
   /** Authenticates by the cookie, but only requests that open the page or that the page itself makes. */
   admit({ method, headers, socket }: Credentials): Caller | undefined {
-    const { cookie = '', host, origin, 'sec-fetch-site': site } = headers
-    if (site !== undefined && site !== 'same-origin' && site !== 'none') return undefined
-    // Every browser names the origin of a POST, which may be another port of this host: the guard lets that pass. By
-    // plain HTTP from another machine a browser says nothing else that tells it from the page.
-    const isOfPage = site !== undefined || origin?.endsWith(`//${host}`)
-    if (method !== 'GET' && (origin === undefined || !isOfPage)) return undefined
+    if (!isFromPage(method, headers)) return undefined
+    const { cookie = '' } = headers
     const pair = cookie.split(/; */).find((pair) => pair.startsWith(`${this.#cookie}=`))
     const [, right, until, signature = ''] = /=(read|admin)\.(\d{1,16})\.([\w-]{43})$/.exec(pair ?? '') ?? []
     if (right === undefined || Number(until) < this.#now()) return undefined
@@ -96,4 +92,15 @@ export class Sessions {
   #sign(claim: string): string {
     return createHmac('sha256', this.#key).update(claim).digest('base64url')
   }
+}
+
+/**
+ * A browser also sends the cookie for pages on other ports of this host, and the guard lets those pass. Over plain HTTP
+ * from another machine it sends no `Sec-Fetch-Site`, so then `Origin` or `Referer` must name this host and port.
+ */
+function isFromPage(method: string | undefined, headers: Credentials['headers']): boolean {
+  const { host, origin, referer, 'sec-fetch-site': site } = headers
+  if (method !== 'GET' && origin === undefined) return false
+  if (site !== undefined) return site === 'same-origin' || site === 'none'
+  return host !== undefined && URL.parse(origin ?? referer ?? '')?.host === host.toLowerCase()
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { addRow } from '../content/index.ts'
+import { ALL_RESOURCES } from '../http/rights.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../http/route.ts'
 import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
 
@@ -8,6 +9,8 @@ export const addContent = defineRoute({
   method: 'POST',
   path: '/api/v1/add',
   policy: 'admin',
+  action: 'content.add',
+  resources: ({ pin }) => [ALL_RESOURCES, ...(pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : [])],
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar), or the blocks of a CAR archive ' +
     '(application/vnd.ipld.car), and pins it where `pin` is set.',

@@ -16,6 +16,7 @@ export const pins = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   events: ['pin'],
+  eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
 })

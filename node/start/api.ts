@@ -5,6 +5,8 @@ import type { RouteGroup } from '../http/route-table.ts'
 import { ApiHost } from '../http/server.ts'
 import { describeOwnApi, loadRoutes, routesOf } from '../routes.ts'
 import { createToken, removeApiFiles, writeApiFiles } from '../storage/api-file.ts'
+import { admitTokens } from '../tokens/admit.ts'
+import { tokens } from '../tokens/feature.ts'
 import type { Runtime } from './runtime.ts'
 
 /** The node's HTTP API. Features register with it first, and it starts listening after they have started. */
@@ -19,6 +21,7 @@ export class Api {
     this.#runtime = runtime
     this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log })
     this.hooks = this.#host.hooks
+    this.hooks.admit(admitTokens(() => runtime.features.load(tokens)))
   }
 
   /** @returns the URL at which the API listens */

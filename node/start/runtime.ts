@@ -3,7 +3,7 @@ import type { NodeMesh } from '../chain/service.ts'
 import type { Paths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
 import type { Content } from '../content/index.ts'
-import { EVENT_TYPES, FEATURES } from '../features.ts'
+import { EVENT_RIGHTS, EVENT_TYPES, FEATURES } from '../features.ts'
 import { EventLog, firstCursor } from '../host/events.ts'
 import { FeatureHost } from '../host/feature-host.ts'
 import { Lifecycle } from '../host/lifecycle.ts'
@@ -56,7 +56,11 @@ export class Runtime {
     this.log = log
     this.main = log.forComponent('kairos:node')
     this.systemTime = now
-    this.events = new EventLog(firstCursor(now()), { now: () => this.late.clock?.now() ?? now(), types: EVENT_TYPES })
+    this.events = new EventLog(firstCursor(now()), {
+      now: () => this.late.clock?.now() ?? now(),
+      types: EVENT_TYPES,
+      rights: EVENT_RIGHTS,
+    })
     this.scheduler = new Scheduler(this.main)
     this.features = new FeatureHost(FEATURES, this.life)
     // A caller may ignore `stopped`, so its rejection must not count as unhandled.

@@ -22,6 +22,7 @@ export const status = defineFeature({
   },
   routes: () => import('./routes.ts'),
   events: ['node'],
+  eventRights: { node: { action: 'status.read' } },
   queries: QUERIES,
   service: () => import('./handlers.ts'),
 })

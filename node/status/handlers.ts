@@ -30,7 +30,10 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.runDoctor, async () => ({ findings: await operations.doctor() })),
       serve(route.watchEvents, (call) => {
         const cursor = call.params.cursor ?? lastEventId(call.header)
-        const watch = (cursor: number | undefined, signal: AbortSignal) => operations.events(cursor, signal)
+        async function* watch(cursor: number | undefined, signal: AbortSignal) {
+          for await (const event of operations.events(cursor, signal))
+            if (node.events.isVisible(call.caller, event)) yield event
+        }
         return eventStream(call, formatEvents(watch, cursor, call.signal))
       }),
     ],

@@ -24,11 +24,14 @@ export async function writeApiFiles(paths: ApiPaths, access: ApiAccess): Promise
   await writeFileDurable(paths.api, `${access.url}\n`)
 }
 
-/** @throws {CodedError} E_NODE_NOT_RUNNING when no node has written them, E_MODE_TOO_WIDE */
-export async function readApiFiles(paths: ApiPaths): Promise<ApiAccess> {
+/**
+ * @param token - replaces the owner's token, which a program with its own token may be unable to read
+ * @throws {CodedError} E_NODE_NOT_RUNNING when no node has written them, E_MODE_TOO_WIDE
+ */
+export async function readApiFiles(paths: ApiPaths, token?: string): Promise<ApiAccess> {
   try {
     const url = await readFile(paths.api, 'utf8')
-    return { url: url.trim(), token: (await readSecretFile(paths.apiToken)).trim() }
+    return { url: url.trim(), token: token ?? (await readSecretFile(paths.apiToken)).trim() }
   } catch (error) {
     if (!isMissing(error) && !isMissing((error as { cause?: unknown }).cause)) throw storageError(error, paths.api)
     throw new CodedError('E_NODE_NOT_RUNNING', `no node is running on this path (${paths.api} is missing)`, {

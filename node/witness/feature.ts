@@ -10,5 +10,6 @@ export const witness = defineFeature({
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   events: ['log'],
+  eventRights: { log: { action: 'journal.read' } },
   service: () => import('./service.ts'),
 })

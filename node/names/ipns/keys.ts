@@ -4,7 +4,7 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { standing, type CellState } from '../../cell/index.ts'
 import { publications, secrets, secretShare } from './commands.ts'
-import { nameKey, seal, sealKey, SECRET_BYTES, unseal, unsealKey } from './secret.ts'
+import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsealKey } from './secret.ts'
 
 /** For a member; null for one that has gone. */
 type Box = [peerId: string, box: Uint8Array<ArrayBuffer> | null]
@@ -31,6 +31,15 @@ export class NameKeys {
   /** @param key - that was made elsewhere @returns how the cell keeps it @throws {CodedError} E_NAME_KEY */
   async seal(name: string, key: Ed25519PrivateKey): Promise<Uint8Array<ArrayBuffer>> {
     return sealKey(await this.#secret(), name, key)
+  }
+
+  /** Seals a secret of another feature. @throws {CodedError} E_NAME_KEY */
+  async sealSecret(purpose: string, content: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+    return sealFor(await this.#secret(), purpose, content)
+  }
+
+  async unsealSecret(purpose: string, box: Uint8Array): Promise<Uint8Array> {
+    return unsealFor(await this.#secret(), purpose, box)
   }
 
   /** Gives the secret to new members, and drops what was sealed for those that have gone. */

@@ -2,7 +2,7 @@ import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { ed25519, x25519 } from '@noble/curves/ed25519.js'
-import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
+import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto'
 
 /** What only this box has, then what is sealed, then its tag. */
 type Box = Uint8Array<ArrayBuffer>
@@ -16,6 +16,7 @@ const CIPHER = 'aes-256-gcm'
 /** Each key seals one box, so it needs no nonce of its own. */
 const NONCE = new Uint8Array(12)
 const FOR_MEMBER = 'kairos: secret of the names of a cell'
+const forPurpose = (purpose: string): string => `kairos: secret for ${hash('sha256', purpose)}`
 const forName = (name: string): string => `kairos: given key of the name ${name}`
 
 /** Seals the cell's secret so that one member can read it: the agreed state is seen by more than the members. */
@@ -45,6 +46,15 @@ export function sealKey(secret: Uint8Array, name: string, { raw }: Ed25519Privat
 
 export function unsealKey(secret: Uint8Array, name: string, box: Uint8Array): Promise<Ed25519PrivateKey> {
   return generateKeyPairFromSeed('Ed25519', open(secret, forName(name), box))
+}
+
+/** Seals any secret so that all members can read it. The box opens only for the same purpose. */
+export function sealFor(secret: Uint8Array, purpose: string, content: Uint8Array): Box {
+  return close(secret, forPurpose(purpose), randomBytes(HALF_BYTES), content)
+}
+
+export function unsealFor(secret: Uint8Array, purpose: string, box: Uint8Array): Uint8Array {
+  return open(secret, forPurpose(purpose), box)
 }
 
 function close(from: Uint8Array, purpose: string, once: Uint8Array, content: Uint8Array): Box {

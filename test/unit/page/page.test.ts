@@ -56,7 +56,11 @@ describe('the page: who is signed in', () => {
   it('lets a cookie change things from its own page only', async () => {
     const cookie = await signIn()
     const asked = { ...NO_TOKEN, cookie }
-    expect((await ask(api, '/api/v1/id', { headers: asked })).status).to.equal(200)
+    const statusOf = async (more) => (await ask(api, '/api/v1/id', { headers: { ...asked, ...more } })).status
+    expect(await statusOf({ referer: `${api.url}/` })).to.equal(200)
+    expect(await statusOf({ 'sec-fetch-site': 'same-origin' })).to.equal(200)
+    for (const more of [{}, { referer: 'http://127.0.0.1:1/' }, { origin: 'http://127.0.0.1:1' }])
+      expect(await statusOf(more), `a GET of another port: ${JSON.stringify(more)}`).to.equal(401)
     expect((await post('/api/v1/stop', { ...asked, origin: api.url })).status).to.equal(200)
     expect(codeOf(await post('/api/v1/stop', asked))).to.equal('E_UNAUTHORIZED')
     const elsewhere = { ...asked, origin: 'http://localhost:1' }
@@ -79,7 +83,7 @@ describe('the page: who is signed in', () => {
 
   it('knows no cookie that was changed, nor one from before all were signed out', async () => {
     const cookie = await signIn('read')
-    const askWith = (cookie: string) => ask(api, '/api/v1/id', { headers: { ...NO_TOKEN, cookie } })
+    const askWith = (cookie: string) => ask(api, '/api/v1/id', { headers: { ...NO_TOKEN, cookie, referer: api.url } })
     expect((await askWith(`other=1; ${cookie}`)).status).to.equal(200)
     expect((await askWith(cookie.replace('=read.', '=admin.'))).status).to.equal(401)
     expect((await askWith(cookie.slice(0, -1))).status).to.equal(401)
@@ -88,7 +92,7 @@ describe('the page: who is signed in', () => {
   })
 
   it('hangs up on browsers that are signed out while they watch', async () => {
-    const headers = { cookie: await signIn('read') }
+    const headers = { cookie: await signIn('read'), referer: api.url }
     const [answer] = await once(request(`${api.url}/api/v1/events`, { headers, agent: false }).end(), 'response')
     const closed = once(answer.resume(), 'close')
     expect(answer.statusCode).to.equal(200)

@@ -1,0 +1,4 @@
+// What other features may import from this one.
+export { tokens } from './feature.ts'
+export { checkGrant, parseRights, rightText, type Right } from './rights.ts'
+export type { Tokens } from './types.ts'

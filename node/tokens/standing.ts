@@ -1,0 +1,41 @@
+import { hash } from 'node:crypto'
+import type { Tree } from '../../consensus/cell-state/index.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
+import type { Grant } from './blocks.ts'
+import { endOf, keys, MAX_KEYS, records, stolen } from './commands.ts'
+
+const REASONS = {
+  revoked: 'the token was revoked',
+  stolen: 'the token was issued by a member that was removed as stolen',
+  void: 'the token is void, because the cell was recovered or restored after it was issued',
+  unknown: 'the token is not known to this cell',
+  replaced: `the token is not known to this cell, which keeps only the last ${MAX_KEYS} renewals of a token`,
+}
+export type Standing = keyof typeof REASONS | 'valid'
+
+export function recordName({ subject, id }: Pick<Grant, 'subject' | 'id'>): string {
+  return `${subject}/${id}`
+}
+
+export function keyHash(key: string): string {
+  return hash('sha256', key, 'base64url').slice(0, 22)
+}
+
+/** Says what the agreed state holds about a token, apart from its expiry. */
+export function standingOf(tree: Tree, grant: Grant): Standing {
+  const name = recordName(grant)
+  const record = records.get(tree, name)
+  if (record === undefined) return 'unknown'
+  const wanted = keyHash(grant.key)
+  const [, , by] = keys.get(tree, name)?.find(([known]) => known === wanted) ?? []
+  if (by === undefined) return 'replaced'
+  return endOf(tree, record) ?? (stolen.get(tree, by) === undefined ? 'valid' : 'stolen')
+}
+
+/** @returns the error for a token that is not valid at `now` */
+export function endError(standing: Standing, { expires }: Grant, now: number): CodedError | undefined {
+  if (standing === 'valid' && now < expires) return undefined
+  const isExpired = standing === 'valid' || now >= expires
+  const message = isExpired ? `the token expired at ${new Date(expires).toISOString()}` : REASONS[standing]
+  return new CodedError('E_UNAUTHORIZED', message, { hint: 'ask the operator for a new token: `kairos token create`' })
+}
