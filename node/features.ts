@@ -21,6 +21,7 @@ import { risks } from './risks/feature.ts'
 import { signals } from './signals/feature.ts'
 import { status } from './status/feature.ts'
 import { tokens } from './tokens/feature.ts'
+import { transports } from './transports/feature.ts'
 import { witness } from './witness/feature.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
@@ -30,6 +31,7 @@ export const FEATURES: readonly Feature[] = [
   status,
   clock,
   monitoring,
+  transports,
   network,
   cell,
   backup,

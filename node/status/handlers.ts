@@ -1,4 +1,5 @@
 import type { RunningFeature } from '../host/feature.ts'
+import { warning, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { eventStream, json, text } from '../http/answer.ts'
 import { formatEvents } from '../http/events.ts'
@@ -37,8 +38,13 @@ export function create(node: NodeContext): RunningFeature {
         return eventStream(call, formatEvents(watch, cursor, call.signal))
       }),
     ],
-    checks: () => checkNode(node),
+    checks: async () => [...(await checkNode(node)), ...checkSocket(node.api.socketProblem())],
   }
+}
+
+function checkSocket(problem: string | undefined): Finding[] {
+  const remedy = 'set api.socket to a short path on a local file system, or to "off"'
+  return problem === undefined ? [] : [warning('socket', `the API has no Unix socket: ${problem}`, remedy)]
 }
 
 /** A browser sends back the id of the last event that it has seen; anything else means from now on. */

@@ -30,6 +30,7 @@ const ELSEWHERE = [
   'kairos journal prove',
   'kairos journal tail',
   'kairos journal verify',
+  'kairos mcp',
   'kairos memory',
   'kairos name verify',
   'kairos witness ls',

@@ -1,0 +1,6 @@
+/** The limits of one connection. docs/programs.md states them. */
+export const MAX_MESSAGE_BYTES = 2 * 1024 * 1024
+export const MAX_UNSENT_BYTES = 4 * 1024 * 1024
+export const MAX_OPEN_CALLS = 256
+export const MAX_OPEN_STREAMS = 256
+export const TOKEN_TIMEOUT_MS = 5000

@@ -1,0 +1,5 @@
+import type { Cases } from '../scene.ts'
+
+export const CASES: Cases = {
+  mcp: { args: ['--list'], says: /^names_get +Returns the CID/m, has: 'isWrite' },
+}
