@@ -55,7 +55,7 @@ export function chooseTools(methods: readonly MethodInfo[], { write, only }: Cho
     only === undefined ? Object.hasOwn(USUAL, method.name) : only.some((word) => isNamedBy(method, word)),
   )
   // A token for one purpose may allow none of the usual tools.
-  const offered = chosen.length > 0 ? chosen : possible
+  const offered = chosen.length > 0 ? chosen : possible.filter((method) => !isNamedBy(method, 'tokens'))
   if (offered.length > 0) return offered.map(toolOf)
   throw new CodedError('E_UNAUTHORIZED', 'the token allows no tool', { hint: 'add --write, or use another token' })
 }
@@ -66,7 +66,11 @@ function isNamedBy({ name }: MethodInfo, word: string): boolean {
 }
 
 function toolOf(method: MethodInfo): Tool {
-  const schema = method.params as { properties?: Record<string, object> }
+  // Zod writes formats that JSON Schema does not define, and some assistants refuse a tool that has one.
+  const text = JSON.stringify(method.params, (key, value) =>
+    key === 'format' && typeof value === 'string' ? undefined : value,
+  )
+  const schema = JSON.parse(text) as { properties?: Record<string, object> }
   const properties = { ...schema.properties }
   if (typeof method.endless === 'string') delete properties[method.endless]
   if (method.isUpload) properties['body'] = { type: 'string', description: 'The text to upload' }

@@ -17,6 +17,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   state: async () => (await import('./state.ts')).benchState,
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   names: async () => (await import('./names.ts')).benchNames,
+  access: async () => (await import('./access.ts')).benchAccess,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,
   files: async () => (await import('./many-files.ts')).benchManyFiles,

@@ -6,7 +6,7 @@ import { build } from 'esbuild'
 import type { Exported } from './command.ts'
 import { fail, must, ROOT, say } from './tools.ts'
 
-const EXAMPLES = ['node.ts', 'coherence.ts', 'verify.ts']
+const EXAMPLES = ['node.ts', 'client.ts', 'coherence.ts', 'verify.ts']
 /** What a page has and JavaScript alone has not; nothing of Node. */
 const OF_A_PAGE = { TextDecoder, TextEncoder, URL, console }
 const STRICT = ['--noEmit', '--strict', '--target', 'es2024', '--module', 'nodenext']
@@ -17,6 +17,15 @@ const COMPUTE = `({
   noise: coherenceOf(Array.from({ length: 600 }, (_, k) => k * k)),
   epoch: whatWasAgreed(Uint8Array.from(file), meshId),
 })`
+
+/** This fails to compile if the client's methods have no types. */
+const MISTAKES = `import type { Mesh } from 'kairos-mesh/client'
+export async function mistakes(mesh: Mesh) {
+  // @ts-expect-error
+  await mesh.names.set({ name: 'site' })
+  // @ts-expect-error
+  for await (const event of mesh.events()) event.cursor.toUpperCase()
+}`
 
 /** Runs the examples of docs/packages.md against the installed package, in Node and as a page would. */
 export async function checkLibraries(app: string, exported: Exported): Promise<void> {
@@ -48,7 +57,8 @@ function checkTypes(app: string): void {
         cwd: app,
       }),
     )
-  tsc('--lib', 'es2024,dom,esnext.disposable', 'coherence.ts', 'verify.ts')
+  writeFileSync(join(app, 'mistakes.ts'), MISTAKES)
+  tsc('--lib', 'es2024,dom,esnext.disposable', 'client.ts', 'mistakes.ts', 'coherence.ts', 'verify.ts')
   tsc('--skipLibCheck', '--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node', 'node.ts')
 }
 
@@ -56,6 +66,8 @@ function inNode(app: string, { file, meshId }: Exported): string {
   const program = `
     import { readFileSync } from 'node:fs'
     import { loadCoherence } from 'kairos-mesh/coherence'
+    import { createLog, loadConfig, resolvePaths, startNode } from 'kairos-mesh'
+    import { nameOfNode } from './client.ts'
     import { coherenceOf } from './coherence.ts'
     import { whoIsThere } from './node.ts'
     import { whatWasAgreed } from './verify.ts'
@@ -64,6 +76,13 @@ function inNode(app: string, { file, meshId }: Exported): string {
     if (engine === 'typescript') throw new Error('the kernels found no WebAssembly')
     const { name } = await whoIsThere('${join(app, 'home')}')
     if (name !== 'packed') throw new Error('the node calls itself ' + name)
+    const paths = resolvePaths({ path: '${join(app, 'home')}' })
+    const { config } = await loadConfig({ path: paths.config })
+    const node = await startNode({ paths, config, log: createLog(config.logging) })
+    const token = readFileSync(paths.apiToken, 'utf8').trim()
+    const names = [await nameOfNode({ path: paths.root }), await nameOfNode({ url: node.api, token })]
+    await node.stop()
+    if (names.join() !== 'packed,packed') throw new Error('the client hears ' + names)
     console.log(JSON.stringify(${COMPUTE}))`
   writeFileSync(join(app, 'all.ts'), program)
   return must(spawnSync(process.execPath, ['all.ts'], { cwd: app }))
@@ -75,7 +94,10 @@ function inNode(app: string, { file, meshId }: Exported): string {
 /** Bundled for browsers, where an import of something that only Node has is an error, and run without Node's globals. */
 async function inPage(app: string, { file, meshId }: Exported): Promise<{ result: string; kilobytes: number }> {
   const { outputFiles } = await build({
-    stdin: { contents: `export * from './coherence.ts'\nexport * from './verify.ts'`, resolveDir: app },
+    stdin: {
+      contents: `export * from './client.ts'\nexport * from './coherence.ts'\nexport * from './verify.ts'`,
+      resolveDir: app,
+    },
     bundle: true,
     minify: true,
     format: 'iife',
