@@ -1,5 +1,5 @@
 import type { Slot } from '../../protocols/signals/index.ts'
-import { falseAlarm, latch, latchParams } from '../coherence/index.ts'
+import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
 
 /** The time constant of the leaky mean, in slots. It gives 32 effective slots. */
 const TAU_SLOTS = 16
@@ -7,6 +7,8 @@ const TAU_SLOTS = 16
 export const WINDOW_SLOTS = 128
 /** A single slot is always in step with another one, so fewer than this many say nothing. */
 const MIN_COMMON_SLOTS = 4
+/** Slots weigh in the lag by their amplitudes, as in a cross spectrum, but a spike at most this many times the median. */
+const MAX_LAG_WEIGHT = 3
 const FREQUENCY_SLOTS = 4
 const LATCH = latchParams()
 
@@ -66,16 +68,22 @@ export function compareRhythms(a: Series, b: Series): Pair | undefined {
   const common = commonSlots(a, b)
   if (common.length < MIN_COMMON_SLOTS) return undefined
   const sums = new LeakySums()
+  const cross = new LeakySums()
+  const powers = common.map(([u, v]) => Math.abs(u.value * v.value)).filter((power) => power > 0)
+  const usual = powers.toSorted((x, y) => x - y)[powers.length >> 1] ?? 1
   let inStep = 0
   let locked = false
   for (const [u, v] of common) {
     const boundMs = Math.min(u.boundMs + v.boundMs, 1e15)
-    sums.add(u.number, [u.re * v.re + u.im * v.im, u.re * v.im - u.im * v.re, boundMs])
+    const { re, im } = inner(u, v)
+    const weight = Math.min(MAX_LAG_WEIGHT, Math.abs(u.value * v.value) / usual)
+    sums.add(u.number, [re, im, boundMs])
+    cross.add(u.number, [weight * re, weight * im, 0])
     inStep = Math.min(1, (sums.terms[0] ** 2 + sums.terms[1] ** 2) / sums.weight ** 2)
     locked = latch(LATCH, locked, inStep, sums.nEff)
   }
   const { nEff, terms, weight } = sums
-  const behind = -Math.atan2(terms[1], terms[0])
+  const behind = -Math.atan2(cross.terms[1], cross.terms[0])
   return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, boundMs: terms[2] / weight }
 }
 
@@ -105,8 +113,9 @@ export function frequencyOf({ slots, newest }: Series, omega: number, slotS: num
   for (let back = 0; newest !== undefined && back < FREQUENCY_SLOTS; back++) {
     const [u, v] = [slots.get(newest.number - back - 1), slots.get(newest.number - back)]
     if (u === undefined || v === undefined) continue
-    re += u.re * v.re + u.im * v.im
-    im += u.re * v.im - u.im * v.re
+    const turn = inner(u, v)
+    re += turn.re
+    im += turn.im
   }
   if (re === 0 && im === 0) return null
   const turns = (Math.atan2(im, re) - omega * slotS) / (2 * Math.PI)

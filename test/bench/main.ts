@@ -24,6 +24,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   pins: async () => (await import('./pins.ts')).benchPins,
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet.ts')).benchInternet,
+  signals: async () => (await import('./signals.ts')).benchSignals,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */

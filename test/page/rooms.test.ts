@@ -69,6 +69,29 @@ describe('the page, on a mesh of two nodes', function () {
     await looking.inspect('coherence')
   })
 
+  it('shows a signal by site, with the lags', async () => {
+    const seconds = Math.floor(Date.now() / 1000) - 40
+    for (const [at, node] of ['one', 'two'].entries()) {
+      const { url, token } = await stage.json(
+        node,
+        'signal add swell --push --rhythm 1Hz --slot 8s --times utc'.split(' '),
+      )
+      const lines = Array.from(
+        { length: 400 },
+        (_, k) => `s v=${Math.cos((Math.PI * (k - at)) / 5)} ${seconds * 1000 + 100 * k - 8000}`,
+      )
+      await fetch(`${url}&precision=ms`, {
+        method: 'POST',
+        headers: { authorization: `Token ${token}` },
+        body: lines.join('\n'),
+      })
+    }
+    await sees('Signal swell')
+    await sees(/36\.0° ± 0\.0°, 100\.0 ms/)
+    await looking.inspect('signals')
+    for (const node of ['one', 'two']) await stage.did(node, ['signal', 'rm', 'swell'])
+  })
+
   it('invites a node with the keyboard alone', async () => {
     const { page } = looking
     await enter('Mesh')

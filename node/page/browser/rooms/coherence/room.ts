@@ -1,5 +1,6 @@
 import { html, type TemplateResult } from 'lit'
 import type { listPeers } from '../../../../network/routes.ts'
+import type { listSignals } from '../../../../signals/routes.ts'
 import type { showId } from '../../../../status/routes.ts'
 import { get } from '../../api.ts'
 import { save } from '../../save.ts'
@@ -9,6 +10,7 @@ import './chart.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
 import { recordedPart } from './recorded.ts'
+import { signalsView } from './signals.ts'
 import { t } from '../../words.ts'
 
 const SPANS = [
@@ -46,6 +48,9 @@ export default class CoherenceRoom extends Room {
     { kept: 'names' },
   )
   readonly #shown: Live<Shown> = new Live(this, (signal) => this.#load(signal), { kept: 'past', everyMs: 5000 })
+  readonly #signals = new Live(this, (signal) => get<typeof listSignals>('/api/v1/signals', {}, signal), {
+    everyMs: 2000,
+  })
 
   async #load(signal: AbortSignal): Promise<Shown> {
     if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
@@ -76,7 +81,8 @@ export default class CoherenceRoom extends Room {
           <button ?disabled=${shown === undefined} @click=${this.#savePicture}>${t('Save the picture')}</button>
         </div>
       </header>
-      ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}`
+      ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
+      ${signalsView(this.#signals.value?.signals ?? [])}`
   }
 
   #choices(): TemplateResult {

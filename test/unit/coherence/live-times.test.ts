@@ -1,0 +1,33 @@
+import { expect } from 'chai'
+import { liveTimes } from '../../../node/coherence/ingest/live-times.ts'
+
+const NOW_S = 1_800_000_000
+
+/** Each pair is the time of a reading and when it arrives. The machine is 0.5 s ahead of the mesh. */
+async function converted(config, rows) {
+  let elapsedMs = 0
+  const meshTime = { now: () => 1000 * NOW_S + elapsedMs, boundMs: () => 0, fromHost: (ms) => ms - 500 }
+  async function* source() {
+    for (const [time, arrival] of rows) {
+      elapsedMs = 1000 * arrival
+      yield [{ time, value: 0, valid: true }]
+    }
+  }
+  const batches = await Array.fromAsync(liveTimes(config, meshTime, { now: () => elapsedMs })(source()))
+  return batches.at(-1)[0].time
+}
+
+describe('the times of a stream on stdin', () => {
+  const rows = (speed) => Array.from({ length: 100 }, (_, k) => [k / 10, 7 + k / 10 / speed])
+
+  it('are converted from the host clock, unless they are UTC or belong to a recording', async () => {
+    expect(await converted({ delay_ms: 250 }, [[NOW_S, 0]])).to.equal(NOW_S - 0.75)
+    expect(await converted({ times: 'utc' }, [[NOW_S, 0]])).to.equal(NOW_S)
+    expect(await converted({}, [[NOW_S - 86_400, 0]])).to.equal(NOW_S - 86_400)
+  })
+
+  it('are fitted to the arrivals if they count from the start, unless the stream is a fast replay', async () => {
+    expect(await converted({}, rows(1))).to.be.closeTo(NOW_S + 16.9, 1e-5)
+    expect(await converted({}, rows(2))).to.equal(9.9)
+  })
+})
