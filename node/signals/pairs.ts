@@ -1,9 +1,11 @@
 import type { Slot } from '../../protocols/signals/index.ts'
 import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
 
-/** The time constant of the leaky mean, in slots. It gives 32 effective slots. */
-const TAU_SLOTS = 16
-/** Slots that are older than this have lost all but a three-thousandth of their weight. */
+/** The time constant of the leaky mean, in slots. */
+const TAU_SLOTS = 20
+/** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
+const INDEPENDENT = 2 / 3
+/** Slots that are older than this have lost all but a six-hundredth of their weight. */
 export const WINDOW_SLOTS = 128
 /** A single slot is always in step with another one, so fewer than this many say nothing. */
 const MIN_COMMON_SLOTS = 4
@@ -80,9 +82,10 @@ export function compareRhythms(a: Series, b: Series): Pair | undefined {
     sums.add(u.number, [re, im, boundMs])
     cross.add(u.number, [weight * re, weight * im, 0])
     inStep = Math.min(1, (sums.terms[0] ** 2 + sums.terms[1] ** 2) / sums.weight ** 2)
-    locked = latch(LATCH, locked, inStep, sums.nEff)
+    locked = latch(LATCH, locked, inStep, INDEPENDENT * sums.nEff)
   }
-  const { nEff, terms, weight } = sums
+  const { terms, weight } = sums
+  const nEff = INDEPENDENT * sums.nEff
   const behind = -Math.atan2(cross.terms[1], cross.terms[0])
   return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, boundMs: terms[2] / weight }
 }

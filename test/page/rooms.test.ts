@@ -70,14 +70,14 @@ describe('the page, on a mesh of two nodes', function () {
   })
 
   it('shows a signal by site, with the lags', async () => {
-    const seconds = Math.floor(Date.now() / 1000) - 40
+    const seconds = Math.floor(Date.now() / 1000) - 56
     for (const [at, node] of ['one', 'two'].entries()) {
       const { url, token } = await stage.json(
         node,
         'signal add swell --push --rhythm 1Hz --slot 8s --times utc'.split(' '),
       )
       const lines = Array.from(
-        { length: 400 },
+        { length: 560 },
         (_, k) => `s v=${Math.cos((Math.PI * (k - at)) / 5)} ${seconds * 1000 + 100 * k - 8000}`,
       )
       await fetch(`${url}&precision=ms`, {

@@ -16,7 +16,7 @@ describe('the comparison of sites', () => {
       virtualSite('c', MAINS).hear(mains(-100, 3), 50),
     )
     expect(result.together).to.be.above(0.999)
-    expect(result.frequencyHz).to.be.closeTo(50.045, 0.005)
+    expect(result.frequencyHz).to.be.closeTo(50.04, 0.003)
     expect(result.sites[1].lag.degrees).to.be.closeTo(31.2, 0.1)
     expect(result.sites[2].lag.degrees).to.be.closeTo(-100, 0.1)
     expect(lagText(result.sites[1])).to.equal('31.2° ± 4°, 1.7 ms')
