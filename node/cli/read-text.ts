@@ -1,0 +1,31 @@
+import { CodedError } from '../../protocols/shared/errors.ts'
+import { readInput } from './input.ts'
+import type { Io } from './io.ts'
+import { humanSize } from './text.ts'
+
+/** Reads a small file, or stdin for `-`. @throws {CodedError} E_INVALID_INPUT as soon as the input exceeds the limit */
+export async function readBytes(io: Io, path: string, maxBytes: number): Promise<Buffer> {
+  const chunks: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of path === '-' ? io.stdin : readInput(path, io.signal)) {
+    chunks.push(Buffer.from(chunk as Uint8Array))
+    length += chunks.at(-1)!.length
+    if (length > maxBytes)
+      throw new CodedError('E_INVALID_INPUT', `${nameOf(path)} is larger than the limit of ${humanSize(maxBytes)}`)
+  }
+  return Buffer.concat(chunks)
+}
+
+/** Like `readBytes`, for UTF-8 text. */
+export async function readText(io: Io, path: string, maxBytes: number): Promise<string> {
+  const bytes = await readBytes(io, path, maxBytes)
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch (cause) {
+    throw new CodedError('E_INVALID_INPUT', `${nameOf(path)} is not UTF-8 text`, { cause })
+  }
+}
+
+function nameOf(path: string): string {
+  return path === '-' ? 'the input' : path
+}

@@ -1,0 +1,15 @@
+import { defineFeature } from '../host/feature.ts'
+import { ERRORS } from './errors.ts'
+import type { Schemas } from './types.ts'
+
+/** JSON Schemas that the values under a prefix of keys, registers or topics must match. */
+export const schemas = defineFeature<Schemas>({
+  name: 'schemas',
+  roles: ['full'],
+  verbs: { schema: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/schemas'], maps: ['schemas'] },
+})
