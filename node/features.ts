@@ -19,6 +19,7 @@ import { practice } from './practice/feature.ts'
 import { query } from './query/feature.ts'
 import { risks } from './risks/feature.ts'
 import { signals } from './signals/feature.ts'
+import { schemas } from './schemas/feature.ts'
 import { status } from './status/feature.ts'
 import { tokens } from './tokens/feature.ts'
 import { transports } from './transports/feature.ts'
@@ -40,6 +41,7 @@ export const FEATURES: readonly Feature[] = [
   pins,
   names,
   tokens,
+  schemas,
   glyphs,
   practice,
   chain,

@@ -59,6 +59,7 @@ export class FeatureHost {
           this.wake(feature).catch(() => undefined)
           return ignore('E_GOSSIP_TOPIC')
         },
+        ...(feature.onDemand?.hasDormantGossip && { beforeJoin: () => this.wake(feature) }),
         deliver: (message) => this.#topics.get(topic)?.deliver(message),
       }
     })

@@ -7,6 +7,11 @@ export interface OnDemand {
   paths: readonly string[]
   /** The names of feature maps. The feature is loaded as soon as one of them has an entry. */
   maps?: readonly string[]
+  /**
+   * The feature's gossip topics cost nothing until some node subscribes with `network.pubsub.subscribe`. Its neighbours
+   * that are full nodes then start the feature and subscribe too, and so do theirs.
+   */
+  hasDormantGossip?: true
   /** Decides at the node's start whether the feature has work, for example from its configuration or its store. */
   // oxlint-disable-next-line no-explicit-any -- each feature names the type of its own section
   isNeeded?(node: NodeContext, config: any): boolean | Promise<boolean>

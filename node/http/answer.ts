@@ -70,6 +70,25 @@ export async function ndjson(
   return new Reply(200, { ...plain, [FRAMES_HEADER]: '1' }, inFrames(items, call))
 }
 
+/** Like a live `ndjson`, but writes each batch of rows at once, which is several times faster for small rows. */
+export function ndjsonBatches(call: StreamingCall, batches: AsyncIterable<readonly unknown[]>): Promise<Reply> | Reply {
+  async function* rows(): AsyncIterable<unknown> {
+    for await (const batch of batches) yield* batch
+  }
+  async function* lines(): AsyncIterable<string> {
+    try {
+      for await (const batch of batches) yield batch.map((row) => `${JSON.stringify(row)}\n`).join('')
+    } catch (error) {
+      call.brokenOff(error)
+      yield `${JSON.stringify(errorBody(error))}\n`
+    }
+  }
+  if (call.outgoing === undefined) return ndjson(call, rows(), { live: true })
+  const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
+  if (!wantsFrames(call)) return new Reply(200, plain, lines())
+  return new Reply(200, { ...plain, [FRAMES_HEADER]: '1' }, inFrames(withKeepAlives(lines()), call))
+}
+
 /** Streams server-sent events that are already formatted. */
 export function eventStream(call: StreamingCall, events: AsyncIterable<string>): Reply {
   return new Reply(200, { ...headers('text/event-stream'), ...UNBUFFERED }, endingInCut(events, call))

@@ -117,7 +117,7 @@ function latin1(bytes: Uint8Array | undefined): string {
 
 export interface ValidatorInit {
   self: PeerId
-  replay: ReplayWindow
+  replay: Pick<ReplayWindow, 'accept'>
   now(): number
   startedMs: number
   onVerdict?: ((topic: string, verdict: Verdict) => void) | undefined

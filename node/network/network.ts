@@ -13,6 +13,7 @@ import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
+import { joinTopics, separateWindow } from './dormant-topics.ts'
 import { createGater } from './gater.ts'
 import { INVALID_MESSAGE_WEIGHT, topicValidator } from './gossip.ts'
 import { PeerScores } from './peer-score.ts'
@@ -235,10 +236,10 @@ class MeshNetwork implements Network {
   async #start(): Promise<void> {
     const { replay } = this.#made
     const startedMs = this.#now()
-    for (const spec of this.#init.topics) {
+    for (const [index, spec] of this.#init.topics.entries()) {
       const validator = topicValidator(spec, {
         self: this.libp2p.peerId,
-        replay,
+        replay: spec.beforeJoin === undefined ? replay : separateWindow(replay, index),
         now: this.#now,
         startedMs,
         onVerdict: this.#init.onVerdict,
@@ -259,7 +260,7 @@ class MeshNetwork implements Network {
       () => status?.start(),
       () => this.reach.prepare(),
       () => this.#listen(),
-      () => this.#init.topics.forEach(({ topic }) => this.pubsub.subscribe(topic)),
+      () => joinTopics(this.pubsub, this.#init, (error) => this.#logFailure('join a gossip topic', error)),
       ...later.map((part) => () => part.start()),
     ]
     for (const step of steps) {

@@ -51,6 +51,11 @@ export interface TopicSpec {
   budget: Allowance
   /** Called for each message within budget that is no replay. Never throws. */
   validate(message: GossipMessage): Verdict
+  /**
+   * Makes the topic dormant: the node does not subscribe at its start. A full node calls this and subscribes as soon as
+   * a neighbour has subscribed, so the topic spreads through the mesh once any node uses it.
+   */
+  beforeJoin?(): Promise<unknown>
   /** Called for each accepted message, once. */
   deliver(message: GossipMessage): void
 }

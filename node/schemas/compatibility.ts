@@ -140,7 +140,9 @@ function ofProperties(writer: Keywords, reader: Keywords, path: string): Problem
   })
   if (problem !== undefined || othersRead === true) return problem
   const here = `${path}/additionalProperties`
-  const isKept = declaresMore === undefined || (isSame(writer['patternProperties'], reader['patternProperties']) && 'additionalProperties' in writer)
+  const isKept =
+    declaresMore === undefined ||
+    (isSame(writer['patternProperties'], reader['patternProperties']) && 'additionalProperties' in writer)
   return isKept ? whyUnreadable(writer['additionalProperties'] ?? false, othersRead, here) : undecided(here)
 }
 

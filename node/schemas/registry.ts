@@ -1,7 +1,16 @@
 import { requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { CellState } from '../cell/index.ts'
-import { bindings, MAX_VERSIONS, parts, schemaAdd, schemaBind, schemaRemove, schemaUnbind, subjects } from './commands.ts'
+import {
+  bindings,
+  MAX_VERSIONS,
+  parts,
+  schemaAdd,
+  schemaBind,
+  schemaRemove,
+  schemaUnbind,
+  subjects,
+} from './commands.ts'
 import { whyUnreadable } from './compatibility.ts'
 import { withDeadline } from './deadline.ts'
 import type { Compatibility, SchemaRow } from './routes.ts'

@@ -73,7 +73,8 @@ export function validatorOf({ expanded }: Version): Validator {
 /** Compression lets a schema of 64 KiB fit into one command. */
 export function pack({ documents }: Version): Uint8Array {
   const packed = deflateRawSync(JSON.stringify(documents))
-  if (packed.length > MAX_PACKED_BYTES) throw invalidSchema(`it is larger than ${MAX_PACKED_BYTES} bytes when compressed`)
+  if (packed.length > MAX_PACKED_BYTES)
+    throw invalidSchema(`it is larger than ${MAX_PACKED_BYTES} bytes when compressed`)
   return packed
 }
 
