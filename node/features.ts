@@ -17,12 +17,14 @@ import { page } from './page/feature.ts'
 import { pins } from './pins/feature.ts'
 import { practice } from './practice/feature.ts'
 import { query } from './query/feature.ts'
+import { registers } from './registers/feature.ts'
 import { risks } from './risks/feature.ts'
-import { signals } from './signals/feature.ts'
 import { schemas } from './schemas/feature.ts'
+import { signals } from './signals/feature.ts'
 import { status } from './status/feature.ts'
 import { tokens } from './tokens/feature.ts'
 import { transports } from './transports/feature.ts'
+import { topics } from './topics/feature.ts'
 import { witness } from './witness/feature.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
@@ -42,6 +44,8 @@ export const FEATURES: readonly Feature[] = [
   names,
   tokens,
   schemas,
+  registers,
+  topics,
   glyphs,
   practice,
   chain,

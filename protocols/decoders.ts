@@ -11,8 +11,10 @@ import { raftCodecs } from './raft/index.ts'
 import { reachCodecs } from './reach/index.ts'
 import { recoveryCodecs } from './recovery/index.ts'
 import { signalsCodec } from './signals/index.ts'
+import { registersCodecs } from './registers/index.ts'
 import { statusCodec } from './status/index.ts'
 import { syncCodecs } from './sync/index.ts'
+import { frameCodec as topicsCodec } from './topics/index.ts'
 
 /** Anything that turns a peer's bytes into values, and how many it may be given. */
 export interface Decoder {
@@ -36,6 +38,8 @@ export const DECODERS: readonly Decoder[] = [
   ...reachCodecs,
   ...recoveryCodecs,
   signalsCodec,
+  ...registersCodecs,
   statusCodec,
   ...syncCodecs,
+  topicsCodec,
 ]

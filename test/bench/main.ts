@@ -18,6 +18,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
+  registers: async () => (await import('./registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,
   files: async () => (await import('./many-files.ts')).benchManyFiles,

@@ -35,6 +35,8 @@ import { frameCodec, requestCodec } from '../../../protocols/query/codec.ts'
 import { answerCodec, messageCodec as raftMessageCodec, openingCodec } from '../../../protocols/raft/codec.ts'
 import * as recovery from '../../../protocols/recovery/codec.ts'
 import * as reach from '../../../protocols/reach/codec.ts'
+import * as registers from '../../../protocols/registers/codec.ts'
+import { frameCodec as topicsCodec } from '../../../protocols/topics/codec.ts'
 import { statusCodec } from '../../../protocols/status/index.ts'
 import { answerCodec as syncAnswerCodec, requestCodec as syncRequestCodec } from '../../../protocols/sync/codec.ts'
 
@@ -174,6 +176,21 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     },
   }),
   'recovery answer': recovery.recoveryCodec.encode({ type: 'recovery', bytes: new Uint8Array(40) }),
+  'register entry body': registers.bodyCodec.encode({
+    space: new Uint8Array(16),
+    writer: new Uint8Array(32),
+    counter: 2,
+    time: 1_700_000_000_000,
+    weight: 1,
+    rule: 'latest',
+    writes: [{ key: 'plan', value: 'north', seen: [[new Uint8Array(32), 1, 1_600_000_000_000]] }],
+  }),
+  'register entry': registers.entryCodec.encode({ body: new Uint8Array(40), signature: new Uint8Array(64) }),
+  'register space': registers.definitionCodec.encode({ name: 'crew', writers: ['alpha', 'beta'] }),
+  'register gossip': registers.gossipCodec.encode({ entries: [new Uint8Array(40)], hasMore: true }),
+  'register request': registers.requestCodec.encode({ type: 'compare', space: new Uint8Array(16), prefixes: ['a0'] }),
+  'register answer': registers.answerCodec.encode({ type: 'ids', ids: [new Uint8Array(16)] }),
+  'topic messages': topicsCodec.encode([['sensors.kitchen', '21.5']]),
   'reach request': reach.requestCodec.encode({ nonce: new Uint8Array(16), ports: [18_789] }),
   'reach answer': reach.answerCodec.encode({ type: 'dialling', host: '192.0.2.1' }),
   status: statusCodec.encode({

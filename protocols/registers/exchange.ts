@@ -1,0 +1,59 @@
+import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { ask } from '../shared/ask.ts'
+import { CodedError, codeOf } from '../shared/errors.ts'
+import { writeFrame } from '../shared/frames.ts'
+import { openStream } from '../shared/open-stream.ts'
+import { readRequest } from '../shared/read-request.ts'
+import { reject, type Verdict } from '../shared/verdict.ts'
+import { answerCodec, MAX_ASKED, MAX_SPACES, requestCodec, type ReplicaAnswer, type ReplicaRequest } from './codec.ts'
+
+export const REGISTERS_PROTOCOL = '/kairos/registers/1.0.0'
+const SILENCE_MS = 10_000
+const ANSWER_MS = 60_000
+const MAX_STREAMS = 4
+const BROKEN = 'E_FRAME_MALFORMED'
+
+interface ReplicaPorts {
+  isMember(peer: PeerId): boolean
+  answer(request: ReplicaRequest): Iterable<ReplicaAnswer>
+  judge(peer: PeerId, verdict: Verdict): unknown
+}
+
+/** Answers requests until `libp2p.unhandle(REGISTERS_PROTOCOL)` is called. */
+export async function serveReplica(libp2p: Libp2p, ports: ReplicaPorts): Promise<void> {
+  await libp2p.handle(REGISTERS_PROTOCOL, (stream, { remotePeer }) => respond(stream, remotePeer, ports), {
+    maxInboundStreams: MAX_STREAMS,
+    maxOutboundStreams: MAX_STREAMS,
+    runOnLimitedConnection: true,
+  })
+}
+
+async function respond(stream: Stream, peer: PeerId, ports: ReplicaPorts): Promise<void> {
+  if (!ports.isMember(peer)) return stream.abort(new Error('the peer is not a member of the mesh'))
+  const signal = AbortSignal.timeout(ANSWER_MS)
+  try {
+    const request = await readRequest(stream, requestCodec, { timeoutMs: SILENCE_MS, faultCode: BROKEN, signal })
+    for (const answer of ports.answer(request)) await writeFrame(stream, answerCodec.encode(answer), signal)
+    await stream.close({ signal })
+  } catch (error) {
+    if (codeOf(error).startsWith('E_FRAME_')) ports.judge(peer, reject(codeOf(error)))
+    stream.abort(error instanceof Error ? error : new Error(String(error)))
+  }
+}
+
+/** @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_TIMEOUT, E_ABORTED, E_FRAME_* */
+export async function* askReplica(
+  libp2p: Libp2p,
+  peer: PeerId,
+  request: ReplicaRequest,
+  signal: AbortSignal,
+): AsyncIterable<ReplicaAnswer> {
+  const open = (patience: AbortSignal) => openStream(libp2p, peer, REGISTERS_PROTOCOL, { signal: patience })
+  const limits = { silenceMs: SILENCE_MS, timeoutMs: ANSWER_MS, maxFrameBytes: answerCodec.maxBytes }
+  let room = request.type === 'spaces' ? MAX_SPACES : MAX_ASKED
+  const options = { signal, ...limits, brokenCode: 'E_STREAM_CLOSED' }
+  for await (const frame of ask(open, requestCodec.encode(request), options)) {
+    if (--room < 0) throw new CodedError(BROKEN, 'the peer sent more answers than were asked for')
+    yield answerCodec.decode(frame)
+  }
+}

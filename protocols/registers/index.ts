@@ -1,0 +1,2 @@
+export * from './codec.ts'
+export { askReplica, REGISTERS_PROTOCOL, serveReplica } from './exchange.ts'

@@ -1,0 +1,59 @@
+import { expect } from 'chai'
+import { separateWindow } from '../../../node/network/dormant-topics.ts'
+import { ReplayWindow } from '../../../node/network/replay-window.ts'
+import { shardTopics } from '../../../node/topics/feature.ts'
+import { TopicMesh } from '../../../node/topics/mesh.ts'
+import { Subscribers } from '../../../node/topics/subscribers.ts'
+import { frameCodec, shardOf } from '../../../protocols/topics/index.ts'
+
+const { signal } = new AbortController()
+const next = async (batches) => (await batches[Symbol.asyncIterator]().next()).value
+const LARGE = 'x'.repeat(65_536)
+
+describe('topics', () => {
+  it('match one word with * and the rest with >', async () => {
+    const subscribers = new Subscribers(() => undefined)
+    const expected = { a: ['a'], 'a.*': ['a.b'], 'a.>': ['a.b', 'a.b.c'], '*.b': ['a.b', 'x.b'], '*': ['a', 'ab'] }
+    const streams = Object.keys(expected).map((pattern) => subscribers.add(pattern, signal))
+    const limited = subscribers.add('>', signal, (subject) => subject.startsWith('x'))
+    for (const subject of ['a', 'ab', 'a.b', 'a.b.c', 'x.b']) subscribers.deliver({ subject, data: '', from: '' })
+    const got = await Promise.all([...streams, limited].map(next))
+    expect(got.map((batch) => batch.map(({ subject }) => subject))).to.deep.equal([...Object.values(expected), ['x.b']])
+    for (const pattern of ['', 'a..b', 'a.>.b', 'a*', 'a b', 'a.'])
+      expect(() => subscribers.add(pattern, signal), pattern).to.throw('not a valid pattern')
+  })
+
+  it('cut off a slow subscriber and keep a fast one', async () => {
+    const subscribers = new Subscribers(() => undefined)
+    const [slow, fast] = [0, 1].map(() => subscribers.add('a', signal)[Symbol.asyncIterator]())
+    for (let n = 0; n < 70; n++) {
+      subscribers.deliver({ subject: 'a', data: LARGE, from: '' })
+      expect((await fast.next()).value).to.have.length(1)
+    }
+    expect(subscribers.count).to.equal(1)
+    expect(await slow.next().catch(({ code }) => code)).to.equal('E_TOPIC_SLOW')
+  })
+
+  it('hold each author to one budget on all gossip topics, and reject misplaced subjects', () => {
+    const specs = new TopicMesh(undefined, shardTopics('mesh')).specs(() => undefined)
+    const verdict = (author, subject, shard = shardOf(subject)) =>
+      specs[shard].validate({ author, data: frameCodec.encode([[subject, LARGE]]) }).kind
+    const flood = Array.from({ length: 200 }, (_, n) => verdict('loud', `word${n}`))
+    expect(flood.filter((kind) => kind === 'accept').length).to.be.within(15, 100)
+    expect(verdict('quiet', 'a')).to.equal('accept')
+    expect(verdict('quiet', 'a', (shardOf('a') + 1) % 16)).to.equal('reject')
+  })
+
+  it('refuse a publisher for whom too much would be waiting', () => {
+    const mesh = new TopicMesh({ pubsub: { getSubscribers: () => ['peer'] } }, shardTopics('mesh'))
+    expect(() => mesh.send(Array.from({ length: 40 }, () => ({ subject: 'a', data: LARGE }))))
+      .to.throw()
+      .with.property('code', 'E_TOPIC_BUDGET')
+  })
+
+  it('do not make a phase report that they overtake look like a replay', () => {
+    const replay = new ReplayWindow()
+    for (let n = 2n; n < 200n; n++) expect(separateWindow(replay, 3).accept('author', n)).to.equal(true)
+    expect(replay.accept('author', 1n)).to.equal(true)
+  })
+})
