@@ -229,6 +229,12 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return this.#outdated.has(peerId)
   }
 
+  /** An earlier release cannot follow the arithmetic `sites`, and would ban its peers for reports that it cannot read. */
+  #requireToFollow({ chainVersion = 1 }: Hello): void {
+    if (chainVersion < CHAIN_VERSION && (this.genesis.version === 2 || this.#hasSwitched))
+      throw refuse('E_VERSION_UNSUPPORTED', 'the peer runs a release that cannot follow the chain of this mesh')
+  }
+
   #noteVersion(peerId: string, { chainVersion = 1 }: Hello): void {
     this.#outdated.delete(peerId)
     if (chainVersion < CHAIN_VERSION) this.#outdated.add(peerId)
@@ -251,15 +257,15 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const ticket = hello.ticket === undefined ? undefined : decodeTicket(hello.ticket)
     if (ticket !== undefined && ticket.mesh !== this.meshId) throw refuse('E_TICKET_MESH')
     if (hello.mesh !== this.meshId) throw refuse('E_MESH_MISMATCH')
-    // Such a node could not follow the chain, and would ban its peers for reports that it cannot read.
-    if ((hello.chainVersion ?? 1) < CHAIN_VERSION && (this.genesis.version === 2 || this.#hasSwitched))
-      throw refuse('E_VERSION_UNSUPPORTED', 'the peer runs a release that cannot follow the chain of this mesh')
     strictKeyOf(remote)
     const chain = hello.chain ?? []
     this.#requireStanding(remote.toString(), chain)
     if (ticket === undefined || founderOf(this.genesis, remote.toString()) !== undefined) {
-      return { member: await this.#memberBy(chain, remote), ...optionalExpiry(chain) }
+      const member = await this.#memberBy(chain, remote)
+      this.#requireToFollow(hello)
+      return { member, ...optionalExpiry(chain) }
     }
+    this.#requireToFollow(hello)
     const issued = await this.#redeem(ticket, remote, hello.name)
     const certificate = [...this.#chainAbove(issued, ticket), issued]
     const member = checkChain(this.genesis, certificate, remote, this.#now(), this.#isGranted)

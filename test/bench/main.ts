@@ -11,6 +11,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   coherence: async () => (await import('./coherence.ts')).benchCoherence,
   node: async () => (await import('./node.ts')).benchNode,
   mesh: async () => (await import('./mesh.ts')).benchMesh,
+  epochs: async () => (await import('./epochs.ts')).benchEpochs,
   journal: async () => (await import('./journal.ts')).benchJournal,
   admission: async () => (await import('./admission.ts')).benchAdmission,
   cell: async () => (await import('./cell.ts')).benchCell,
