@@ -5,9 +5,11 @@ import { chain } from './chain/feature.ts'
 import { clock } from './clock/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
+import { gateway } from './gateway/feature.ts'
 import { glyphs } from './glyphs/feature.ts'
 import { addErrors } from './host/errors.ts'
 import type { Feature } from './host/feature.ts'
+import { ipfs } from './ipfs/feature.ts'
 import { journal } from './journal/feature.ts'
 import { membership } from './membership/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
@@ -41,7 +43,9 @@ export const FEATURES: readonly Feature[] = [
   query,
   content,
   pins,
+  ipfs,
   names,
+  gateway,
   tokens,
   schemas,
   registers,

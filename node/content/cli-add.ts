@@ -37,6 +37,7 @@ interface Flags extends WaitFlags {
   car?: true
   name?: string
   pin?: true
+  public?: true
   rmin?: number
   rmax?: number
   expireIn?: number | 'never'
@@ -54,6 +55,7 @@ export const register: Register = (program, io) => {
     .option('--car', 'import the blocks of a CAR archive')
     .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
     .option('--pin', 'pin the content as it is added; permanently, unless --expire-in is given')
+    .option('--public', 'with --pin, let anybody read the content from a gateway of the cell')
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,
@@ -61,6 +63,7 @@ export const register: Register = (program, io) => {
     'kairos add -r -w photos',
     'echo hello | kairos add -Q - --name hello.txt',
     'kairos add hello.txt --pin --rmin 2 --wait',
+    'kairos add -r site --pin --public',
     'kairos add --car photos.car --pin',
   )
 }
@@ -117,6 +120,7 @@ function checkFlags(paths: string[], flags: Flags): void {
     refuse('stdin, --name and --car go with one path only')
   if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
     refuse('--rmin, --rmax, --expire-in and --wait go with --pin')
+  if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
   if (onlyHash !== undefined && (pin ?? car) !== undefined)
     refuse('--only-hash stores nothing, so nothing can be pinned')
   if (car !== undefined && wrapWithDirectory !== undefined)
@@ -125,7 +129,7 @@ function checkFlags(paths: string[], flags: Flags): void {
 
 async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
   const { type, query, chunks } = await bodyOf(io, paths, flags)
-  const params = { ...query, wrap: flags.wrapWithDirectory, ...pinParams(flags) }
+  const params = { ...query, wrap: flags.wrapWithDirectory, public: flags.public, ...pinParams(flags) }
   yield* createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
 }
 

@@ -228,8 +228,9 @@ class ContentService implements Content {
     return this.#store.has(cid)
   }
 
-  async stored(cid: CID): Promise<Uint8Array | undefined> {
-    return collect(this.#store.get(cid)).catch((error: unknown) => {
+  async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {
+    const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getToSend(cid)
+    return bytes.catch((error: unknown) => {
       if (error instanceof Error && error.name === 'NotFoundError') return undefined
       throw error
     })

@@ -3,7 +3,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { mediaTypeOf } from '../http/media-type.ts'
 import { CAR_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
-import { type PinOptions, addContent } from '../pins/index.ts'
+import { type PinOptions, addContent, addPublic } from '../pins/index.ts'
 import * as route from './routes.ts'
 import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
@@ -15,7 +15,10 @@ export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
   return {
     handlers: [
-      serve(addContent, (call) => content.add(entriesOf(call), addOptionsOf(call), call.signal)),
+      serve(addContent, (call) => {
+        const add = () => content.add(entriesOf(call), addOptionsOf(call), call.signal)
+        return call.params.public ? addPublic(node, call.params.pin, add) : add()
+      }),
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
       serve(route.getContent, ({ params: { path, car }, signal }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
@@ -46,8 +49,9 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 }
 
 function addOptionsOf(call: Call<AddParams>): PinningAddOptions {
-  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, ...given } = call.params
-  const added = { wrapWithDirectory: wrap, ...(isOf(call, CAR_TYPE) && { car: true as const }) }
+  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...given } = call.params
+  const archive = { car: true as const, ...(isPublic && { isSelfContained: true as const }) }
+  const added = { wrapWithDirectory: wrap, ...(isOf(call, CAR_TYPE) && archive) }
   if (!pin) return added
   const options: PinOptions = pinName === undefined ? given : { name: pinName, ...given }
   if (!wait) return { ...added, pin: options }

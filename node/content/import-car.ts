@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { keyOf } from '../../protocols/shared/key-of.ts'
 import type { AddTarget } from './add.ts'
 import { matches } from './blocks/hashes.ts'
 import { pipelined } from './blocks/pipelined.ts'
@@ -20,13 +21,18 @@ const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
  */
 export async function* importCar(
   entries: AsyncIterable<AddEntry>,
-  _options: AddOptions,
+  { isSelfContained }: AddOptions,
   { store, held, signal }: AddTarget & { held: HeldBlocks },
 ): AsyncGenerator<AddRow & { root: CID }> {
   const { asyncIterableReader, createDecoder } = await import('@ipld/car/decoder')
   for await (const { content = [] } of entries) {
     const archive = createDecoder(bounded(asyncIterableReader(content as AsyncIterable<Uint8Array>)))
     let size = 0
+    const own = new Set<string>()
+    const has = async (cid: CID): Promise<boolean> => {
+      if (isSelfContained === true && !own.has(keyOf(cid.multihash.bytes))) throw notInArchive(cid)
+      return held.has(cid)
+    }
     try {
       const { roots } = await archive.header()
       const limits = { ...AHEAD, weightOf: ({ bytes }: { bytes: Uint8Array }) => bytes.length }
@@ -35,11 +41,12 @@ export async function* importCar(
         if (!(await matches(cid, bytes)))
           throw new CodedError('E_BLOCKS_WRONG', `the archive has other bytes for ${cid} than its hash says`)
         await store.put(cid, bytes)
+        if (isSelfContained === true) own.add(keyOf(cid.multihash.bytes))
         return bytes.length
       })
       for await (const bytes of stored) size += bytes
       if (roots.length === 0) throw new CodedError('E_CONTENT_MALFORMED', 'the archive names no root')
-      for (const root of roots) await checkWhole(root, held, signal)
+      for (const root of roots) await checkWhole(root, { ...held, has }, signal)
       for (const root of roots) yield { path: '', cid: root.toString(), size, root }
     } catch (error) {
       if (error instanceof CodedError || signal.aborted) throw error
@@ -53,8 +60,14 @@ export async function* importCar(
   }
 }
 
+function notInArchive(cid: CID): CodedError {
+  return new CodedError('E_CAR_INCOMPLETE', `the archive links to ${cid} and does not contain it`, {
+    hint: 'a public archive must be complete, or it could publish private content that this node holds',
+  })
+}
+
 /** An archive may state any length; no more than a block is read into memory for it. */
-function bounded(reader: BytesReader): BytesReader {
+export function bounded(reader: BytesReader): BytesReader {
   return {
     upTo: (length) => reader.upTo(length),
     seek: (length) => reader.seek(length),

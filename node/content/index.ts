@@ -1,16 +1,21 @@
 // What other features may import from this one.
 export type { MemberPorts, Transfer } from './block-service.ts'
 export { INDEX_DIRECTORY } from './blocks/block-index.ts'
+export { matches, requireCheckable } from './blocks/hashes.ts'
 export { BlockStore } from './blocks/index.ts'
 export { MAX_BLOCK_BYTES } from './constants.ts'
 export { traverse, type GetBlock } from './dag.ts'
 export { FetchError, type FetchProblem } from './fetch-problem.ts'
 export type { FetchOptions } from './fetcher.ts'
+export { bounded } from './import-car.ts'
 export type { Lease, LocalPin, LocalPins, PinWalkProgress } from './pins/index.ts'
-export { isLeaf, linksOf } from './pins/links.ts'
+export { checkWalkable, isInline, isLeaf, linksOf, writtenLinksOf } from './pins/links.ts'
+export { readFile } from './read.ts'
 export { showVerify } from './repo-rows.ts'
 export { readContent } from './routes.ts'
 export { addRow, verifyRow, type AddRow, type GcRow, type VerifyRow } from './schemas.ts'
+export { writeTar } from './tar/write.ts'
+export { resolvePath, walkTree } from './tree.ts'
 export type {
   AddEntry,
   AddOptions,
@@ -22,3 +27,4 @@ export type {
   PinningContentOperations,
   RepoOperations,
 } from './types.ts'
+export { decodeNode, type UnixFsNode } from './unixfs-node.ts'

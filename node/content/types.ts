@@ -87,8 +87,8 @@ export interface Content extends Service, ContentOperations {
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   /** Whether the block is in the store. */
   has(cid: CID): Promise<boolean>
-  /** Of the store alone: nothing is fetched. */
-  stored(cid: CID): Promise<Uint8Array | undefined>
+  /** Of the store alone: nothing is fetched. A `checksum` finds damage at a fraction of the cost of the hash. */
+  stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
   /** For blocks that are pinned: within the quota, and on the disk. */
   space(): Promise<{ freeBytes: number; totalBytes: number }>
   /** A way to get blocks for one operation: from the store, else from the mesh, and then they are stored. */
@@ -137,6 +137,8 @@ export interface AddOptions {
   wrapWithDirectory: boolean
   /** The entries are CAR archives: their blocks are stored as they are. */
   car?: true
+  /** An archive may not rely on blocks that the node already has. */
+  isSelfContained?: true
 }
 
 export interface PinningAddOptions extends AddOptions {

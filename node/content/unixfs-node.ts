@@ -31,7 +31,7 @@ type Shape =
   | { type: 'file'; size: number; data: Uint8Array; links: FileLink[] }
   | { type: 'symlink'; size: number; target: string }
   | { type: 'directory'; links: DirectoryLink[] }
-  | { type: 'shard'; prefixLength: number; links: DirectoryLink[] }
+  | { type: 'shard'; fanout: number; prefixLength: number; links: DirectoryLink[] }
 
 /**
  * One block as UnixFS. What the author states is checked against itself here, and against the
@@ -66,7 +66,7 @@ function shapeOf(cid: CID, bytes: Uint8Array, node: dagPb.PBNode, unixfs: UnixFS
     case 'directory':
       return { type: 'directory', links: directoryLinks(node, bytes) }
     case 'hamt-sharded-directory':
-      return { type: 'shard', prefixLength: prefixLength(cid, unixfs), links: directoryLinks(node, bytes) }
+      return { type: 'shard', ...tableOf(cid, unixfs), links: directoryLinks(node, bytes) }
     default:
       throw notUnixFs(cid, `a ${unixfs.type} is not supported`)
   }
@@ -103,10 +103,10 @@ function directoryLinks({ Links }: dagPb.PBNode, block: Uint8Array): DirectoryLi
 }
 
 /** Names in a table of `fanout` places begin with the place in hex: 2 digits for 256. */
-function prefixLength(cid: CID, unixfs: UnixFS): number {
+function tableOf(cid: CID, unixfs: UnixFS): { fanout: number; prefixLength: number } {
   const fanout = Number(unixfs.fanout ?? 0n)
   if (fanout < 2 || fanout > 1024) throw notUnixFs(cid, `a table of ${fanout} places`)
-  return (fanout - 1).toString(16).length
+  return { fanout, prefixLength: (fanout - 1).toString(16).length }
 }
 
 function notUnixFs(cid: CID, why: string, cause?: unknown): CodedError {

@@ -1,13 +1,17 @@
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { notInCell } from '../cell/index.ts'
+import { notInCell, type CellState } from '../cell/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { mayAccess } from '../http/rights.ts'
-import { serve } from '../http/serve.ts'
-import { claimsOn, editClaims, claimDocumentOf, follows } from '../pins/index.ts'
+import type { ParamsOf } from '../http/route.ts'
+import { serve, type Call } from '../http/serve.ts'
+import { ipfs } from '../ipfs/index.ts'
+import { claimsOn, editClaims, claimDocumentOf, dropEndedMarks, follows, markedPin, setMarks } from '../pins/index.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
+import { imports } from './ipns/commands.ts'
+import type { IpnsNames } from './ipns/lookup.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 
@@ -15,6 +19,7 @@ import * as route from './routes.ts'
 export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
+  ipns: IpnsNames,
 ): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> {
   const { cellState, membership, operations } = node
   const { pins } = operations
@@ -39,12 +44,7 @@ export function createFollowing(
         for (const [name, { held, next }] of follows.entries(cell().tree))
           if (mayAccess(caller, 'name.read', name)) yield { name: typedName(name), held, next }
       }),
-      serve(route.followName, async ({ params: { name: asked, pin: options }, signal }) => {
-        await cell().read()
-        const name = resolver.called(asked)
-        const [[cid]] = await resolver.read(asked, signal)
-        return pins.add(cid, { ...options, follows: name }, signal)
-      }),
+      serve(route.followName, (call) => follow({ node, cell: cell(), resolver, ipns }, call)),
       serve(route.unfollowName, async ({ params: { name: asked } }) => {
         await cell().read()
         const name = resolver.called(asked)
@@ -66,4 +66,25 @@ export function createFollowing(
       }),
     ],
   }
+}
+
+async function follow(
+  { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
+  { params: { name: asked, pin: options, ...marks }, signal }: Call<ParamsOf<typeof route.followName>>,
+) {
+  const { peerId: self } = node.membership.self
+  await cell.read()
+  const name = resolver.called(asked)
+  if (marks.outside === true) {
+    ;(await node.load(ipfs)).requireSources()
+    await ipns.fetchOutside(asked, signal)
+  }
+  const [[cid]] = await resolver.read(asked, signal)
+  await dropEndedMarks(cell, `@${name}`)
+  // The node that fetches from outside should hold a copy, since it has the blocks anyway.
+  const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
+  const pin = await node.operations.pins.add(cid, { ...holder, ...options, follows: name }, signal)
+  const isForeign = name.includes('/') || imports.get(cell.tree, name) !== undefined
+  await setMarks({ cell, self }, `@${name}`, { ...marks, isForeign })
+  return markedPin(node, pin)
 }

@@ -1,5 +1,7 @@
 // What other features may import from this one.
 export { names } from './feature.ts'
+export { addressOf, keyIn } from './ipns/address.ts'
 export { publications, secrets } from './ipns/commands.ts'
+export type { IpnsNames } from './ipns/lookup.ts'
 export { followName, getName, unfollowName } from './routes.ts'
 export { exportedNames, NameImport } from './state-file.ts'

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { ALL_RESOURCES } from '../http/rights.ts'
 import { BYTES_TYPE, defineRoute } from '../http/route.ts'
 import { stale, cidPath } from '../http/shapes.ts'
-import { pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
+import { markOptions, markRights, pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
 import {
   askedName,
   followRow,
@@ -107,7 +107,11 @@ export const followName = defineRoute({
   path: '/api/v1/names/follow',
   policy: 'admin',
   action: 'name.read',
-  resources: ({ name }) => [plainName(name), { action: 'pin.write', resource: ALL_RESOURCES }],
+  resources: (params) => [
+    plainName(params.name),
+    { action: 'pin.write', resource: ALL_RESOURCES },
+    ...markRights(params),
+  ],
   summary:
     'Pins the value of a name, now and after each change. The previous version stays until the new one is pinned.',
   params: z.strictObject({
@@ -116,6 +120,7 @@ export const followName = defineRoute({
       .strictObject(pinOptions)
       .prefault({})
       .refine(...replicationOrder),
+    ...markOptions,
   }),
   answers: { document: pinDocument },
 })
@@ -185,12 +190,16 @@ export const importName = defineRoute({
   path: '/api/v1/names/follow-ipns',
   policy: 'admin',
   action: 'name.set',
-  resources: ({ name }) => [name],
+  resources: (params) => [params.name, ...markRights(params)],
   summary: 'Makes a name of the cell follow someone else’s IPNS name.',
   params: z.strictObject({
     ipns: z.string().min(1).max(256).describe('/ipns/…'),
     name: givenName.describe('The name in the cell'),
     record: z.base64().max(MAX_RECORD_CHARS).exactOptional().describe('A record that the mesh does not have yet'),
+    outside: z
+      .boolean()
+      .exactOptional()
+      .describe('Fetch its records from ipfs.gateways and ipfs.routers, every minute'),
   }),
   answers: { document: importedDocument },
 })

@@ -7,6 +7,7 @@ import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing } from './follow-service.ts'
 import { NameKeys } from './ipns/keys.ts'
+import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
 import { OwnNames } from './own-names.ts'
 import { NameProofs, partsOf, rootIn } from './proofs.ts'
@@ -16,6 +17,7 @@ import { Resolver } from './resolver.ts'
 export interface Names {
   /** Turns `@NAME[/path]` into `CID[/path]`. */
   resolvePath: NameResolver
+  ipns: IpnsNames
   /** Seals secrets with the secret that the cell's members share. Call it only on a full node. */
   secrets(): Pick<NameKeys, 'sealSecret' | 'unsealSecret'>
 }
@@ -41,10 +43,10 @@ export function create(node: NodeContext): RunningFeature<Names> {
       return (await pinCalled(node.operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
     }
   }
-  const following = createFollowing(node, resolver)
+  const following = createFollowing(node, resolver, ipns.lookup)
   let end = (): void => undefined
   return {
-    provides: { resolvePath, secrets: () => new NameKeys(cellState!, self, node.privateKey) },
+    provides: { resolvePath, ipns: ipns.lookup, secrets: () => new NameKeys(cellState!, self, node.privateKey) },
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end

@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { isRelayed } from './address-range.ts'
+export { AddressRanges, isRelayed, ownerOf } from './address-range.ts'
 export { scopeOf, withoutPeer, type Scope } from './address-scope.ts'
 export { createAuthorLookup, type AuthorLookup } from './author-lookup.ts'
 export type { DhtNamespace } from './dht-datastore.ts'

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { addRow } from '../content/index.ts'
 import { ALL_RESOURCES } from '../http/rights.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../http/route.ts'
+import { markRights } from './mark-rights.ts'
 import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
 
 /** After the rows of what was added, where `pin` is set, what became of the pin of each root. */
@@ -10,7 +11,11 @@ export const addContent = defineRoute({
   path: '/api/v1/add',
   policy: 'admin',
   action: 'content.add',
-  resources: ({ pin }) => [ALL_RESOURCES, ...(pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : [])],
+  resources: (params) => [
+    ALL_RESOURCES,
+    ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : []),
+    ...markRights(params),
+  ],
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar), or the blocks of a CAR archive ' +
     '(application/vnd.ipld.car), and pins it where `pin` is set.',

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import { examples, listArgument, countArgument, longFlag, type Register } from '../cli/program.ts'
+import { examples, listArgument, countArgument, longFlag, sizeArgument, type Register } from '../cli/program.ts'
 import {
   addPin,
   removePin,
@@ -15,6 +15,7 @@ import {
   type PinPage,
 } from './routes.ts'
 import type {
+  MarkOptions,
   PinDocument,
   PinOptions,
   PinMode,
@@ -62,6 +63,9 @@ interface AddFlags extends PinFlags, WaitFlags {
   origins?: string[]
   local?: true
   follow?: true
+  public?: boolean
+  outside?: true
+  maxSize?: number
 }
 
 function registerAdd(pin: Command, io: Io): void {
@@ -75,6 +79,11 @@ function registerAdd(pin: Command, io: Io): void {
     .option('--origins <addresses>', 'comma-separated multiaddrs of peers that have the content', listArgument)
     .option('--local', 'on a light node, pin on this node only instead of in its cell')
     .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
+    .option('--public', 'let anybody read the content from a gateway of the cell')
+    .option('--no-public', 'make a public pin private again')
+    .option('--outside', 'fetch what the mesh lacks from the sources in ipfs.gateways and ipfs.routers')
+    .option('--max-size <size>', 'with --outside, fetch at most this much; 1GiB by default', sizeArgument)
+  spelled(command, { maxBytes: '--max-size' })
   waitFlags(pinFlags(command)).action((paths: string[], flags: AddFlags) =>
     each(io, paths, (path, show) => add(io, path, flags, show)),
   )
@@ -83,18 +92,23 @@ function registerAdd(pin: Command, io: Io): void {
     `kairos pin add ${CID} --name hello --replication 1`,
     `kairos pin add ${CID} --rmin 2 --rmax 3 --expire-in 30d --metadata team=sky --wait --wait-timeout 5m`,
     'kairos pin add @site --follow',
+    `kairos pin add ipfs://${CID} --outside --public --wait`,
   )
 }
 
 async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<void> {
   const { name, mode, origins, local } = flags
   const wait = waitOf(flags)
+  const marks = { public: flags.public, outside: flags.outside, maxBytes: flags.maxSize }
+  if (marks.maxBytes !== undefined && !marks.outside) throw new CodedError('E_USAGE', '--max-size goes with --outside')
   const client = createClient(io)
   const meant = await contentMeant(client, text)
   const options = { name, mode, origins, ...optionsOf(flags) }
   if (flags.follow !== undefined) {
     if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
-    const pin = await followed(client, meant, options as PinOptions)
+    const pin = await followed(client, meant, options as PinOptions, marks)
+    if (marks.public === true && !marks.outside && /\//.test(meant))
+      io.note('a pin that follows a foreign name publishes only blocks that came from outside; see --outside')
     if (wait === undefined) return told(io, pin, show)
     // Waiting through `addPin` would add a claim of the owner, and this version would stay for good.
     const { untilPinned } = await import('./wait.ts')
@@ -103,15 +117,15 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
       untilPinned(() => client.ask(showPinStatus, { path: pin.cid }), wait, io.signal),
     )
   }
-  const request = { path: meant, local, ...options }
+  const request = { path: meant, local, ...options, ...marks }
   if (wait === undefined) return told(io, await client.ask(addPin, request), show)
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }
 
-async function followed(client: Client, path: string, pin: PinOptions): Promise<PinDocument> {
+async function followed(client: Client, path: string, pin: PinOptions, marks: MarkOptions): Promise<PinDocument> {
   if (!isNamed(path))
     throw new CodedError('E_USAGE', `${path} is no name to follow`, { hint: 'give @NAME or @CELL/NAME' })
-  return client.ask(followName, { name: path, pin })
+  return client.ask(followName, { name: path, pin, ...marks })
 }
 
 function registerRm(pin: Command, io: Io): void {

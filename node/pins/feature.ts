@@ -15,6 +15,7 @@ export const pins = defineFeature({
   },
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
+  actions: ['pin.outside'],
   events: ['pin'],
   eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,

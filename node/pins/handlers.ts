@@ -4,6 +4,7 @@ import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
+import { markedPin, markedStatus } from './marked-documents.ts'
 import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
 import { readPinLines } from './import-lines.ts'
@@ -19,21 +20,27 @@ export function create(node: NodeContext): RunningFeature {
   return {
     answers: { pins: answerPins(node) },
     handlers: [
-      serve(route.listPins, ({ params: { limit, after, order, local, stale, ...filter }, signal }) =>
-        reads(stale).list(local ? { ...filter, local } : filter, pageOf({ limit, after, order }), signal),
+      serve(route.listPins, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
+        const page = await reads(stale).list(
+          local ? { ...filter, local } : filter,
+          pageOf({ limit, after, order }),
+          signal,
+        )
+        return { ...page, pins: page.pins.map((pin) => markedPin(node, pin)) }
+      }),
+      serve(route.getPin, async ({ params, signal }) =>
+        markedPin(node, await reads(params.stale).get(params.path, signal)),
       ),
-      serve(route.getPin, ({ params, signal }) => reads(params.stale).get(params.path, signal)),
-      serve(route.addPin, ({ params: { path, wait, ...options }, signal }) =>
-        wait === undefined ? pins.add(path, options, signal) : pins.addAndWait(path, options, wait, signal),
-      ),
+      serve(route.addPin, (call) => add(node, call)),
       serve(route.removePin, ({ params: { path, ...which }, signal }) => pins.remove(path, signal, which)),
       serve(route.updatePin, ({ params: { from, to, keep }, signal }) => pins.update(from, to, { keep }, signal)),
-      serve(route.showPinStatus, ({ params: { path, local, stale }, signal }) =>
-        reads(stale).status(path, { local }, signal),
+      serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) =>
+        markedStatus(node, await reads(stale).status(path, { local }, signal)),
       ),
-      serve(route.listPinStatuses, ({ params: { limit, after, order, local, stale, ...filter }, signal }) =>
-        reads(stale).statuses(filter, { ...pageOf({ limit, after, order }), local }, signal),
-      ),
+      serve(route.listPinStatuses, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
+        const page = await reads(stale).statuses(filter, { ...pageOf({ limit, after, order }), local }, signal)
+        return { ...page, statuses: page.statuses.map((status) => markedStatus(node, status)) }
+      }),
       serve(route.recoverPins, ({ params: { path, local }, signal }) => pins.recover(path, { local }, signal)),
       serve(route.verifyPin, ({ params: { path, repair }, signal }) => pins.verify(path, { repair }, signal)),
       serve(route.planRepairs, ({ params }) => reads(params.stale).plan()),
@@ -42,6 +49,18 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: () => checkPins(node),
   }
+}
+
+async function add(node: NodeContext, { params, signal }: Call<ParamsOf<typeof route.addPin>>) {
+  const { pins } = node.operations
+  const { path, wait, public: isPublic, outside, maxBytes, ...options } = params
+  if (isPublic === undefined && outside !== true)
+    return wait === undefined
+      ? markedPin(node, await pins.add(path, options, signal))
+      : pins.addAndWait(path, options, wait, signal)
+  const { addMarked, waitForMarked } = await import('./add-marked.ts')
+  const pin = await addMarked(node, path, { options, marks: { public: isPublic, outside, maxBytes } }, signal)
+  return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, signal)
 }
 
 function pageOf({ limit, after, order }: { [K in keyof route.PinPage]: route.PinPage[K] | undefined }): route.PinPage {

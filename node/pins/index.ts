@@ -1,4 +1,5 @@
 // What other features may import from this one.
+export { addPublic } from './add-public.ts'
 export { addContent } from './add-route.ts'
 export { claimsOn, type ClaimEdit } from './claim-edit.ts'
 export { editClaims } from './claim-writer.ts'
@@ -7,11 +8,35 @@ export { showWaiting } from './cli-waiting.ts'
 export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
 export { utf8Of } from './import-lines.ts'
+export {
+  current,
+  marksSweep,
+  outsideMarks,
+  outsideReport,
+  outsideSet,
+  publicMarks,
+  type OutsideMark,
+  type OutsideReport,
+} from './mark-commands.ts'
+export { markRights } from './mark-rights.ts'
+export { markedPin } from './marked-documents.ts'
 export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
 export type { PinService } from './open.ts'
 export type { PinsetIndex } from './pinset-index.ts'
 export {
+  changesMarks,
+  cidsOfMark,
+  dropEndedMarks,
+  isWhollyPublic,
+  markAsForeign,
+  outsideMarkOf,
+  publicRoots,
+  setMarks,
+  type PublicRoot,
+} from './public-marks.ts'
+export {
+  markOptions,
   pinClaim,
   pinDocument,
   pinOptions,

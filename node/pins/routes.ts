@@ -1,8 +1,11 @@
 import { z } from 'zod'
+import { ALL_RESOURCES } from '../http/rights.ts'
 import { defineRoute, NDJSON_TYPE } from '../http/route.ts'
 import { cidPath as path, peer, stale } from '../http/shapes.ts'
 import { verifyRow } from '../content/index.ts'
+import { markRights } from './mark-rights.ts'
 import {
+  markOptions,
   metadata,
   mode,
   ownPinOptions,
@@ -77,8 +80,11 @@ export const addPin = defineRoute({
   path: '/api/v1/pins/add',
   policy: 'admin',
   action: 'pin.write',
+  resources: (params) => [ALL_RESOURCES, ...markRights(params)],
   summary: 'Agrees on a pin. With `wait` a stream of its status, whenever that changes, until the copies are held.',
-  params: z.strictObject({ path, ...ownPinOptions, wait: pinWait.exactOptional() }).refine(...replicationOrder),
+  params: z
+    .strictObject({ path, ...ownPinOptions, ...markOptions, wait: pinWait.exactOptional() })
+    .refine(...replicationOrder),
   answers: { document: pinDocument, rows: pinStatusDocument },
 })
 

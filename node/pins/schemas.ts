@@ -56,6 +56,25 @@ export const ownPinOptions = {
   ...pinOptions,
   local: z.boolean().exactOptional().describe('On a light node, pin on that node only instead of in its cell'),
 }
+/** What lets a pin cross the border of the mesh (docs/gateway.md). */
+export const markOptions = {
+  public: z
+    .boolean()
+    .exactOptional()
+    .describe('Whether anybody may read it from a gateway; needs the right pin.public'),
+  outside: z
+    .boolean()
+    .exactOptional()
+    .describe('Fetch it from the configured outside sources; needs the right pin.outside'),
+  maxBytes: z.number().int().min(1).exactOptional().describe('The most that is fetched from outside; 1 GiB by default'),
+}
+export interface MarkOptions {
+  public?: boolean | undefined
+  outside?: boolean | undefined
+  maxBytes?: number | undefined
+}
+const publicMark = z.literal(true).exactOptional().describe('Present if anybody may read it from a gateway')
+
 const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
@@ -106,6 +125,7 @@ export type PinWait = z.output<typeof pinWait>
 export const addPinParams = {
   pin: z.boolean().default(false).describe('Pin the content; the following parameters apply only if this is set'),
   pinName: pinName.exactOptional(),
+  public: z.boolean().exactOptional().describe('Let anybody read it from a gateway; needs the right pin.public'),
   ...replication,
   allocations: allocations.exactOptional(),
   expiresInSeconds: expiresInSeconds.exactOptional(),
@@ -132,6 +152,7 @@ export const pinDocument = z
     created: isoTime,
     names,
     stale: staleMark,
+    public: publicMark,
     claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner claims it'),
   })
   .meta({ id: 'PinDocument' })
@@ -234,6 +255,16 @@ export const pinStatusDocument = z
     replicationMax: z.number(),
     pinned: count.describe('Copies that are pinned, counting a failure domain once'),
     copies: z.array(pinCopy),
+    public: publicMark,
+    outside: z
+      .object({
+        state: z.enum(['fetching', 'retrying', 'done', 'failed']),
+        by: z.string().describe('The node that fetches'),
+        sources: z.array(z.object({ source: z.string(), blocks: count, bytes: count, error: z.string().nullable() })),
+        withheld: z.array(z.string()).nullable().describe('Links that no source supplied; null until all are known'),
+      })
+      .exactOptional()
+      .describe('Present if the pin is fetched from outside the mesh'),
     stale: staleMark,
   })
   .meta({ id: 'PinStatusDocument' })

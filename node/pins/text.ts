@@ -48,6 +48,7 @@ export function pinText(pin: PinDocument, width?: number): string {
       ['cid', pin.cid],
       ['name', pin.name === '' ? '-' : pin.name],
       ['mode', pin.mode],
+      ...(pin.public ? [['public', 'yes'] satisfies [string, string]] : []),
       ['copies', wantedText(pin)],
       ...pin.allocations.map((peer): [string, string] => ['allocated to', pin.names[peer] ?? peer]),
       ['expires', pin.expires ?? 'never'],
@@ -105,14 +106,32 @@ const COPY_HEADER = ['NODE', 'STATUS', 'SINCE', 'TRIES', 'PROGRESS', 'PROVEN']
  */
 export function statusText(status: PinStatusDocument, now: number, width?: number): string {
   const name = status.name === '' ? '' : ` ${status.name}`
-  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}`
+  const how = `${name}: ${status.pinned} pinned, wanted ${wantedText(status)}${status.public ? ', public' : ''}`
   const isNarrow = width !== undefined && status.cid.length + how.length > width
   const title = printable(`${isNarrow ? status.cid.slice(0, LEAST_OF_ID) : status.cid}${how}`)
   const copies = status.copies.map((copy) => copyColumns(copy, now))
   const reasons = status.copies.flatMap(({ reason, ...copy }) =>
     reason === null ? [] : lines(`${nameOf(copy)}: ${reasonText(reason)}`, width),
   )
-  return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${reasons.join('')}`
+  return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${[...reasons, ...outsideLines(status).flatMap((line) => lines(line, width))].join('')}`
+}
+
+function outsideLines({ outside, public: isPublic }: PinStatusDocument): string[] {
+  if (outside === undefined) return []
+  const { state, by, sources, withheld } = outside
+  const bySource = sources.map(({ source, blocks, bytes, error }) => {
+    const got = `${blocks} ${blocks === 1 ? 'block' : 'blocks'} from ${source}`
+    return `${got} (${humanSize(bytes)})${error === null ? '' : `: ${error}`}`
+  })
+  const notPublic =
+    withheld === null
+      ? 'nothing is public until the sources have supplied the content'
+      : `not from outside, and so not public: ${withheld.join(', ')}`
+  return [
+    `fetch from outside by ${by}: ${state}`,
+    ...bySource,
+    ...(isPublic && withheld?.length !== 0 ? [notPublic] : []),
+  ]
 }
 
 function lines(text: string, width = Infinity): string[] {
@@ -169,11 +188,13 @@ function reasonText({ code, message, missing, lastBlockSecondsAgo }: PinReason):
 }
 
 /** One line while people wait: copies that are held, and how far the others are. */
-export function waitingText({ copies, pinned }: PinStatusDocument): string {
+export function waitingText({ copies, pinned, outside }: PinStatusDocument): string {
   const under = copies.flatMap(({ progress, ...copy }) =>
     progress === null ? [] : [printable(`${nameOf(copy)} ${progressText(progress)}`)],
   )
-  return [`${pinned} of ${copies.length} copies held`, ...under].join('; ')
+  const failures =
+    outside?.sources.flatMap(({ source, error }) => (error === null ? [] : [`${source}: ${error}`])) ?? []
+  return [`${pinned} of ${copies.length} copies held`, ...under, ...failures].join('; ')
 }
 
 const MOVE_HEADER = ['CID', 'NAME', 'WHY', 'ADD', 'DROP']

@@ -133,4 +133,16 @@ export const nameImportEnd = defineCommand({
   },
 })
 
-export const IPNS_COMMANDS = [secretShare, namePublish, nameUnpublish, nameImport, nameImportEnd]
+/** Imported names whose records are also fetched from outside the mesh, with the address that they follow. */
+export const outsideImports = defineFeatureMap('name-outside', addressSchema, LIMITS)
+
+export const nameOutside = defineCommand({
+  type: 'name-outside',
+  since: 5,
+  schema: { name: nameSchema, address: addressSchema.nullable() },
+  grows: ({ address }) => (address === null ? 0 : 1),
+  apply: (draft, { name, address }) =>
+    address === null ? outsideImports.delete(draft, name) : outsideImports.set(draft, name, address),
+})
+
+export const IPNS_COMMANDS = [secretShare, namePublish, nameUnpublish, nameImport, nameImportEnd, nameOutside]

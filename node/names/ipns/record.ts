@@ -15,6 +15,8 @@ export interface IpnsRecord {
   readonly sequence: bigint
   /** Unix ms */
   readonly expires: number
+  /** How long a cache may keep the value. */
+  readonly ttlS: number
   /** as every IPFS node takes it */
   readonly bytes: Uint8Array
 }
@@ -78,11 +80,11 @@ async function validate(key: Uint8Array, bytes: Uint8Array): Promise<void> {
 
 async function decode(bytes: Uint8Array): Promise<IpnsRecord> {
   const { unmarshalIPNSRecord } = await import('ipns')
-  const { value, sequence, validity } = unmarshalIPNSRecord(bytes)
+  const { value, sequence, validity, ttl = 0n } = unmarshalIPNSRecord(bytes)
   const expires = Date.parse(validity)
   // The library reads years that a date does not have.
   if (Number.isNaN(expires)) throw new RangeError(`no date: ${validity}`)
-  return { value, sequence, expires, bytes }
+  return { value, sequence, expires, ttlS: Number(ttl / 1_000_000_000n), bytes }
 }
 
 /** The kind of records that the DHT of a mesh takes. */

@@ -114,6 +114,6 @@ function contentIn(value: string): string {
 /** @throws {CodedError} E_IPNS_UNKNOWN */
 export function refuseUnknownAddress(address: string): never {
   throw new CodedError('E_IPNS_UNKNOWN', `no node of this mesh has a valid record of /ipns/${address}`, {
-    hint: 'import an external record with `kairos name import … --record FILE`; Kubo exports one with `ipfs routing get`',
+    hint: 'fetch an external record with `kairos name import … --outside`, or give it with `--record FILE`; Kubo exports one with `ipfs routing get`',
   })
 }

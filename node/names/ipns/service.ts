@@ -6,7 +6,7 @@ import { notInCell } from '../../cell/index.ts'
 import type { RunningFeature } from '../../host/feature.ts'
 import type { NodeContext } from '../../host/node-context.ts'
 import { serve, type Handler } from '../../http/serve.ts'
-import { timeOf } from '../../pins/index.ts'
+import { markAsForeign, timeOf } from '../../pins/index.ts'
 import { names } from '../commands.ts'
 import type { OwnNames } from '../own-names.ts'
 import * as route from '../routes.ts'
@@ -16,13 +16,17 @@ import { imports, nameUnpublish, publications } from './commands.ts'
 import { IpnsResolver, refuseUnknownAddress } from './resolver.ts'
 import { IpnsImporter } from './importer.ts'
 import { NameKeys } from './keys.ts'
+import { createLookup, type IpnsNames } from './lookup.ts'
+import { OutsideRecords } from './outside.ts'
 import { IpnsPublisher } from './publisher.ts'
 import { readRecord, refuseOlder } from './record.ts'
 
 const EVERY_MS = 2_000
+const OUTSIDE_MS = 60_000
 
 export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewind'> {
   readonly resolver: IpnsResolver
+  readonly lookup: IpnsNames
   readonly handlers: Handler[]
   /** Of a name of the cell: under which IPNS name it is published, and which it follows. */
   about(name: string): { ipns: string | null; follows: { ipns: string; sequence: string; seen: string } | null }
@@ -41,13 +45,15 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     (address) => cell && ownCid(cell, address),
     node.clock.system,
   )
+  const outside = new OutsideRecords(node, resolver)
+  const lookup = createLookup(cell, resolver, outside)
   if (cell === undefined || own === undefined) {
     const refuse = (): never => {
       throw notInCell(node)
     }
     const routes = [route.publishName, route.unpublishName, route.readNameKey, route.importName, route.readNameRecord]
     const handlers = routes.map((one) => serve(one, refuse))
-    return { resolver, handlers, about: () => ({ ipns: null, follows: null }), onSet: async () => undefined }
+    return { resolver, lookup, handlers, about: () => ({ ipns: null, follows: null }), onSet: async () => undefined }
   }
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
@@ -56,13 +62,23 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   const importer = new IpnsImporter(cell, self, resolver, node.events, log, node.clock.now)
   return {
     resolver,
+    lookup,
     tasks: [
       { name: 'published names', everyMs: EVERY_MS, run: (signal) => publisher.run(signal) },
       { name: 'imported names', everyMs: EVERY_MS, run: (signal) => importer.run(signal) },
+      {
+        name: 'names from outside',
+        everyMs: OUTSIDE_MS,
+        delayMs: EVERY_MS,
+        run: (signal) => outside.refresh(cell, signal),
+      },
     ],
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
     checks: () => checkIpns(cell.tree, publisher.untaken, node.clock.now()),
-    handlers: [...publishing(node, own, cell, keys, publisher), ...importing(own, cell, resolver, importer)],
+    handlers: [
+      ...publishing(node, own, cell, keys, publisher),
+      ...importing(own, cell, { resolver, importer, outside }),
+    ],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {
       if (imports.get(cell.tree, name) !== undefined) await importer.end(name)
@@ -122,9 +138,13 @@ function publishing(
   ]
 }
 
-function importing(own: OwnNames, cell: Cell, resolver: IpnsResolver, importer: IpnsImporter): Handler[] {
+function importing(
+  own: OwnNames,
+  cell: Cell,
+  { resolver, importer, outside }: { resolver: IpnsResolver; importer: IpnsImporter; outside: OutsideRecords },
+): Handler[] {
   return [
-    serve(route.importName, async ({ params: { ipns, name, record }, signal }) => {
+    serve(route.importName, async ({ params: { ipns, name, record, outside: isOutside }, signal }) => {
       own.checkNew(name)
       const [text = ipns] = ipnsPath(ipns) ?? []
       const key = keyIn(text)
@@ -136,7 +156,11 @@ function importing(own: OwnNames, cell: Cell, resolver: IpnsResolver, importer: 
         refuseOlder(given, found, followed?.address === addressOf(key) ? BigInt(followed.sequence) : 0n)
         await resolver.publish(key, given, signal)
       }
+      if (isOutside === true) await outside.fetch(`/ipns/${text}`, signal)
+      await cell.read()
+      await markAsForeign(cell, `@${name}`)
       const { cid, was } = await importer.follow(name, addressOf(key), signal)
+      await outside.mark(cell, name, isOutside === true ? addressOf(key) : null)
       return { name, cid, was, follows: aboutIn(cell, name).follows! }
     }),
     serve(route.readNameRecord, async function* ({ params: { name }, signal }) {

@@ -1,0 +1,83 @@
+import type { CID } from 'multiformats/cid'
+import { parsePath } from '../../protocols/shared/content-path.ts'
+import { codeOf } from '../../protocols/shared/errors.ts'
+import { isInline, type Content, type GetBlock } from '../content/index.ts'
+import type { IpnsNames } from '../names/index.ts'
+import { headerOf, HttpError, notPublic, type Blocks, type Request } from './answer.ts'
+import type { PublicIndex } from './public-index.ts'
+
+/** Kubo's limit. Anybody can write content into such a CID, so the gateway must not serve much of it. */
+const MAX_INLINE_BYTES = 128
+const DEFAULT_TTL_S = 60
+
+export interface AccessInit {
+  content: Pick<Content, 'stored' | 'fetching'>
+  /** Returns the index as of the agreed state that this node has applied. */
+  index: () => PublicIndex
+  names: IpnsNames
+  servesAll: boolean
+}
+
+/** Decides what a request may read. It asks the index before the store, so a refusal reveals nothing about the store. */
+export class Access {
+  readonly #init: AccessInit
+
+  constructor(init: AccessInit) {
+    this.#init = init
+  }
+
+  get servesAll(): boolean {
+    return this.#init.servesAll
+  }
+
+  async isPublic(cid: CID): Promise<boolean> {
+    return isInline(cid) ? cid.multihash.size <= MAX_INLINE_BYTES : this.#init.index().find(cid)
+  }
+
+  /**
+   * A request that begins at a public block reads only public blocks, even if the gateway serves everything: other
+   * websites can read its answer.
+   *
+   * @throws {HttpError} 404
+   */
+  async open(root: CID, request: Request): Promise<Blocks & { isPublic: boolean }> {
+    const { content, index, servesAll } = this.#init
+    const isPublic = await this.isPublic(root)
+    if (!isPublic && !servesAll) throw notPublic()
+    let fetch: GetBlock | undefined
+    const get: GetBlock = async (cid, signal) => {
+      if (isInline(cid)) return cid.multihash.digest
+      if (isPublic && !index().has(cid) && !(await index().find(cid))) throw notPublic()
+      let bytes = await content.stored(cid, 'checksum')
+      if (bytes === undefined && headerOf(request, 'cache-control')?.includes('only-if-cached') === true)
+        throw new HttpError(412, 'the content is not stored on this node')
+      bytes ??= await (fetch ??= content.fetching())(cid, signal)
+      index().noteRead(cid, bytes)
+      return bytes
+    }
+    return { get, signal: request.signal, isPublic }
+  }
+
+  /** Returns what an IPNS name stands for. The mesh is not searched for a name unless the gateway serves everything. */
+  async resolveName(address: string, signal: AbortSignal) {
+    const { names, servesAll } = this.#init
+    const known = names.known(address)
+    if (!servesAll && (known === undefined || !(await this.isPublic(parsePath(known).root)))) throw notPublic()
+    const path = known ?? (await names.path(`/ipns/${address}`, signal).catch(hideUnknown))
+    const record = await names.record(address, signal)
+    return { ...parsePath(path), record, ttlS: record?.ttlS ?? DEFAULT_TTL_S }
+  }
+
+  /** A record may be older than its name, so the content that the record itself names must be public too. */
+  async recordOf(address: string, signal: AbortSignal) {
+    const { record, ttlS } = await this.resolveName(address, signal)
+    if (record === undefined) throw notPublic()
+    const isPublic = record.value.startsWith('/ipfs/') && (await this.isPublic(parsePath(record.value).root))
+    if (!isPublic && !this.#init.servesAll) throw notPublic()
+    return { bytes: record.bytes, ttlS, isPublic }
+  }
+}
+
+function hideUnknown(error: unknown): never {
+  throw codeOf(error) === 'E_IPNS_UNKNOWN' ? notPublic() : error
+}

@@ -1,0 +1,88 @@
+import { once } from 'node:events'
+import { connect } from 'node:http2'
+import { setImmediate as turn } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { expect } from 'chai'
+import { Access } from '../../../node/gateway/access.ts'
+import { GatewayApp } from '../../../node/gateway/app.ts'
+import { section } from '../../../node/gateway/config.ts'
+import { checkDomain } from '../../../node/gateway/hosts.ts'
+import { PublicIndex } from '../../../node/gateway/public-index.ts'
+import { matchRedirect, parseRedirects } from '../../../node/gateway/redirects.ts'
+import { GatewayServer } from '../../../node/gateway/server.ts'
+import { ask, block, directory } from '../../helpers/gateway.ts'
+import { freePort } from '../../helpers/ports.ts'
+
+const pem = (name) => fileURLToPath(new URL(`../../fixtures/tls/${name}.pem`, import.meta.url))
+
+describe('the server of the gateway', () => {
+  let server, index
+  afterEach(async () => {
+    await server?.stop()
+    await index?.stop()
+  })
+
+  /** Only the first block is public. A block that is not held never arrives. */
+  async function start(held, { limits, ...given } = {}) {
+    const config = section.parse({ port: await freePort(), ...given })
+    const stored = async (cid) => held.find((one) => one.cid.equals(cid))?.bytes
+    const awaited = Promise.withResolvers()
+    const fetching = () => async (cid, signal) =>
+      (await stored(cid)) ?? (awaited.resolve(), once(signal, 'abort').then(() => signal.throwIfAborted()))
+    index = new PublicIndex(fetching)
+    index.update([{ cid: `${held[0].cid}`, mode: 'recursive', withheld: [] }])
+    const access = new Access({ content: { stored, fetching }, index: () => index, servesAll: config.serve === 'all' })
+    server = new GatewayServer({ ...config, limits, app: new GatewayApp(config, access, () => {}), onAnswered() {} })
+    await server.start()
+    return { port: config.port, awaited: awaited.promise }
+  }
+
+  it('answers 429 while an address has too many open requests', async () => {
+    const root = await directory({ late: await block('late') })
+    const { port, awaited } = await start([root], { limits: { answersPerAddress: 1 } })
+    ask(port, `/ipfs/${root.cid}/late`).catch(() => undefined)
+    await awaited
+    expect((await ask(port, '/ipfs/bafkqaaa')).status).to.equal(429)
+  })
+
+  it('answers 504 when a block does not arrive', async () => {
+    const root = await directory({ late: await block('late') })
+    const { port } = await start([root], { limits: { stallMs: 50 } })
+    expect((await ask(port, `/ipfs/${root.cid}/late`)).status).to.equal(504)
+  })
+
+  it('speaks HTTP/2 over TLS, and resets the stream of an incomplete archive', async () => {
+    const root = await directory({ late: await block('late') })
+    const { port } = await start([root], { tls: { cert: pem('cert'), key: pem('key') }, limits: { stallMs: 300 } })
+    const session = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false })
+    const read = (query) => session.request({ ':path': `/ipfs/${root.cid}?format=${query}` }).toArray()
+    expect(Buffer.concat(await read('raw'))).to.deep.equal(root.bytes)
+    expect(await read('car').catch(({ code }) => code)).to.equal('ERR_HTTP2_STREAM_ERROR')
+    session.destroy()
+    await turn()
+  })
+
+  it('lets no other origin read private content when it serves everything', async () => {
+    const [open, secret] = [await block('open'), await block('secret')]
+    const { port } = await start([open, secret], { serve: 'all' })
+    const { text, headers } = await ask(port, `/ipfs/${secret.cid}`)
+    expect(text).to.equal('secret')
+    expect(headers)
+      .to.include({ 'cross-origin-resource-policy': 'same-origin' })
+      .and.not.have.property('access-control-allow-origin')
+    const forwarded = { host: `${open.cid}.ipfs.localhost`, 'x-forwarded-host': `${secret.cid}.ipfs.localhost` }
+    expect((await ask(port, '/', forwarded)).text).to.equal('open')
+  })
+
+  it('refuses settings that would expose private content or the API', () => {
+    expect(section.safeParse({ serve: 'all', host: '0.0.0.0' }).success).to.equal(false)
+    expect(() => checkDomain('sites.example.org', ['api.example.org'])).to.throw(/shares its domain/)
+    expect(() => checkDomain('sites.co.uk', ['api.other.co.uk'])).not.to.throw()
+  })
+
+  it('reads _redirects strictly, and lets no path turn a rule into another host', () => {
+    for (const text of ['/a', 'a /b', '/a /b 301!', '/a /b 418', '/a/*/b /c', '/a https://x.example 200'])
+      expect(() => parseRedirects(`# comment\r\n${text}`), text).to.throw(/line 2/)
+    expect(matchRedirect(parseRedirects('/go/* /:splat'), ['go', '/x.example']).to).to.equal('/x.example')
+  })
+})
