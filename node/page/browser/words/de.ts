@@ -1,5 +1,8 @@
+import { deTokens } from './de-tokens.ts'
+
 /** German. Its keys are the English texts of the page: whatever the page says must stand here. */
 export const de = {
+  ...deTokens,
   // The frame
   'The node does not answer, and this change cannot be queued.':
     'Der Knoten antwortet nicht, und dies wird nicht für später aufgehoben.',

@@ -8,6 +8,7 @@ import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
+import './tokens.ts'
 
 type Key = RowOf<typeof explainConfig>
 type LogLine = Record<string, unknown>
@@ -56,6 +57,7 @@ export default class NodeRoom extends Room {
           ${addresses.map((address) => html`<li><code>${address}</code></li>`)}
         </ul>
       </section>
+      ${role === 'full' ? html`<section><token-list .canChange=${this.canChange}></token-list></section>` : nothing}
       <section>${this.#configuration()}</section>
       <section>${this.#lines()}</section>`
   }
