@@ -11,6 +11,7 @@ export const addContent = defineRoute({
   path: '/api/v1/add',
   policy: 'admin',
   action: 'content.add',
+  takesNoPrefix: true,
   resources: (params) => [
     ALL_RESOURCES,
     ...(params.pin ? [{ action: 'pin.write', resource: ALL_RESOURCES }] : []),

@@ -80,6 +80,7 @@ export const addPin = defineRoute({
   path: '/api/v1/pins/add',
   policy: 'admin',
   action: 'pin.write',
+  takesNoPrefix: true,
   resources: (params) => [ALL_RESOURCES, ...markRights(params)],
   summary: 'Agrees on a pin. With `wait` a stream of its status, whenever that changes, until the copies are held.',
   params: z

@@ -8,7 +8,10 @@ export type Actions = ReadonlyMap<string, boolean>
 
 /** @param declared - the actions that features declare besides those of their routes */
 export function actionsOf(routes: readonly Route[], declared: readonly string[]): Actions {
-  const scoped = new Set([...declared, ...routes.flatMap((route) => (route.resources && route.action) ?? [])])
+  const scoped = new Set([
+    ...declared,
+    ...routes.flatMap(({ action, resources, takesNoPrefix }) => (resources && !takesNoPrefix && action) || []),
+  ])
   const all = new Set([...declared, ...routes.flatMap(({ action }) => action ?? [])])
   return new Map([...all].sort().map((action) => [action, scoped.has(action)]))
 }

@@ -62,7 +62,9 @@ async function revocation(): Promise<Figure> {
   const cell = await RealCell.of(3)
   try {
     const nodes = ['a', 'b', 'c']
-    const urls = await Promise.all(nodes.map(async (node) => (await readFile(cell.stage.path(node, 'api'), 'utf8')).trim()))
+    const urls = await Promise.all(
+      nodes.map(async (node) => (await readFile(cell.stage.path(node, 'api'), 'utf8')).trim()),
+    )
     const times: number[] = []
     for (let turn = 0; turn < REVOCATIONS; turn++) {
       const token = await cell.stage.did('a', ['token', 'create', `app-${turn}`, '--allow', 'event.read'])

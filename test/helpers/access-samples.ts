@@ -18,7 +18,7 @@ export const PUBLIC_ROUTES: Record<string, string> = {
   '/api/v2/write': 'its handler checks the signal’s secret or the token',
 }
 
-const TEXTS = ['a', '1', '/a', 'YQ==', 'kv:a', 'a#1']
+const TEXTS = ['a', '1', '/a', 'YQ==', 'kv:a', 'a#1', 'a'.repeat(16), 'a'.repeat(32)]
 
 export const nameOf = ({ method, path }: Route): string => `${method} ${path}`
 
@@ -46,6 +46,8 @@ function valueOf(schema, root) {
       return false
     default:
       if (schema.format === 'date-time') return '2030-01-01T00:00:00Z'
-      return TEXTS.map((text) => text.padEnd(schema.minLength ?? 0, 'a')).find((text) => new RegExp(schema.pattern ?? '').test(text))
+      return TEXTS.map((text) => text.padEnd(schema.minLength ?? 0, 'a')).find((text) =>
+        new RegExp(schema.pattern ?? '').test(text),
+      )
   }
 }

@@ -38,7 +38,9 @@ export const TRANSPORTS: Record<string, (place: Place) => Transport | Promise<Tr
     jsonRpc(async (receive) => {
       const socket = connect(socketPath)
       defer(() => socket.destroy())
-      createInterface(socket).on('line', receive).on('error', () => undefined)
+      createInterface(socket)
+        .on('line', receive)
+        .on('error', () => undefined)
       return (text) => socket.write(`${text}\n`)
     }),
   'JSON-RPC on a WebSocket': ({ url, defer }) =>
@@ -125,7 +127,10 @@ async function graphql(place: Place, roots: string[], run): Promise<Transport> {
       const list = (text) => (given.length === 0 ? '' : `(${given.map(text).join(', ')})`)
       const selection = isLeafType(getNamedType(field.type)) ? '' : '{ __typename }'
       const call = `${field.name}${list(({ name }) => `${name}: $${name}`)} ${selection}`
-      return run({ query: `${root.toLowerCase()} ${list(({ name, type }) => `$${name}: ${type}`)} { ${call} }`, variables }, token)
+      return run(
+        { query: `${root.toLowerCase()} ${list(({ name, type }) => `$${name}: ${type}`)} { ${call} }`, variables },
+        token,
+      )
     },
   }
 }
@@ -133,7 +138,12 @@ async function graphql(place: Place, roots: string[], run): Promise<Transport> {
 function subscriber({ url, defer }: Place) {
   const clients = new Map()
   const open = (token?: string) => {
-    const options = { webSocketImpl: WebSocket, connectionParams: { token }, retryAttempts: 0, lazyCloseTimeout: 60_000 }
+    const options = {
+      webSocketImpl: WebSocket,
+      connectionParams: { token },
+      retryAttempts: 0,
+      lazyCloseTimeout: 60_000,
+    }
     const client = createClient({ url: `${url}/api/v1/graphql/ws`, ...options })
     defer(() => Promise.resolve(client.dispose()).catch(() => undefined))
     return client

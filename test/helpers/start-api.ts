@@ -115,7 +115,9 @@ async function featuresOf(
     store: () => new MemorySublevel(),
   } as unknown as NodeContext
   const sections = node.config as unknown as Record<string, unknown>
-  const running = FEATURES.map(async ({ name, service }) => (await service?.())?.create(context, sections[name]) ?? [])
+  const running = FEATURES.filter(({ onDemand }) => onDemand === undefined).map(
+    async ({ name, service }) => (await service?.())?.create(context, sections[name]) ?? [],
+  )
   return (await Promise.all(running)).flat()
 }
 

@@ -25,7 +25,11 @@ describe('every route, over every transport, with every kind of token', () => {
     place = { url, owner, socketPath: cell.stage.path('a', 'api.sock'), defer: (close) => void deferred.push(close) }
     const post = async (path: string, body: object) => {
       const headers = { authorization: `Bearer ${owner}`, 'content-type': 'application/json' }
-      const response = await fetch(`${url}/api/v1/tokens/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
+      const response = await fetch(`${url}/api/v1/tokens/${path}`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify(body),
+      })
       expect(response.status).to.equal(200)
       return (await response.json()).token
     }

@@ -121,7 +121,7 @@ describe('capability tokens in a cell', () => {
 
   it('are not issued for rights that could allow nothing', async () => {
     await refused(3, 'did you mean pin.read?', 'a', 'token', 'create', 'x', '--allow', 'pins.read')
-    await refused(3, 'cannot be limited to a prefix', 'a', 'token', 'create', 'x', '--allow', 'journal.read:a')
+    await refused(3, 'cannot be limited to a prefix', 'a', 'token', 'create', 'x', '--allow', 'pin.write:a')
     await refused(3, 'empty prefix', 'a', 'token', 'create', 'x', '--allow', 'name.set:')
     await refused(4, 'no token with the subject or id', 'a', 'token', 'revoke', 'nobody')
     await refused(8, 'limit of 4096', 'a', '--token', 'A'.repeat(5000), 'pin', 'ls')
@@ -161,5 +161,14 @@ describe('capability tokens in a cell', () => {
     await refused(8, 'recovered or restored', 'a', '--token', ofA, 'name', 'ls', '--stale')
     await eventually('a leads', async () => (await cell.stage.kairos('a', ['token', 'ls'])).stdout.includes('void'))
     await did('a', '--token', await create('a', 'fresh', ...allow('name.read')), 'name', 'ls')
+  })
+
+  it('are void after a restore', async () => {
+    const token = await create('a', 'saved', ...allow('name.read'))
+    await did('a', 'backup', '--secrets', '-o', cell.stage.path('backup'))
+    await cell.stage.stopAllBut([])
+    await did('restored', 'restore', cell.stage.path('backup'))
+    await cell.stage.run('restored')
+    await refused(8, 'recovered or restored', 'restored', '--token', token, 'name', 'ls', '--stale')
   })
 })

@@ -1,5 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
+import { sealFor, unsealFor } from '../../node/names/ipns/secret.ts'
 import { withBiscuit } from '../../node/tokens/biscuit.ts'
 import { readBlocks } from '../../node/tokens/blocks.ts'
 import { limitedCaller } from '../../node/tokens/caller.ts'
@@ -201,5 +202,18 @@ describe('a policy', () => {
     expect(() => parseRules(RULE.repeat(257))).to.throw('limit of 256')
     expect(() => parseRules('é'.repeat(40_000))).to.throw('limit of 64 KiB')
     expect(() => parseRules('permit (principal == App::"a", action, resource);')).to.throw('no effect')
+  })
+})
+
+describe('a secret that is sealed for a cell', () => {
+  it('opens only with the cell’s secret, and for its own purpose', () => {
+    const [ours, theirs] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)]
+    const property = fc.property(fc.string({ maxLength: 2000 }), fc.uint8Array(), (purpose, secret) => {
+      const box = sealFor(ours, purpose, secret)
+      expect([...unsealFor(ours, purpose, box)]).to.deep.equal([...secret])
+      expect(() => unsealFor(ours, `${purpose}!`, box)).to.throw()
+      expect(() => unsealFor(theirs, purpose, box)).to.throw()
+    })
+    check(property, 20)
   })
 })

@@ -8,7 +8,8 @@ export const deTokens = {
   'void since a recovery': 'seit einer Wiederherstellung ungültig',
   'valid until {0}': 'gültig bis {0}',
   'Create a token': 'Token erstellen',
-  'A token gives a program limited access to the cell.': 'Ein Token gibt einem Programm begrenzten Zugriff auf die Zelle.',
+  'A token gives a program limited access to the cell.':
+    'Ein Token gibt einem Programm begrenzten Zugriff auf die Zelle.',
   'Revoke…': 'Widerrufen…',
   'Revoke permanently': 'Endgültig widerrufen',
   'The token is shown only once. It is valid until {0}.': 'Das Token wird nur einmal angezeigt. Es gilt bis {0}.',

@@ -1,5 +1,12 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { createToken, IssuedToken, listActions, listTokens, revokeToken, TokenRow } from '../../../../tokens/routes.ts'
+import type {
+  createToken,
+  IssuedToken,
+  listActions,
+  listTokens,
+  revokeToken,
+  TokenRow,
+} from '../../../../tokens/routes.ts'
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
@@ -37,7 +44,8 @@ class TokenList extends Room {
   }
 
   #list(tokens: readonly TokenRow[]): TemplateResult {
-    if (tokens.length === 0) return html`<p class="quiet">${t('A token gives a program limited access to the cell.')}</p>`
+    if (tokens.length === 0)
+      return html`<p class="quiet">${t('A token gives a program limited access to the cell.')}</p>`
     return html`<ul class="findings">
       ${tokens.map(
         (token) =>
@@ -122,7 +130,9 @@ class TokenDialog extends Dialog {
   #ask(event: SubmitEvent): void {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
-    const allow = String(form.get('allow')).split('\n').flatMap((line) => line.trim() || [])
+    const allow = String(form.get('allow'))
+      .split('\n')
+      .flatMap((line) => line.trim() || [])
     const params = { subject: String(form.get('subject')).trim(), allow, forSeconds: Number(form.get('seconds')) }
     void this.#asking.run(async () => {
       this.#issued = await post<typeof createToken>('/api/v1/tokens/create', params)
