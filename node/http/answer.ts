@@ -77,7 +77,8 @@ export function ndjsonBatches(call: StreamingCall, batches: AsyncIterable<readon
   }
   async function* lines(): AsyncIterable<string> {
     try {
-      for await (const batch of batches) yield batch.map((row) => `${JSON.stringify(row)}\n`).join('')
+      for await (const batch of untilTokenEnds(call.caller, batches))
+        yield batch.map((row) => `${JSON.stringify(row)}\n`).join('')
     } catch (error) {
       call.brokenOff(error)
       yield `${JSON.stringify(errorBody(error))}\n`
