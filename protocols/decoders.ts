@@ -3,6 +3,7 @@ import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
 import { journalCodecs } from './journal/index.ts'
+import { kvCodecs } from './kv/index.ts'
 import { linksCodecs } from './links/index.ts'
 import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
@@ -30,6 +31,7 @@ export const DECODERS: readonly Decoder[] = [
   ...bftCodecs,
   ...blocksCodecs,
   ...journalCodecs,
+  ...kvCodecs,
   ...linksCodecs,
   ...phaseCodecs,
   ...pinsCodecs,

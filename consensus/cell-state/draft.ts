@@ -22,6 +22,8 @@ export class Draft {
   maxNodeBytes = MAX_FEATURE_NODE_BYTES
   /** A feature map has refused a change because of `maxNodeBytes`, so the whole command must be undone. */
   hasOverflowed = false
+  /** What `apply` tells the proposer beside its result. The state does not keep it, so a retry does not get it. */
+  answer: unknown
   readonly #start: Tree
   readonly #written = new Map<string, Uint8Array | null>()
 
@@ -53,7 +55,10 @@ export class Draft {
   }
 
   set<T>(key: string, codec: Codec<T>, value: T): void {
-    const bytes = codec.encode(value)
+    this.setBytes(key, codec.encode(value))
+  }
+
+  setBytes(key: string, bytes: Uint8Array): void {
     this.tree = set(this.tree, key, bytes)
     this.#written.set(key, bytes)
   }

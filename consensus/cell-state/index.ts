@@ -52,6 +52,7 @@ export {
   fromSorted,
   get,
   pathTo,
+  rank,
   root,
   set,
   size,

@@ -14,6 +14,14 @@ export const MAX_FEATURE_NODE_BYTES = 1_572_864
  */
 export const MAX_ENTRIES = 1_310_720
 
+/**
+ * This key has the highest layer, so it divides the tree in two. The keys that begin with it form a subtree of their
+ * own, the annex, of which a proof of any other key shows only the hash. The annex has its own limits.
+ */
+export const DIVIDER = '~'
+export const MAX_ANNEX_KEY_CHARS = 3136
+export const MAX_ANNEX_ENTRIES = 4_194_304
+
 export const MAX_COMMAND_BYTES = 65_536
 /** The encoded value that a command returns. */
 export const MAX_RETURNED_BYTES = 1024

@@ -8,14 +8,14 @@ import { epochAttest } from './epochs.ts'
 import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_ENTRIES, MAX_BLOCK_BYTES, MAX_RETURNED_BYTES } from './limits.ts'
 import { appliedRecord, configurationRecord, KEY, resultRecord, type AppliedMark, type Result } from './records.ts'
 import { knownResult, rememberResult } from './sessions.ts'
-import { root, type Tree } from './tree.ts'
+import { root, withoutAnnex, type Tree } from './tree.ts'
 
 /** Room is left for the sessions, and for what removes or revokes a member. */
 const FULL = MAX_ENTRIES - 131_072
 /** Releases up to this version of the commands did not limit the size of a node of the tree. */
 const LAST_UNGUARDED_VERSION = 4
 
-/** A state to compare with. Not part of the state: a node that has just started has none. */
+/** A state to compare with. Not part of the state: a node that has just started has none. It has no annex. */
 export interface Mark {
   readonly index: number
   readonly tree: Tree
@@ -124,13 +124,14 @@ function applyCommand(state: State, entry: Entry, definition: AnyDefinition, com
   if (isCommand(checkpoint, command) && differs(state, command)) return halted(state, 'E_STATE_DIVERGED', command.id)
   const result = perform(draft, definition, command)
   rememberResult(draft, command, result)
-  const after = finish(state, entry, draft, { commandId: command.id, result })
+  const told = result.ok && draft.answer !== undefined ? { ...result, answer: draft.answer } : result
+  const after = finish(state, entry, draft, { commandId: command.id, result: told })
   return isCommand(epochAttest, command) && result.ok ? withAttested(after) : after
 }
 
 function withAttested({ state, ...rest }: Outcome): Outcome {
   const { applied, tree } = state
-  return { ...rest, state: { ...state, attested: { index: applied.index, tree } } }
+  return { ...rest, state: { ...state, attested: { index: applied.index, tree: withoutAnnex(tree) } } }
 }
 
 function perform(draft: Draft, definition: AnyDefinition, command: AnyCommand): Result {
@@ -178,7 +179,8 @@ function finish(
   const applied = { index, term, time: draft.time }
   draft.set(KEY.applied, appliedRecord, [index, term, draft.time])
   const { tree, changes } = draft
-  const kept = index % CHECKPOINT_INTERVAL === 0 ? [...marks, { index, tree }].slice(-KEPT_MARKS) : marks
+  const kept =
+    index % CHECKPOINT_INTERVAL === 0 ? [...marks, { index, tree: withoutAnnex(tree) }].slice(-KEPT_MARKS) : marks
   const state = { tree, applied, marks: kept, attested }
   return { state, commandId: told.commandId, result: told.result, changes, halt: undefined }
 }

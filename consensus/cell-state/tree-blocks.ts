@@ -1,9 +1,9 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { MAX_ENTRIES, MAX_VALUE_BYTES } from './limits.ts'
+import { MAX_VALUE_BYTES } from './limits.ts'
 import { decodeNode, type NodeBlock } from './tree-block.ts'
 import { cidOf, cidOfDigest, layerOf, TreeNode } from './tree-node.ts'
-import { EMPTY_BLOCK, EMPTY_ROOT, isKey, type Tree } from './tree.ts'
+import { EMPTY_BLOCK, EMPTY_ROOT, EntryCount, isKey, type Tree } from './tree.ts'
 
 export interface Block {
   readonly cid: CID
@@ -53,14 +53,14 @@ export function linksOf(block: Uint8Array): { links: CID[]; areLeaves: boolean }
  */
 export async function load(cid: CID, getBlock: (cid: CID) => Promise<Uint8Array>): Promise<Tree> {
   if (isEmptyRoot(cid)) return { top: undefined }
-  const budget = { entries: MAX_ENTRIES }
+  const budget = new EntryCount()
   return { top: await loadNode(placeOf(cid), getBlock, budget) }
 }
 
 async function loadNode(
   place: Place,
   getBlock: (cid: CID) => Promise<Uint8Array>,
-  budget: { entries: number },
+  budget: EntryCount,
 ): Promise<TreeNode> {
   const block = await getBlock(place.cid)
   const node = checkBlock(place, block)
@@ -73,9 +73,11 @@ async function loadNode(
   return new TreeNode(node.layer, node.keys, node.values, children, block)
 }
 
-function spend(budget: { entries: number }, node: NodeBlock): void {
-  budget.entries -= node.keys.length
-  if (budget.entries < 0) throw new CodedError('E_TREE_TOO_LARGE', `state tree: more than ${MAX_ENTRIES} entries`)
+function spend(budget: EntryCount, node: NodeBlock): void {
+  for (const key of node.keys) {
+    const exceeded = budget.add(key)
+    if (exceeded !== undefined) throw new CodedError('E_TREE_TOO_LARGE', `state tree: more than ${exceeded} entries`)
+  }
 }
 
 function placeOf(cid: CID): Place {

@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
+import { DIVIDER } from './limits.ts'
 import { decodeNode, encodeNode, lengthOf, type NodeBlock } from './tree-block.ts'
 
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
+const DIVIDER_LAYER = 64
 const NO_CHILDREN: readonly undefined[] = []
 
 type Content = Pick<NodeBlock, 'keys' | 'values'>
@@ -46,6 +48,14 @@ export class TreeNode {
     for (const child of this.children) count += child === undefined ? 0 : child.count
     this.count = count
     if (block !== undefined) this.#settle(block)
+  }
+
+  /** Returns an empty node with this node's hash. It stands for a subtree that nobody will read. */
+  stub(): TreeNode {
+    const stub = new TreeNode(0, [], [], [])
+    this.settle()
+    stub.#hash = this.#hash
+    return stub
   }
 
   /** ascending, ≥ 1 */
@@ -120,6 +130,7 @@ export function cidOfDigest(digest: Uint8Array): CID {
  * (AT Protocol, "Repository", MST structure, with a fanout of 16).
  */
 export function layerOf(key: string): number {
+  if (key === DIVIDER) return DIVIDER_LAYER
   const digits = hash('sha256', key, 'hex')
   let layer = 0
   while (digits.charCodeAt(layer) === 0x30) layer++

@@ -1,6 +1,13 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { MAX_ENTRIES, MAX_KEY_CHARS, MAX_VALUE_BYTES } from './limits.ts'
+import {
+  DIVIDER,
+  MAX_ANNEX_ENTRIES,
+  MAX_ANNEX_KEY_CHARS,
+  MAX_ENTRIES,
+  MAX_KEY_CHARS,
+  MAX_VALUE_BYTES,
+} from './limits.ts'
 import { encodeNode } from './tree-block.ts'
 import { insert, remove, replace } from './tree-edit.ts'
 import { cidOf, layerOf, lowerBound, TreeNode } from './tree-node.ts'
@@ -20,8 +27,47 @@ export const EMPTY_BLOCK = encodeNode({ layer: 0, keys: [], values: [], links: [
 export const EMPTY_ROOT = cidOf(EMPTY_BLOCK)
 const KEY = /^[\x21-\x7e]+$/
 
+/** The number of entries outside the annex. */
 export function size({ top }: Tree): number {
-  return top?.count ?? 0
+  return (isDivided(top) ? top.children[0] : top)?.count ?? 0
+}
+
+function isDivided(top: TreeNode | undefined): top is TreeNode & { keys: [typeof DIVIDER] } {
+  return top?.keys[0] === DIVIDER
+}
+
+/**
+ * Returns a tree with the same root that keeps only the hash of the annex. An old state that is kept for its root or for
+ * proofs would otherwise hold on to all the values that have been replaced since.
+ */
+export function withoutAnnex(tree: Tree): Tree {
+  const { top } = tree
+  if (!isDivided(top)) return tree
+  return { top: new TreeNode(top.layer, top.keys, top.values, [top.children[0], top.children[1]?.stub()]) }
+}
+
+/** Counts the keys that are less than `key`, without visiting them. */
+export function rank({ top }: Tree, key: string): number {
+  let count = 0
+  for (let node = top; node !== undefined;) {
+    const at = lowerBound(node.keys, key)
+    count += at
+    for (let before = 0; before < at; before++) count += node.children[before]?.count ?? 0
+    node = node.children[at]
+  }
+  return count
+}
+
+/** Counts the entries of a tree that is being read, against the limits of its two parts. */
+export class EntryCount {
+  #core = 0
+  #annex = 0
+
+  /** @returns the limit that this key exceeds, if any */
+  add(key: string): number | undefined {
+    if (key.startsWith(DIVIDER)) return ++this.#annex > MAX_ANNEX_ENTRIES ? MAX_ANNEX_ENTRIES : undefined
+    return ++this.#core > MAX_ENTRIES ? MAX_ENTRIES : undefined
+  }
 }
 
 export function get({ top }: Tree, key: string): Uint8Array | undefined {
@@ -140,13 +186,14 @@ interface OpenNode {
 export class TreeBuilder {
   readonly #spine: OpenNode[] = []
   #last = ''
-  #count = 0
+  readonly #count = new EntryCount()
 
   /** @throws {CodedError} E_TREE_ENTRY when a key is out of order, an entry out of its bounds, or one too many */
   add(key: string, value: Uint8Array): void {
     checkEntry(key, value)
     if (key <= this.#last) throw refusal(`${key} follows ${this.#last}`)
-    if (++this.#count > MAX_ENTRIES) throw refusal(`more than ${MAX_ENTRIES} entries`)
+    const exceeded = this.#count.add(key)
+    if (exceeded !== undefined) throw refusal(`more than ${exceeded} entries`)
     this.#last = key
     const layer = layerOf(key)
     const before = this.#closeBelow(layer)
@@ -190,7 +237,7 @@ function checkEntry(key: string, value: Uint8Array): void {
 }
 
 export function isKey(key: string): boolean {
-  return key.length <= MAX_KEY_CHARS && KEY.test(key)
+  return key.length <= (key.startsWith(DIVIDER) ? MAX_ANNEX_KEY_CHARS : MAX_KEY_CHARS) && KEY.test(key)
 }
 
 function refusal(why: string): CodedError {

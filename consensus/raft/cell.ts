@@ -256,7 +256,8 @@ export class Cell {
     for (const one of applied) this.#proposals.applied(one)
     this.#reads.applied(this.applied)
     this.#init.events.onApplied?.(applied)
-    const isDue = this.applied - this.snapshotIndex >= this.#options.snapshotEvery
+    const { snapshotEvery, snapshotBytes } = this.#options
+    const isDue = this.applied - this.snapshotIndex >= snapshotEvery || this.#driver.bytesSinceSnapshot >= snapshotBytes
     if (isDue && this.#driver.fetching.length === 0) this.#startSnapshot()
   }
 

@@ -44,6 +44,10 @@ export class Driver {
   applied = 0
   /** The newest snapshot that is durable on this member. */
   snapshot!: SnapshotMeta
+  /** The size of the entries that were committed since the last snapshot began. */
+  bytesSinceSnapshot = 0
+  /** How many entries before the snapshot that is being taken stay in memory. */
+  #keptEntries = 0
   readonly #init: DriverInit
   readonly #options: CellOptions
   readonly #events: DriverEvents
@@ -160,6 +164,10 @@ export class Driver {
     if (this.#state !== 'running') return
     if (machine.applied <= this.snapshot.index) return this.#apply()
     const at = { term: this.#appliedTerm, configuration: machine.configuration }
+    const { keepEntries, snapshotBytes } = this.#options
+    const fitting = ((machine.applied - this.snapshot.index) * snapshotBytes) / 4 / (this.bytesSinceSnapshot + 1)
+    this.#keptEntries = Math.min(keepEntries, Math.floor(fitting))
+    this.bytesSinceSnapshot = 0
     const taken = machine.snapshot()
     // New entries are applied while the snapshot is being written.
     this.#apply()
@@ -186,6 +194,7 @@ export class Driver {
     for (const message of messages) this.#send(message)
     this.#writes.push(effects)
     for (const { data } of effects.entries) this.#unwritten += data.length
+    for (const { data } of committed) this.bytesSinceSnapshot += data.length
     if (configuration !== undefined) this.configuration = configuration
     if (committed.length > 0) this.#applying.push(committed, this.#configure(committed))
     for (const { context, index } of reads) this.#events.onRead(context, index)
@@ -263,12 +272,12 @@ export class Driver {
   }
 
   /**
-   * Lets the engine send a durable snapshot to others and compact the log, except for the last `keepEntries` entries.
+   * Lets the engine send a durable snapshot to others and compact the log, except for its last entries.
    */
   #offer(meta: SnapshotMeta): void {
     this.snapshot = meta
     this.#onSnapshot()
-    this.give({ type: 'snapshot', meta, compact: Math.max(0, meta.index - this.#options.keepEntries) })
+    this.give({ type: 'snapshot', meta, compact: Math.max(0, meta.index - this.#keptEntries) })
   }
 
   #apply(): void {

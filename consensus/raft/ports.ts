@@ -88,6 +88,8 @@ export interface CellOptions {
   readonly heartbeatTicks: number
   /** The number of applied entries between two snapshots. */
   readonly snapshotEvery: number
+  /** A snapshot is also taken after this many bytes of entries, because the engine holds its log in memory. */
+  readonly snapshotBytes: number
   /** The number of entries before a snapshot that stay in memory for lagging members. */
   readonly keepEntries: number
   /** The time after which an unanswered command or read is sent again. */
@@ -103,6 +105,7 @@ export const CELL_OPTIONS: CellOptions = {
   electionTicks: 10,
   heartbeatTicks: 1,
   snapshotEvery: 20_000,
+  snapshotBytes: 64 << 20,
   keepEntries: 5_000,
   retryMs: 2_500,
   // This is more than a correct leader ever has in flight to one member.

@@ -34,6 +34,10 @@ export class StateView implements CellState {
     return this.#init.cell()?.status.role === 'leader'
   }
 
+  get leadership(): { term: number; leader: number } {
+    return this.#init.cell()?.status ?? { term: 0, leader: 0 }
+  }
+
   /** The state that the cell's last attestation speaks of, where it was applied here. */
   get attested(): Mark | undefined {
     return this.#init.machine().attested

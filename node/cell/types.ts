@@ -87,6 +87,8 @@ export interface CellState {
 /** Adds the state that the cell last attested to the chain, if this process has applied that entry. */
 export interface AttestingState extends CellState {
   readonly attested: Mark | undefined
+  /** The Raft term and the leader's Raft id, which is 0 while this node knows no leader. */
+  readonly leadership: { readonly term: number; readonly leader: number }
 }
 
 /**

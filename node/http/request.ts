@@ -44,7 +44,7 @@ export async function readInput(
     throw new CodedError('E_PARAMETER', `${route.path} takes its parameters in the body, not in the query`, {
       hint: `move ${[...query.keys()].join(', ')} into the JSON body`,
     })
-  const body = parseJson(await readBody(incoming))
+  const body = parseJson(await readBody(incoming, route.maxBodyBytes))
   if (inPath.length === 0 || body === null || typeof body !== 'object' || Array.isArray(body)) return body
   const [repeated] = inPath.find(([name]) => Object.hasOwn(body, name)) ?? []
   if (repeated !== undefined) throw new CodedError('E_PARAMETER', `${repeated}: belongs in the path, not in the body`)
@@ -72,16 +72,16 @@ export async function* readUpload(incoming: IncomingMessage, proceed: () => void
   }
 }
 
-async function readBody(incoming: IncomingMessage): Promise<string> {
-  const tooLarge = () => new CodedError('E_BODY_TOO_LARGE', `the body is over the limit of ${MAX_BODY_BYTES} bytes`)
-  if (Number(incoming.headers['content-length'] ?? 0) > MAX_BODY_BYTES) throw tooLarge()
+async function readBody(incoming: IncomingMessage, maxBytes = MAX_BODY_BYTES): Promise<string> {
+  const tooLarge = () => new CodedError('E_BODY_TOO_LARGE', `the body is over the limit of ${maxBytes} bytes`)
+  if (Number(incoming.headers['content-length'] ?? 0) > maxBytes) throw tooLarge()
   const chunks: Buffer[] = []
   let length = 0
   // Events are used because setting up an iterator takes longer than reading a small request.
   await new Promise<void>((resolve, reject) => {
     incoming.on('data', (chunk: Buffer) => {
       length += chunk.length
-      if (length <= MAX_BODY_BYTES) chunks.push(chunk)
+      if (length <= maxBytes) chunks.push(chunk)
       else reject(tooLarge())
     })
     incoming.on('end', resolve).on('error', reject)

@@ -57,6 +57,8 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
    * a usual name (`subject.ts`). An empty list means that the call is about the node itself. Never name a secret here.
    */
   subject?: readonly string[]
+  /** Replaces the usual limit of a JSON body, which is 1 MiB. */
+  maxBodyBytes?: number
   summary: string
   /** Parameters that are not in the path travel in the body if the route accepts JSON, and otherwise in the query. */
   params: P

@@ -47,8 +47,13 @@ export class AttestedStates {
    * @throws {CodedError} E_NAME_UNPROVEN
    */
   prove(name: string, attested: Uint8Array): Uint8Array[] {
+    return this.proveEntry(names.keyOf(name), attested)
+  }
+
+  /** Like `prove`, for any key of the state. */
+  proveEntry(key: string, attested: Uint8Array): Uint8Array[] {
     const state = this.#kept.findLast(({ tree }) => equalBytes(root(tree).bytes, attested))
-    if (state !== undefined) return pathTo(state.tree, names.keyOf(name))
+    if (state !== undefined) return pathTo(state.tree, key)
     throw new CodedError('E_NAME_UNPROVEN', 'this node no longer has, or not yet, the state that the cell attested', {
       hint: 'try again in a moment, or ask another member',
     })

@@ -7,7 +7,6 @@ export const names = defineFeature({
   name: 'names',
   verbs: { name: () => import('./cli.ts') },
   otherNames: {
-    put: 'name set NAME CID',
     'name resolve': 'name get NAME',
     'routing get': 'name record /ipns/… -o FILE',
     'routing put': 'name import /ipns/… NAME --record FILE',

@@ -17,6 +17,8 @@ import { Resolver } from './resolver.ts'
 export interface Names {
   /** Turns `@NAME[/path]` into `CID[/path]`. */
   resolvePath: NameResolver
+  /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
+  proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
   ipns: IpnsNames
   /** Seals secrets with the secret that the cell's members share. Call it only on a full node. */
   secrets(): Pick<NameKeys, 'sealSecret' | 'unsealSecret'>
@@ -46,7 +48,12 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const following = createFollowing(node, resolver, ipns.lookup)
   let end = (): void => undefined
   return {
-    provides: { resolvePath, ipns: ipns.lookup, secrets: () => new NameKeys(cellState!, self, node.privateKey) },
+    provides: {
+      proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
+      resolvePath,
+      ipns: ipns.lookup,
+      secrets: () => new NameKeys(cellState!, self, node.privateKey),
+    },
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end

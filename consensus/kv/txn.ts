@@ -1,0 +1,128 @@
+import { keyOf } from '../../protocols/shared/key-of.ts'
+import { spanOf } from './keys.ts'
+import { MAX_DELETED_KEYS, MAX_TOUCHED_KEYS } from './limits.ts'
+import type { Compare, LeaseId, Operation, PutRequest, RangeRequest } from './types.ts'
+import type { KeyRecord, KeyView, LeaseRecord } from './view.ts'
+import { Refusal, type KeyWriter } from './writer.ts'
+
+/**
+ * What an operation did, with the state right after it. Only the node that answers the client reads ranges and values
+ * from that state, so the other members do not pay for them.
+ */
+export type Step = { readonly view: KeyView } & (
+  | { readonly type: 'range'; readonly request: RangeRequest }
+  | {
+      readonly type: 'put' | 'deleteRange'
+      readonly wantsPrevious: boolean
+      readonly previous: readonly (readonly [key: string, record: KeyRecord])[]
+    }
+  | { readonly type: 'txn'; readonly succeeded: boolean; readonly steps: readonly Step[] }
+)
+
+const NO_VALUE = new Uint8Array(0)
+const ABSENT: KeyRecord = [0, 0, 0, '', 0, NO_VALUE]
+/** Comparing a value counts as visiting one more key for each this many bytes. */
+const BYTES_PER_VISIT = 4096
+
+/** Runs one request's operations by etcd's rules. All comparisons, also nested ones, see the state before the request. */
+export class Transaction {
+  readonly #before: KeyView
+  readonly #writer: KeyWriter | undefined
+  readonly #subject: string | undefined
+  #visited = 0
+  #deleted = 0
+
+  /** @param writer - may be omitted if no branch writes */
+  constructor(before: KeyView, writer?: KeyWriter, subject?: string) {
+    this.#before = before
+    this.#writer = writer
+    this.#subject = subject
+  }
+
+  get #view(): KeyView {
+    return this.#writer?.view ?? this.#before
+  }
+
+  /** @throws {Refusal} */
+  run(operation: Operation): Step {
+    const { type } = operation
+    if (type === 'range') {
+      checkRevision(this.#before, operation.revision ?? 0)
+      return { type, request: operation, view: this.#view }
+    }
+    if (type === 'txn') {
+      const succeeded = operation.compare.every((compare) => this.#holds(compare))
+      const steps = (succeeded ? operation.success : operation.failure).map((inner) => this.run(inner))
+      return { type, succeeded, steps, view: this.#view }
+    }
+    const previous = type === 'put' ? this.#put(operation) : this.#delete(operation)
+    return { type, previous, wantsPrevious: operation.prevKv === true, view: this.#view }
+  }
+
+  #put(request: PutRequest): [string, KeyRecord][] {
+    const { ignoreValue, ignoreLease, ttl, lease = '' } = request
+    const [writer, view, key] = [this.#writer!, this.#view, keyOf(request.key)]
+    const old = ignoreValue || ignoreLease ? view.record(key) : ABSENT
+    if (old === undefined) throw new Refusal('E_KV_KEY_NOT_FOUND')
+    if (lease !== '') ownLease(view, lease, this.#subject)
+    const value = ignoreValue ? view.value(old) : (request.value ?? NO_VALUE)
+    const keptExpiry = ignoreLease ? old[4] : 0
+    const expires = ttl === undefined ? keptExpiry : writer.draft.time + ttl * 1000
+    const replaced = writer.put(key, value, ignoreLease ? old[3] : lease, expires)
+    return replaced === undefined ? [] : [[key, replaced]]
+  }
+
+  #delete(request: Extract<Operation, { type: 'deleteRange' }>): (readonly [string, KeyRecord])[] {
+    const [view, span] = [this.#view, spanOf(request)]
+    this.#deleted += view.count(span)
+    if (this.#deleted > MAX_DELETED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+    const found = [...view.records(span)]
+    for (const [key, record] of found) this.#writer!.delete(key, record)
+    return found
+  }
+
+  #holds(compare: Compare): boolean {
+    let isEmpty = true
+    for (const [, record] of this.#before.records(spanOf(compare))) {
+      isEmpty = false
+      if (++this.#visited > MAX_TOUCHED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+      if (!this.#holdsFor(compare, record)) return false
+    }
+    // No comparison of a value holds for a missing key, not even `notEqual`.
+    return !isEmpty || (compare.target !== 'value' && this.#holdsFor(compare, ABSENT))
+  }
+
+  #holdsFor(compare: Compare, record: KeyRecord): boolean {
+    const order = this.#order(compare, record)
+    return { equal: order === 0, notEqual: order !== 0, greater: order > 0, less: order < 0 }[compare.result]
+  }
+
+  #order(compare: Compare, record: KeyRecord): number {
+    const [create, mod, version, lease] = record
+    if (compare.target === 'lease') return Number(signed(lease) - signed(compare.lease))
+    if (compare.target !== 'value') return { create, mod, version }[compare.target] - compare.number
+    const value = this.#before.value(record)
+    this.#visited += Math.floor(value.length / BYTES_PER_VISIT)
+    return Buffer.compare(value, compare.value)
+  }
+}
+
+function signed(lease: LeaseId): bigint {
+  return BigInt.asIntN(64, BigInt(`0x0${lease}`))
+}
+
+function checkRevision({ meta }: KeyView, revision: number): void {
+  if (revision > meta.revision) throw new Refusal('E_KV_FUTURE_REVISION')
+  if (revision > 0 && revision < meta.compacted) throw new Refusal('E_KV_COMPACTED')
+}
+
+/**
+ * @param subject - of the caller's token. A caller without one may use every lease.
+ * @throws {Refusal} unless the lease exists and the subject may use it
+ */
+export function ownLease(view: KeyView, id: LeaseId, subject: string | undefined): LeaseRecord {
+  const lease = view.lease(id)
+  if (lease === undefined) throw new Refusal('E_KV_LEASE_NOT_FOUND')
+  if (subject !== undefined && subject !== lease[1]) throw new Refusal('E_KV_LEASE_FOREIGN')
+  return lease
+}

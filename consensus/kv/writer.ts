@@ -1,0 +1,169 @@
+import { hash } from 'node:crypto'
+import { encode } from '../../protocols/shared/dag-cbor.ts'
+import { DIVIDER, MAX_VALUE_BYTES as CHUNK_BYTES, noteShared, type Draft } from '../cell-state/index.ts'
+import { bytesOfKey, escapeKey } from './keys.ts'
+import * as limit from './limits.ts'
+import { SHARED_PREFIX, sharedKeys, sharedName, storeInUse } from './shared.ts'
+import type { LeaseId } from './types.ts'
+import { decode, KeyView, META_KEY, numberAt, sizeOf, sortable } from './view.ts'
+import type { HistoryRecord, KeyRecord, LeaseRecord, Meta, StoredValue } from './view.ts'
+
+/** A longer value is stored apart, so that history does not copy it and a put does not rewrite its neighbours. */
+const INLINE_BYTES = 512
+const NOTHING = new Uint8Array(0)
+
+/** Ends a request with an error code. The command then undoes all its writes. */
+export class Refusal extends Error {
+  readonly code: string
+
+  constructor(code: string) {
+    super(code)
+    this.code = code
+  }
+}
+
+/** Changes the store within one command. All changes of keys get the same new revision. */
+export class KeyWriter {
+  readonly draft: Draft
+  readonly meta: Meta
+  /** The state before the command. */
+  readonly before: KeyView
+  #changes = 0
+
+  /** @param salt - used only by the first command that writes to the store */
+  constructor(draft: Draft, salt: string) {
+    this.draft = draft
+    const { meta } = new KeyView(draft.tree)
+    this.meta = { ...meta, salt: meta.salt || salt }
+    this.before = this.view
+    // The two feature maps have limits of their own, which fit into the reserve of a full state.
+    draft.room = limit.MAX_SHARED_KEYS
+  }
+
+  /** The state so far. */
+  get view(): KeyView {
+    return new KeyView(this.draft.tree, { ...this.meta })
+  }
+
+  /** @returns the record that was replaced */
+  put(key: string, value: Uint8Array, lease: LeaseId, expires: number): KeyRecord | undefined {
+    const { meta } = this
+    const before = this.view.record(key)
+    const position = this.#nextPosition()
+    const growth = value.length + (before === undefined ? key.length : -sizeOf(before))
+    const isFull = before === undefined && meta.keys >= limit.MAX_KEYS
+    if (isFull || (growth > 0 && meta.bytes + growth > limit.MAX_STORE_BYTES)) throw new Refusal('E_KV_FULL')
+    meta.keys += Number(before === undefined)
+    meta.bytes += growth
+    const [create, , version] = before ?? [meta.revision, 0, 0]
+    const after: KeyRecord = [create, meta.revision, version + 1, lease, expires, this.#store(position, value)]
+    this.draft.setBytes(this.before.table('k') + escapeKey(key), encode(after))
+    this.#record(position, key, after, before ?? null)
+    if (key.startsWith(SHARED_PREFIX)) {
+      const digest = Uint8Array.from(hash('sha256', value, 'buffer'))
+      const { ok } = sharedKeys.set(this.draft, sharedName(key), [digest, create, meta.revision, version + 1])
+      if (!ok) throw new Refusal('E_KV_SHARED_FULL')
+    }
+    return before
+  }
+
+  delete(key: string, before: KeyRecord): void {
+    this.meta.keys -= 1
+    this.meta.bytes -= key.length + sizeOf(before)
+    this.draft.delete(this.before.table('k') + escapeKey(key))
+    this.#record(this.#nextPosition(), key, null, before)
+    if (key.startsWith(SHARED_PREFIX)) sharedKeys.delete(this.draft, sharedName(key))
+  }
+
+  setLease(id: LeaseId, lease: LeaseRecord | undefined): void {
+    const name = this.before.table('l') + id
+    if (lease === undefined) this.draft.delete(name)
+    else this.draft.setBytes(name, encode(lease))
+  }
+
+  /** Writes bytes as chunks whose names begin with `prefix`. */
+  setChunks(prefix: string, bytes: Uint8Array, offset = 0): void {
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = new Uint8Array(bytes.subarray(at, at + CHUNK_BYTES))
+      this.draft.setBytes(prefix + sortable(offset + at, 5), chunk)
+    }
+  }
+
+  /** Removes at most `most` of the changes before a revision, and any that exceed the limits of history. */
+  trimHistory(before: number, most: number): void {
+    const { meta, view } = this
+    const start = view.table('h').length
+    for (const [name, bytes] of view.rows('h').take(most)) {
+      const revision = numberAt(name, start)
+      if (revision >= meta.revision || (revision >= before && !isHistoryFull(meta))) return
+      const [, , replaced] = decode<HistoryRecord>(bytes)
+      const stored = replaced?.[5] ?? NOTHING
+      if (!(stored instanceof Uint8Array)) for (const [chunk] of view.rows('v', stored[0])) this.draft.delete(chunk)
+      this.draft.delete(name)
+      meta.events -= 1
+      meta.eventBytes -= weightOf(bytes, replaced)
+      meta.kept = Math.max(meta.kept, revision + 1)
+      meta.compacted = Math.max(meta.compacted, meta.kept)
+    }
+  }
+
+  /** Compacts old history and writes the counters. A command that has changed nothing leaves an unused store unused. */
+  finish(): void {
+    const { draft, meta, before } = this
+    const oldest = meta.revision - limit.MAX_HISTORY_REVISIONS
+    if (this.#changes > 0 && (oldest > meta.kept || isHistoryFull(meta)))
+      this.trimHistory(oldest, 1024 + 2 * this.#changes)
+    if (draft.tree === before.tree && meta.compacted === before.meta.compacted) return
+    if (!draft.has(DIVIDER)) {
+      draft.setBytes(DIVIDER, NOTHING)
+      storeInUse.set(draft, 'used', true)
+    }
+    draft.setBytes(META_KEY, encode(meta))
+  }
+
+  #nextPosition(): string {
+    if (this.#changes >= limit.MAX_TOUCHED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+    this.meta.revision = this.before.meta.revision + 1
+    return sortable(this.meta.revision) + sortable(this.#changes++, 3)
+  }
+
+  #store(position: string, value: Uint8Array): StoredValue {
+    if (value.length <= INLINE_BYTES) return value
+    this.setChunks(this.before.table('v') + position, value)
+    return [position, value.length]
+  }
+
+  /** Adds a change to history, and updates the indexes of leases and TTLs. */
+  #record(position: string, key: string, after: KeyRecord | null, before: KeyRecord | null): void {
+    const { draft, meta } = this
+    const bytes = encode([bytesOfKey(key), after, before] satisfies HistoryRecord)
+    draft.setBytes(this.before.table('h') + position, bytes)
+    meta.events += 1
+    meta.eventBytes += weightOf(bytes, before)
+    const [oldLease, newLease] = [before?.[3] ?? '', after?.[3] ?? '']
+    if (oldLease !== newLease && oldLease !== '') this.#attach(key, oldLease, -1)
+    if (oldLease !== newLease && newLease !== '') this.#attach(key, newLease, 1)
+    const expiry = ([, , , , time]: KeyRecord): string => this.before.table('e') + sortable(time) + escapeKey(key)
+    if (before !== null && before[4] > 0) draft.delete(expiry(before))
+    if (after !== null && after[4] > 0) draft.setBytes(expiry(after), NOTHING)
+    if (key.startsWith(SHARED_PREFIX)) noteShared(draft)
+  }
+
+  #attach(key: string, id: LeaseId, step: 1 | -1): void {
+    const [ttl, owner, renewed, keys] = this.view.lease(id)!
+    if (keys + step > limit.MAX_DELETED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+    this.setLease(id, [ttl, owner, renewed, keys + step])
+    const name = this.before.table('a') + id + escapeKey(key)
+    if (step > 0) this.draft.setBytes(name, NOTHING)
+    else this.draft.delete(name)
+  }
+}
+
+export function isHistoryFull({ events, eventBytes }: Meta): boolean {
+  return events > limit.MAX_HISTORY_EVENTS || eventBytes > limit.MAX_HISTORY_BYTES
+}
+
+/** A long value is kept for as long as the change that replaced it. */
+function weightOf(change: Uint8Array, replaced: KeyRecord | null): number {
+  return change.length + (replaced === null || replaced[5] instanceof Uint8Array ? 0 : sizeOf(replaced))
+}

@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { kv } from './feature.ts'
+export type { KeyService, LeaseState, StoreStatus, Watch, WatchEvent, WatchRequest, WatchResponse } from './types.ts'

@@ -1,0 +1,74 @@
+import { MAX_KEYS, MAX_STORE_BYTES } from '../../consensus/kv/index.ts'
+import { KV_PROTOCOL } from '../../protocols/kv/index.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
+import { humanSize } from '../cli/text.ts'
+import type { RunningFeature } from '../host/feature.ts'
+import { bad, good, warning, type Finding } from '../host/findings.ts'
+import type { NodeContext } from '../host/node-context.ts'
+import { checkValues } from '../schemas/index.ts'
+import { guard } from './guard.ts'
+import { createHandlers } from './handlers.ts'
+import { LocalStore } from './local-store.ts'
+import { RemoteStore } from './remote-store.ts'
+import { servePeers, usesKeys } from './serve-peers.ts'
+import type { KeyService, StoreStatus } from './types.ts'
+
+const NEARLY_FULL = 0.8
+
+export function create(node: NodeContext): RunningFeature<KeyService> {
+  const stopping = new AbortController()
+  const local =
+    node.cellState && new LocalStore(node.cellState, node.clock.now, (puts) => checkValues(node, 'kv', puts))
+  const calls = node.metrics.counter('kairos_kv_requests_total', 'Requests for keys, by type', ['type'])
+  const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }))
+  const common = { provides: keys, handlers: createHandlers(node, keys) }
+  const abort = (): void => stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+  if (local === undefined) return { ...common, answers: { async *kv() {} }, stop: async () => abort() }
+  measure(node, local)
+  return {
+    ...common,
+    async start() {
+      local.start()
+      await servePeers(node, local, stopping.signal)
+    },
+    async stop() {
+      local.stop()
+      abort()
+      await node.network.libp2p.unhandle(KV_PROTOCOL)
+    },
+    tasks: [
+      { name: 'expire leases and keys', everyMs: 200, run: (signal) => local.maintain(signal) },
+      { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },
+    ],
+    answers: {
+      async *kv(_params, { peer }) {
+        if (peer === undefined || usesKeys(node, peer)) yield local.status()
+      },
+    },
+    checks: () => [checkRoom(local.status())],
+  }
+}
+
+function measure({ metrics }: NodeContext, store: LocalStore): void {
+  const gauges = [
+    ['revision', metrics.gauge('kairos_kv_revision_entries', 'Current revision of the keys')],
+    ['keys', metrics.gauge('kairos_kv_stored_entries', 'Keys in the store')],
+    ['bytes', metrics.gauge('kairos_kv_stored_bytes', 'Size of the keys and values')],
+    ['historyBytes', metrics.gauge('kairos_kv_history_bytes', 'Size of the history of the keys')],
+    ['leases', metrics.gauge('kairos_kv_lease_entries', 'Leases in the store')],
+  ] as const
+  const watches = metrics.gauge('kairos_kv_watch_entries', 'Watches of keys on this node')
+  metrics.beforeScrape(() => {
+    const status = store.status()
+    for (const [name, gauge] of gauges) gauge.set(status[name])
+    watches.set(store.hub.size)
+  })
+}
+
+function checkRoom({ keys, bytes, isFull }: StoreStatus): Finding {
+  const use = `${keys} of ${MAX_KEYS} keys, ${humanSize(bytes)} of ${humanSize(MAX_STORE_BYTES)}`
+  const remedy = 'delete keys that are no longer needed: `kairos kv rm PREFIX --prefix`'
+  if (isFull) return bad('keys', `the store is full: ${use}`, remedy)
+  const isNearlyFull = keys > NEARLY_FULL * MAX_KEYS || bytes > NEARLY_FULL * MAX_STORE_BYTES
+  return isNearlyFull ? warning('keys', `the store is nearly full: ${use}`, remedy) : good('keys', use)
+}

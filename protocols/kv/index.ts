@@ -1,0 +1,1 @@
+export { askKeys, KV_PROTOCOL, kvCodecs, serveKeys, type KvRequest } from './exchange.ts'

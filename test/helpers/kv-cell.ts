@@ -1,0 +1,68 @@
+import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../consensus/cell-state/index.ts'
+import { Commands } from '../../node/cell/commands.ts'
+import { COMMANDS } from '../../node/kv/commands.ts'
+import { LeaseTimers } from '../../node/kv/lease-timers.ts'
+import { LocalStore } from '../../node/kv/local-store.ts'
+
+const TABLE = createCommandTable([...CORE_COMMANDS, ...COMMANDS])
+
+/** The real state machine and store on a log in memory, with a clock that the test moves. */
+export class KvCell {
+  state = initialState()
+  time = 1_800_000_000_000
+  isLeader = true
+  leadership = { term: 1, leader: 1 }
+  /** Appends every command twice, as a retry would. */
+  repeats = false
+  readonly store: LocalStore
+  readonly #listeners = []
+  readonly #commands: Commands
+
+  constructor() {
+    const now = () => this.time
+    this.#commands = new Commands(this, () => {}, TABLE, { now, require: async () => {} })
+    this.store = new LocalStore(this, now, async () => {}, new LeaseTimers(now))
+    this.store.start()
+  }
+
+  get tree() {
+    return this.state.tree
+  }
+
+  get applied() {
+    return this.state.applied.index
+  }
+
+  async read() {}
+
+  submit(request) {
+    return this.#commands.submit(request)
+  }
+
+  async propose(_id, data) {
+    const outcome = this.#append(data)
+    if (this.repeats) this.#append(data)
+    return outcome
+  }
+
+  #append(data) {
+    const outcome = applyEntry(this.state, { index: this.applied + 1, term: 1, kind: 'normal', data }, undefined, TABLE)
+    this.state = outcome.state
+    for (const [changed] of this.#listeners) changed(outcome.changes.map(({ key }) => key))
+    return outcome
+  }
+
+  subscribe(...listener) {
+    this.#listeners.push(listener)
+    return () => {}
+  }
+
+  install(state) {
+    this.state = state
+    for (const [, replaced] of this.#listeners) replaced()
+  }
+
+  maintain() {
+    return this.store.maintain(new AbortController().signal)
+  }
+}

@@ -1,0 +1,223 @@
+import { expect } from 'chai'
+import * as fc from 'fast-check'
+import { blocks, entries, fromSorted, load, root, stateOf } from '../../consensus/cell-state/index.ts'
+import { KvCell } from '../helpers/kv-cell.ts'
+import { rounds, SEED } from '../helpers/seeds.ts'
+
+const hex = (bytes) => Buffer.from(bytes ?? []).toString('hex')
+const LEASES = ['1', '2'].map((id) => id.padStart(16, '0'))
+const fail = (code) => {
+  throw Object.assign(new Error(code), { code })
+}
+const covers = ({ key, rangeEnd }, name) =>
+  hex(rangeEnd) === '' ? name === hex(key) : name >= hex(key) && (hex(rangeEnd) === '00' || name < hex(rangeEnd))
+const select = (keys, range) =>
+  [...keys.values()].filter(({ key }) => covers(range, key)).sort((a, b) => (a.key < b.key ? -1 : 1))
+
+/** etcd's rules in the plainest form: a whole copy of the keys for each revision. */
+class Model {
+  states = [new Map(), new Map()]
+  events = []
+  leases = new Set()
+  compacted = -1
+
+  get revision() {
+    return this.states.length - 1
+  }
+
+  call(call) {
+    this.keys = new Map(this.states.at(-1))
+    this.pending = []
+    const answer = this[call.type](call)
+    if (this.pending.length > 0) this.states.push(this.keys)
+    this.events.push(...this.pending)
+    return answer
+  }
+
+  get now() {
+    return this.revision + Number(this.pending.length > 0)
+  }
+
+  range(request) {
+    const { revision, limit, sortTarget, sortOrder, minModRevision, maxCreateRevision } = request
+    if (revision > this.revision) fail('E_KV_FUTURE_REVISION')
+    if (revision > 0 && revision < this.compacted) fail('E_KV_COMPACTED')
+    const all = select(revision > 0 ? this.states[revision] : this.keys, request)
+    const field = { create: 'createRevision', mod: 'modRevision' }[sortTarget] ?? sortTarget
+    const sign = sortOrder === 'descend' ? -1 : 1
+    const kvs = all
+      .filter(
+        (kv) => kv.modRevision >= minModRevision && (!maxCreateRevision || kv.createRevision <= maxCreateRevision),
+      )
+      .sort((a, b) => sign * (Number(a[field] > b[field]) - Number(a[field] < b[field])))
+    const most = limit || Infinity
+    return { type: 'range', revision: this.now, count: all.length, more: kvs.length > most, kvs: kvs.slice(0, most) }
+  }
+
+  put({ key, value, lease, ignoreValue }) {
+    const old = this.keys.get(hex(key))
+    if (ignoreValue && !old) fail('E_KV_KEY_NOT_FOUND')
+    if (lease && !this.leases.has(lease)) fail('E_KV_LEASE_NOT_FOUND')
+    const modRevision = this.revision + 1
+    const counters = { createRevision: old?.createRevision ?? modRevision, version: (old?.version ?? 0) + 1 }
+    const kv = {
+      key: hex(key),
+      value: ignoreValue ? old.value : hex(value),
+      modRevision,
+      lease,
+      expires: 0,
+      ...counters,
+    }
+    this.keys.set(kv.key, kv)
+    this.pending.push({ type: 'put', kv, ...(old && { prevKv: old }) })
+    return { type: 'put', revision: this.now, ...(old && { prevKv: old }) }
+  }
+
+  remove(prevKvs) {
+    const empty = { value: '', createRevision: 0, version: 0, lease: '', expires: 0 }
+    for (const prevKv of prevKvs) {
+      this.keys.delete(prevKv.key)
+      this.pending.push({ type: 'delete', kv: { ...empty, key: prevKv.key, modRevision: this.revision + 1 }, prevKv })
+    }
+    return prevKvs
+  }
+
+  deleteRange(request) {
+    const prevKvs = this.remove(select(this.keys, request))
+    return { type: 'deleteRange', revision: this.now, deleted: prevKvs.length, prevKvs }
+  }
+
+  holds(compare) {
+    const found = select(this.states.at(-1), compare)
+    if (found.length === 0 && compare.target === 'value') return false
+    return (found.length > 0 ? found : [{ version: 0, createRevision: 0, modRevision: 0 }]).every((kv) => {
+      const a = kv[{ create: 'createRevision', mod: 'modRevision' }[compare.target] ?? compare.target]
+      const b = compare.number ?? hex(compare.value)
+      return { equal: a === b, notEqual: a !== b, greater: a > b, less: a < b }[compare.result]
+    })
+  }
+
+  txn({ compare, success, failure }) {
+    const succeeded = compare.every((one) => this.holds(one))
+    const responses = (succeeded ? success : failure).map((one) => this[one.type](one))
+    return { type: 'txn', revision: this.now, succeeded, responses }
+  }
+
+  compact({ revision }) {
+    if (revision <= this.compacted) fail('E_KV_COMPACTED')
+    if (revision > this.revision) fail('E_KV_FUTURE_REVISION')
+    this.compacted = revision
+    return { revision: this.now }
+  }
+
+  grant({ id, ttl }) {
+    if (this.leases.has(id)) fail('E_KV_LEASE_EXISTS')
+    this.leases.add(id)
+    return { revision: this.now, id, ttl, grantedTtl: ttl, keys: [] }
+  }
+
+  revoke({ id }) {
+    if (!this.leases.delete(id)) fail('E_KV_LEASE_NOT_FOUND')
+    this.remove(select(this.keys, ALL).filter(({ lease }) => lease === id))
+    return { revision: this.now }
+  }
+}
+
+const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
+const of = (type, fields) => fc.record({ type: fc.constant(type), ...fields }, { noNullPrototype: true })
+const oneOf = fc.constantFrom
+const key = fc
+  .array(oneOf(0, 0x21, 0x61, 0x7e, 0xff), { minLength: 1, maxLength: 2 })
+  .map((list) => Uint8Array.from(list))
+const keys = { key, rangeEnd: fc.oneof(fc.constant(undefined), fc.constant(ALL.rangeEnd), key) }
+const value = fc.tuple(oneOf(0, 1, 1, 1, 1, 1, 1, 513, 4097), fc.nat(3)).map(([size, byte]) => Buffer.alloc(size, byte))
+const revision = fc.oneof(fc.constant(0), fc.nat(20))
+const result = oneOf('equal', 'notEqual', 'greater', 'less')
+const compare = fc.oneof(
+  fc.record({ ...keys, result, target: oneOf('version', 'create', 'mod'), number: revision }),
+  fc.record({ ...keys, result, target: oneOf('value'), value }),
+)
+const prevKv = oneOf(true)
+const range = of('range', {
+  ...keys,
+  revision,
+  limit: fc.nat(3),
+  sortTarget: oneOf('key', 'version', 'create', 'mod', 'value'),
+  sortOrder: oneOf('none', 'ascend', 'descend'),
+  minModRevision: revision,
+  maxCreateRevision: revision,
+})
+const put = of('put', { key, value, lease: oneOf('', '', '', ...LEASES), prevKv })
+const keep = of('put', { key, lease: oneOf(''), ignoreValue: oneOf(true), prevKv })
+const simple = fc.oneof(range, range, put, put, put, put, keep, of('deleteRange', { ...keys, prevKv }))
+const few = (item) => fc.array(item, { maxLength: 3 })
+const txnOf = (item) => of('txn', { compare: few(compare), success: few(item), failure: few(item) })
+const rare = fc.oneof(
+  of('compact', { revision }),
+  of('grant', { id: oneOf(...LEASES), ttl: oneOf(60) }),
+  of('revoke', { id: oneOf(...LEASES) }),
+  of('snapshot', {}),
+)
+const calls = fc.array(fc.oneof(simple, simple, simple, txnOf(fc.oneof(simple, simple, txnOf(simple))), rare), {
+  minLength: 40,
+  maxLength: 80,
+})
+
+function plain(item) {
+  if (item instanceof Uint8Array) return hex(item)
+  if (Array.isArray(item)) return item.map(plain)
+  return typeof item === 'object' ? Object.fromEntries(Object.entries(item).map(([k, v]) => [k, plain(v)])) : item
+}
+
+async function outcome(run) {
+  try {
+    return plain(await run())
+  } catch (error) {
+    return error.code ?? Promise.reject(error)
+  }
+}
+
+async function eventsUntil(watch, revision) {
+  const events = []
+  watch.requestProgress()
+  for await (const response of watch.responses) {
+    events.push(...response.events)
+    if (response.events.length === 0 && response.revision === revision) return plain(events)
+  }
+}
+
+async function installOwnSnapshot(cell) {
+  const stored = new Map(Array.from(blocks(cell.tree), ({ cid, bytes }) => [`${cid}`, bytes]))
+  const tree = await load(root(cell.tree), async (cid) => stored.get(`${cid}`))
+  expect(`${root(fromSorted(entries(tree)))}`).to.equal(`${root(cell.tree)}`)
+  cell.install(stateOf(tree))
+}
+
+describe('keys, against a model of etcd', () => {
+  it('gives the same answers, revisions and watch events, with retried commands and snapshots', async () => {
+    const property = fc.asyncProperty(calls, fc.record(keys), fc.boolean(), async (calls, watched, repeats) => {
+      const [cell, model] = [Object.assign(new KvCell(), { repeats }), new Model()]
+      const watch = (request) => cell.store.watch({ ...request, prevKv: true }, new AbortController().signal)
+      const live = watch(watched)
+      await live.responses.next()
+      for (const call of calls) {
+        if (call.type === 'snapshot') await installOwnSnapshot(cell).then(() => cell.maintain())
+        else {
+          const actual = await outcome(() => cell.store.call(call))
+          if (actual !== 'E_KV_DUPLICATE_KEY') expect(actual).to.deep.equal(await outcome(() => model.call(call)))
+        }
+      }
+      const seen = model.events.filter(({ kv }) => covers(watched, kv.key))
+      expect(await eventsUntil(live, model.revision)).to.deep.equal(seen)
+      await cell.maintain()
+      const late = watch({ ...ALL, startRevision: Math.max(1, model.compacted) })
+      await late.responses.next()
+      const kept = model.events.filter(({ kv }) => kv.modRevision >= model.compacted)
+      expect(await eventsUntil(late, model.revision)).to.deep.equal(kept)
+      const present = [...model.states.at(-1).values()]
+      const bytes = present.reduce((sum, kv) => sum + (kv.key.length + kv.value.length) / 2, 0)
+      expect(cell.store.view.meta).to.include({ keys: present.length, bytes, events: kept.length })
+    })
+    await fc.assert(property, { seed: SEED, numRuns: rounds(25), endOnFailure: true })
+  })
+})

@@ -1,0 +1,32 @@
+import type { Cases } from '../scene.ts'
+
+async function stored(s) {
+  const key = s.name()
+  await s.did('kv', 'put', key, 'fast')
+  return [key]
+}
+
+async function granted(s) {
+  return [await s.did('kv', 'lease', 'grant', '1m')]
+}
+
+export const CASES: Cases = {
+  'kv put': { args: (s) => [s.name(), 'fast'], says: /revision \d/, has: 'revision' },
+  'kv get': { args: stored, says: /^fast$/m, has: 'value' },
+  'kv ls': { args: stored, says: / = fast/, has: 'modRevision' },
+  'kv watch': { args: stored, says: /present/, has: 'revision', isEndless: true },
+  'kv rm': { args: stored, says: /deleted 1 key/, has: 'deleted' },
+  'kv txn': { args: async (s) => [await s.file('{"success":[{"get":{}}]}')], says: /success/, has: 'succeeded' },
+  'kv compact': {
+    args: async (s) => [await s.did('kv', 'put', s.name(), 'fast', '-q')],
+    says: /discarded/,
+    has: 'compactRevision',
+  },
+  'kv status': { says: /revision/, has: 'keys' },
+  'kv lease grant': { args: ['1m'], says: /^[0-9a-f]{16}$/m, has: 'id' },
+  'kv lease renew': { args: granted, says: /renewed/, has: 'ttl' },
+  'kv lease get': { args: granted, says: /of 60 s left/, has: 'keys' },
+  'kv lease ls': { args: async (s) => (await granted(s), []), says: /[0-9a-f]{16}/, has: 'leases' },
+  'kv lease revoke': { args: granted, says: /revoked/, has: 'revision' },
+  lock: { args: (s) => [s.name()], says: /is held at revision/, has: 'revision', isEndless: true },
+}
