@@ -2,7 +2,7 @@ import { admin } from './admin/feature.ts'
 import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
-import { clock } from './clock/feature.ts'
+import { clock, clockApi } from './clock/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
 import { gateway } from './gateway/feature.ts'
@@ -35,6 +35,7 @@ export const FEATURES: readonly Feature[] = [
   admin,
   status,
   clock,
+  clockApi,
   monitoring,
   transports,
   network,

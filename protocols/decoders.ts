@@ -16,6 +16,7 @@ import { registersCodecs } from './registers/index.ts'
 import { statusCodec } from './status/index.ts'
 import { syncCodecs } from './sync/index.ts'
 import { frameCodec as topicsCodec } from './topics/index.ts'
+import { timeCodecs } from './time/index.ts'
 
 /** Anything that turns a peer's bytes into values, and how many it may be given. */
 export interface Decoder {
@@ -44,4 +45,5 @@ export const DECODERS: readonly Decoder[] = [
   statusCodec,
   ...syncCodecs,
   topicsCodec,
+  ...timeCodecs,
 ]

@@ -147,6 +147,6 @@ export function foreign(mesh: Uint8Array, expected: Uint8Array): CodedError {
 function fromTheFuture(height: number, time: number, now: number): CodedError {
   const ahead = Math.round((time - now) / 1000)
   return new CodedError('E_LIGHT_CLOCK', `epoch ${height} is ${ahead} s ahead of the clock of this machine`, {
-    hint: 'set the clock; if it is right, validators made the epoch in advance, and it is not to be trusted; `kairos clock reset` on their nodes brings the time back',
+    hint: 'set the clock; if it is right, validators made the epoch in advance, and it is not to be trusted; `kairos time reset` on their nodes brings the time back',
   })
 }

@@ -7,7 +7,7 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
  */
 const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Setup: ['init', 'genesis', 'invite', 'join', 'config', 'key', 'completion'],
-  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'clock'],
+  Node: ['run', 'stop', 'ui', 'backup', 'restore', 'time'],
   Diagnostics: ['status', 'doctor', 'log', 'id', 'version', 'query'],
   Cluster: ['peers', 'members', 'cell', 'leave'],
   Content: ['add', 'cat', 'get', 'ls', 'stat', 'pin', 'name', 'repo', 'state'],

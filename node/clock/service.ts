@@ -1,102 +1,97 @@
-import { randomBytes } from 'node:crypto'
-import { requestOf, timeOf, timeReset } from '../../consensus/cell-state/index.ts'
+import type { Socket } from 'node:dgram'
+import { CID } from 'multiformats/cid'
+import { sign } from '../../protocols/shared/signature.ts'
+import { STAMP_DOMAIN, stampBody, TimeHandler, type SignedTime } from '../../protocols/time/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
-import { bad, good, type Finding } from '../host/findings.ts'
-import type { NodeContext } from '../host/node-context.ts'
-import { serve } from '../http/serve.ts'
-import { Confirmations } from './confirmations.ts'
-import { resetClock, showClock, trustClock, type ClockDocument } from './routes.ts'
-import { spanText } from './span-text.ts'
-import { aheadText, jumpText, RESET_REMEDY, TOLERATED_AHEAD_MS, TRUST_REMEDY } from './verdicts.ts'
+import type { EarlyContext } from '../host/node-context.ts'
+import { checkMeshClock } from './checks.ts'
+import type { TimeConfig } from './config.ts'
+import { checkJump, watchJumps } from './jumps.ts'
+import { MeshClock } from './mesh/mesh-clock.ts'
+import { msText, summaryText } from './text.ts'
 
-export function create(node: NodeContext): RunningFeature {
-  const { clock, metrics } = node
-  const log = node.log.forComponent('kairos:clock')
-  const gauge = metrics.gauge('kairos_clock_untrusted_jump_seconds', 'How far the clock has jumped ahead unconfirmed')
-  metrics.beforeScrape(() => gauge.set(clock.jumpMs / 1000))
-  clock.onReset(() => resetCell(node))
-  clock.onReset(() => node.mesh.recovery.rewind())
+const TICK_MS = 1000
+const DIAL_EVERY_MS = 16_000
+/** `time reset` does not mention a smaller step. */
+const NOTABLE_MS = 1
 
-  const trust = async (by: string): Promise<string[]> => {
-    const { jumpMs } = clock
-    if (jumpMs === 0) return []
-    clock.trust()
-    log.info('the jump of the clock is confirmed', { jumpMs, by })
-    await clock.save()
-    return [`The node now trusts the clock, which had jumped ${spanText(jumpMs)} ahead.`]
+export async function create(node: EarlyContext, config: TimeConfig): Promise<RunningFeature<MeshClock>> {
+  const meshClock = await MeshClock.open(node, config.host_error_ms)
+  const sockets: Socket[] = []
+  const handler = new TimeHandler({
+    libp2p: node.network.libp2p,
+    state: () => meshClock.tell(),
+    udp: (peer) => meshClock.sources.datagrams?.accessFor(peer.toString()) ?? null,
+    stamp: (sha256) => signTime(node, meshClock, sha256),
+    judge: node.judge,
+  })
+  const tick = async (signal: AbortSignal): Promise<void> => {
+    const interrupt = (): void => meshClock.interrupt()
+    signal.addEventListener('abort', interrupt)
+    await meshClock.tick().finally(() => signal.removeEventListener('abort', interrupt))
   }
+  node.clock.onReset(async () => {
+    const backMs = await meshClock.reset()
+    return backMs > NOTABLE_MS ? `Mesh time on this node went back by ${msText(backMs)}.` : undefined
+  })
+  watchJumps(node)
+  registerMetrics(node, meshClock)
   return {
+    provides: meshClock,
     async start() {
-      if (clock.jumpMs > 0) log.warn(jumpText(clock), { hint: TRUST_REMEDY })
-      // A database that cannot be written stops the node by itself.
-      whenConfirmed(node, (by) => void trust(by).catch(() => undefined))
+      if (config.udp.listen !== undefined || config.sntp.listen !== undefined)
+        await (await import('./listeners.ts')).listen(node, config, meshClock, sockets)
+      await handler.start()
     },
-    handlers: [
-      serve(showClock, () => documentOf(node, [])),
-      serve(trustClock, async () => documentOf(node, await trust('the operator'))),
-      serve(resetClock, async () => documentOf(node, await clock.reset())),
+    async stop() {
+      for (const socket of sockets.splice(0)) socket.close()
+      await handler.stop()
+      // If the store has failed, the ceiling that it holds is still above every reading.
+      await meshClock.close().catch(() => undefined)
+    },
+    tasks: [
+      { name: 'measure clocks', everyMs: TICK_MS, run: tick },
+      { name: 'store the ceiling of mesh time', everyMs: TICK_MS, run: () => meshClock.raiseCeiling() },
+      {
+        name: 'dial a source of time',
+        everyMs: DIAL_EVERY_MS,
+        delayMs: DIAL_EVERY_MS,
+        run: (signal) => meshClock.dialLeader(signal),
+      },
     ],
-    checks: () => [check(node)],
+    status: () => [{ label: 'time', text: summaryText(meshClock.read()) }],
+    checks: () => [checkJump(node), ...checkMeshClock(meshClock.read(), meshClock.rows(), config)],
   }
 }
 
-function whenConfirmed({ clock, network, membership, mesh }: NodeContext, confirmed: (by: string) => void): void {
-  const confirmations = new Confirmations(membership.self.cell)
-  const heard = (peerId: string, time: number): void => {
-    if (clock.jumpMs === 0) return confirmations.forget()
-    const member = membership.member(peerId)
-    const operators = mesh.state.operators.map(({ cell }) => cell)
-    if (member !== undefined && confirmations.heard(member.cell, time - clock.system(), operators))
-      confirmed(member.name || peerId)
-  }
-  network.events.on('status', ({ peerId, status }) => heard(peerId, status.time))
-  // Some members have connected while the node was starting.
-  for (const peer of network.libp2p.getPeers()) {
-    const status = network.status(peer.toString())
-    if (status !== undefined) heard(peer.toString(), status.time)
-  }
+/** Signs that this node sees the hash now. @returns null if the node has no bound */
+export async function signTime(
+  node: EarlyContext,
+  meshClock: MeshClock,
+  sha256: Uint8Array,
+): Promise<SignedTime | null> {
+  const { time, boundMs, utcBoundMs } = meshClock.read()
+  const isUtc = Number.isFinite(utcBoundMs)
+  const errorMs = isUtc ? utcBoundMs : boundMs
+  if (!Number.isFinite(errorMs)) return null
+  const interval = { earliest: Math.max(0, Math.floor(time - errorMs)), latest: Math.ceil(time + errorMs), isUtc }
+  const body = stampBody(CID.parse(node.membership.meshId).bytes, sha256, interval)
+  return { ...interval, signature: await sign(node.privateKey, STAMP_DOMAIN, body) }
 }
 
-async function resetCell({ cellState, clock }: NodeContext): Promise<string | undefined> {
-  if (cellState === undefined) return undefined
-  await cellState.read()
-  const aheadMs = timeOf(cellState.tree) - clock.now()
-  if (aheadMs <= TOLERATED_AHEAD_MS) return undefined
-  await cellState.submit(requestOf(timeReset, { to: clock.now(), series: Uint8Array.from(randomBytes(16)) }))
-  return `The cell’s time went back by ${spanText(aheadMs)}. Open tickets are void.`
-}
-
-/** @returns the latest time in the cell's state and in the chain; 0 where there is none */
-function recordedTimes({ cellState, mesh }: NodeContext): { cell: number; chain: number } {
-  return {
-    cell: cellState === undefined ? 0 : timeOf(cellState.tree),
-    chain: mesh.state.height === 0 ? 0 : mesh.state.time,
-  }
-}
-
-function documentOf(node: NodeContext, done: string[]): ClockDocument {
-  const { clock } = node
-  const { cell, chain } = recordedTimes(node)
-  return {
-    system: iso(clock.system()),
-    trusted: iso(clock.now()),
-    jumpMs: clock.jumpMs,
-    cell: cell === 0 ? null : iso(cell),
-    chain: chain === 0 ? null : iso(chain),
-    done,
-  }
-}
-
-function iso(ms: number): string {
-  return new Date(ms).toISOString()
-}
-
-function check(node: NodeContext): Finding {
-  const { clock } = node
-  if (clock.jumpMs > 0) return bad('clock', jumpText(clock), TRUST_REMEDY)
-  for (const [what, time] of Object.entries(recordedTimes(node))) {
-    const aheadMs = time - clock.now()
-    if (aheadMs > TOLERATED_AHEAD_MS) return bad('clock', aheadText(`the ${what}`, aheadMs), RESET_REMEDY)
-  }
-  return good('clock', 'has not jumped')
+function registerMetrics({ metrics }: EarlyContext, meshClock: MeshClock): void {
+  const inStep = metrics.gauge('kairos_time_in_step_ratio', '1 while a quorum of validators tells this node the time')
+  const bound = metrics.gauge('kairos_time_bound_seconds', 'Bound on the error of mesh time; +Inf without one')
+  const utcBound = metrics.gauge('kairos_time_utc_bound_seconds', 'Bound on the distance to UTC; +Inf without one')
+  const host = metrics.gauge(
+    'kairos_time_host_offset_seconds',
+    'How far the clock of the machine is ahead of mesh time',
+  )
+  metrics.beforeScrape(() => {
+    const reading = meshClock.read()
+    inStep.set(reading.state === 'in step' ? 1 : 0)
+    bound.set(reading.boundMs / 1000)
+    utcBound.set(reading.utcBoundMs / 1000)
+    host.set(reading.hostAheadMs / 1000)
+  })
 }

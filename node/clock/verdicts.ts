@@ -6,9 +6,9 @@ import { spanText } from './span-text.ts'
 export const TOLERATED_AHEAD_MS = 120_000
 
 export const TRUST_REMEDY =
-  'If the clock is right, run `kairos clock trust`. Otherwise set the clock; the node has recorded nothing with it.'
+  'If the clock is right, run `kairos time trust`. Otherwise set the clock; the node has recorded nothing with it.'
 export const RESET_REMEDY =
-  'Check the clock of this machine. If it is right, another clock was once ahead: run `kairos clock reset`.'
+  'Check the clock of this machine. If it is right, another clock was once ahead: run `kairos time reset`.'
 
 export function jumpText({ jumpMs, system, now }: WallClock): string {
   const [shown, used] = [system(), now()].map((ms) => new Date(ms).toISOString())

@@ -84,7 +84,7 @@ function createPublisher(
     coherence: parts.coherence,
     pool: parts.pool,
     store: node.store('phase'),
-    now: node.clock.system,
+    now: () => reportTime(node),
     height: () => mesh.state.height,
     paceMs: () => mesh.state.policy.epochMs,
     omega: () => (countsSites(mesh.state.policy) ? omega : undefined),
@@ -98,4 +98,9 @@ function createPublisher(
     onStranger: (author) => parts.authors.ask(author.toString()),
     log: node.log.forComponent('kairos:phase'),
   })
+}
+
+/** Peers ignore a report whose time is a minute off, so mesh time is used only while it is well within that. */
+function reportTime({ meshTime, clock }: EarlyContext): number {
+  return meshTime.boundMs() < 30_000 ? Math.floor(meshTime.now()) : clock.system()
 }

@@ -1,3 +1,4 @@
+import { clock as timeFeature } from '../clock/feature.ts'
 import { coherence } from '../coherence/feature.ts'
 import type { EarlyContext, Parts } from '../host/node-context.ts'
 import type { Agreeing } from './consensus.ts'
@@ -10,11 +11,17 @@ const UNPREFIXED_STORES = ['phase']
 export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext {
   const { config, paths, events, log, metrics, scheduler, fatal } = runtime
   const { clock, membership, privateKey, network, refusals, judge, cell, chain, database } = services
+  // The clock is the first feature that starts.
+  const time = () => runtime.features.use(timeFeature)
   return {
     config,
     paths,
     clock,
-    meshTime: { now: clock.now, boundMs: () => 0, fromHost: (hostMs) => hostMs },
+    meshTime: {
+      now: () => time().now(),
+      boundMs: () => time().boundMs(),
+      fromHost: (hostMs) => time().fromHost(hostMs),
+    },
     scheduler,
     membership,
     privateKey,

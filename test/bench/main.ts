@@ -12,6 +12,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   node: async () => (await import('./node.ts')).benchNode,
   mesh: async () => (await import('./mesh.ts')).benchMesh,
   epochs: async () => (await import('./epochs.ts')).benchEpochs,
+  clock: async () => (await import('./clock.ts')).benchClock,
   journal: async () => (await import('./journal.ts')).benchJournal,
   admission: async () => (await import('./admission.ts')).benchAdmission,
   cell: async () => (await import('./cell.ts')).benchCell,

@@ -42,7 +42,7 @@ describe('a node that is started once with its clock far ahead', () => {
     await nextEpoch()
     expect((await finding()).message).to.include('jumped 365 days ahead')
     expect(await finding('record clock')).to.include({ ok: true })
-    expect((await stage.kairos('one', ['invite'])).stderr).to.match(/E_CLOCK_UNTRUSTED[^]*clock trust/)
+    expect((await stage.kairos('one', ['invite'])).stderr).to.match(/E_CLOCK_UNTRUSTED[^]*time trust/)
     await ahead.stop()
 
     await stage.run('one')
@@ -54,15 +54,15 @@ describe('a node that is started once with its clock far ahead', () => {
 
   it('undoes a jump that the operator has wrongly confirmed', async () => {
     const ahead = await stage.runApart('one', [], { env: clockOff(10 * DAY_MINUTES) })
-    expect(await stage.did('one', ['clock', 'trust'])).to.include('10 days')
+    expect(await stage.did('one', ['time', 'trust'])).to.include('10 days')
     await nextEpoch()
     const early = await ticket()
     await ahead.stop()
 
     await stage.run('one')
-    expect((await finding()).remedy).to.include('clock reset')
+    expect((await finding()).remedy).to.include('time reset')
     expect((await stage.kairos('one', ['invite'])).stderr).to.include('E_CLOCK_AHEAD')
-    expect(await stage.did('one', ['clock', 'reset'])).to.match(
+    expect(await stage.did('one', ['time', 'reset'])).to.match(
       /cell’s time went back by 10 days[^]*chain’s time went back by 10 days[^]*new journal/,
     )
     await nextEpoch()
@@ -86,7 +86,7 @@ describe('a node that is started once with its clock far ahead', () => {
     await stage.runApart('one', [], { env })
     const { addresses } = await stage.json('one', ['id'])
     await stage.runApart('two', [], { env: { ...env, KAIROS_NETWORK_BOOTSTRAP: addresses.join(',') } })
-    await eventually('the clock is trusted', async () => (await stage.json('one', ['clock'])).jumpMs === 0)
+    await eventually('the clock is trusted', async () => (await stage.json('one', ['time'])).jumpMs === 0)
   })
 })
 
@@ -105,7 +105,7 @@ describe('two operators, the larger of which had its clock a day ahead', () => {
     await mesh.run('beta')
     await mesh.reach((await mesh.chain('beta')).height + 2, NAMES)
 
-    expect(await mesh.stage.did('alpha', ['clock', 'reset'])).to.include('each operator runs `kairos chain recover`')
+    expect(await mesh.stage.did('alpha', ['time', 'reset'])).to.include('each operator runs `kairos chain recover`')
     expect(await mesh.stage.did('alpha', ['chain', 'recover'])).to.include('cell beta')
     await mesh.reach((await mesh.chain('beta')).height + 5, NAMES)
     await mesh.stage.did('beta', ['chain', 'recover'])

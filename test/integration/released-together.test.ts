@@ -48,6 +48,17 @@ for (const release of RELEASES) {
       }
     })
 
+    it('have no mesh clock while the validator is the old one, and say so', async () => {
+      await eventually('the old node is named', async () => {
+        const { sources } = await read<{ sources: { state: string }[] }>('new', 'time', 'sources')
+        return sources[0]?.state === 'unsupported'
+      })
+      const time = await read<{ hostAheadMs: number }>('new', 'time')
+      expect(time).to.include({ state: 'listening', boundMs: null })
+      expect(time.hostAheadMs).to.be.closeTo(0, 100)
+      expect((await stage.kairos('new', ['doctor'])).stdout).to.match(/have no mesh clock:\s+old/)
+    })
+
     it('keep each other’s pins', async () => {
       for (const [by, other] of [
         ['old', 'new'],

@@ -18,7 +18,7 @@ describe('the page, for people of other languages and for who stays long', () =>
     await (await stage.runApart('one', [], { env })).stop()
     const now = Date.now()
     await stage.run('one')
-    await stage.did('one', ['clock', 'trust'])
+    await stage.did('one', ['time', 'trust'])
     await eventually('an epoch is final', async () => {
       const { chain } = await stage.json<StatusDocument>('one', ['status'])
       return Date.parse(chain.time ?? '') > now

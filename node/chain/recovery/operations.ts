@@ -120,7 +120,7 @@ export class RecoveryOperations {
   }
 
   /**
-   * The chain's step of `kairos clock reset`.
+   * The chain's step of `kairos time reset`.
    *
    * @returns what was done or remains to be done; undefined if the chain's time does not lie in the future
    * @throws {CodedError} E_RECOVERY_REFUSED
@@ -132,7 +132,7 @@ export class RecoveryOperations {
     if (this.#state.operators.length > 1)
       return `The chain’s time is still ${span} ahead. To bring it back, each operator runs \`kairos chain recover\` on one of its full nodes.`
     if (cell === undefined)
-      return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos clock reset\` on a full node.`
+      return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos time reset\` on a full node.`
     const { waiting } = await this.recover([], [])
     if (!this.#isAhead) return `The chain’s time went back by ${span}. Verifiers show this as a break in the chain.`
     // The validators have stopped for the recovery, and a chain with a wrong time is better than a halted one.
@@ -140,7 +140,7 @@ export class RecoveryOperations {
     const reasons = waiting.map(({ text }) => `; ${text}`).join('')
     throw refusal(
       `the time of the chain is still ${span} ahead${reasons}`,
-      'start all validators with the right time, and run `kairos clock reset` again',
+      'start all validators with the right time, and run `kairos time reset` again',
     )
   }
 

@@ -40,6 +40,7 @@ import * as registers from '../../../protocols/registers/codec.ts'
 import { frameCodec as topicsCodec } from '../../../protocols/topics/codec.ts'
 import { statusCodec } from '../../../protocols/status/index.ts'
 import { answerCodec as syncAnswerCodec, requestCodec as syncRequestCodec } from '../../../protocols/sync/codec.ts'
+import * as time from '../../../protocols/time/codec.ts'
 
 const key = await generateKeyPair('Ed25519')
 const issuer = peerIdFromPrivateKey(key).toString()
@@ -85,6 +86,8 @@ const body = encodeReport(report)
 
 /** One valid frame of every decoder, by its name: where the mutations start. */
 export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
+  'time question': time.questionCodec.encode({ type: 'stamp', id: 1, sha256: new Uint8Array(32).fill(7) }),
+  'time answer': time.answerCodec.encode({ type: 'ping', id: 1, received: 1000.25, sent: 1000.5 }),
   'links question': questionCodec.encode({ type: 'links' }),
   'links answer': linksAnswerCodec.encode({ links: [{ peerId: issuer }, { peerId: subject, via: issuer }] }),
   certificate: certificateCodec.encode(certificate),

@@ -7,6 +7,7 @@ import { get, list, post } from '../../api.ts'
 import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
+import './clock.ts'
 import { t } from '../../words.ts'
 import './tokens.ts'
 
@@ -50,6 +51,7 @@ export default class NodeRoom extends Room {
       </p>
       <section>${this.#health()}</section>
       ${this.#risks()}
+      <section><mesh-clock></mesh-clock></section>
       <section>
         <h2>${t('Addresses')}</h2>
         <ul class="plain">

@@ -3,6 +3,7 @@ import type { GlyphDocument } from '../../../../glyphs/routes.ts'
 import { isAway } from '../../api.ts'
 import { chance, decimal, duration } from '../../format.ts'
 import { Action } from '../../live.ts'
+import { cycleStart } from '../../mesh-time.ts'
 import { outbox } from '../../outbox.ts'
 import { problem } from '../../room.ts'
 import { stayAwake } from './awake.ts'
@@ -43,6 +44,8 @@ class PracticeSession extends LitElement {
   declare canChange: boolean
   /** When the first breath began, in ms of `performance.now()`. */
   #since: number | undefined
+  /** When the person joined that breath, which the whole mesh shares. */
+  #joinedAt = 0
   #source: Source = 'none'
   #listening: Listening | undefined
   #strap: Strap | undefined
@@ -215,9 +218,11 @@ class PracticeSession extends LitElement {
     void this.#opening.run(async () => {
       this.#silence = undefined
       if (this.#source === 'strap') this.#strap = await Strap.open(this.#hearing)
+      const since = await cycleStart(1000 * cycleOf(this.#breath))
       if (!this.isConnected) return this.#strap?.close()
       this.#listening = this.#source === 'none' ? undefined : new Listening(cycleOf(this.#breath))
-      this.#since = performance.now()
+      this.#since = since
+      this.#joinedAt = performance.now()
       this.#sleep = stayAwake()
       this.#tellRoom()
     })
@@ -225,7 +230,7 @@ class PracticeSession extends LitElement {
 
   readonly #end = (): void => {
     if (this.#since === undefined) return
-    const seconds = (performance.now() - this.#since) / 1000
+    const seconds = (performance.now() - this.#joinedAt) / 1000
     this.#since = undefined
     this.#sleep?.()
     this.#strap?.close()
