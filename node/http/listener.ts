@@ -147,10 +147,11 @@ export class Listener implements Service {
       return void socket.destroy()
     }
     outgoing.once('finish', () => socket.destroySoon())
-    void this.#app.handle(outgoing, ({ accept }) => {
+    void this.#app.handle(outgoing, ({ accept, isDetached }) => {
       if (socket.destroyed) return
-      if (this.#connections.markUpgraded(socket)) accept(request, socket, head)
-      else outgoing.writeHead(503, { 'content-length': 0 }).end()
+      if (!this.#connections.markUpgraded(socket)) return void outgoing.writeHead(503, { 'content-length': 0 }).end()
+      if (isDetached) outgoing.detachSocket(socket)
+      accept(request, socket, head)
     })
   }
 

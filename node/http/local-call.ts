@@ -12,6 +12,8 @@ export interface CallOptions {
   caller: Caller
   /** Cancels the call. */
   signal?: AbortSignal
+  /** An alternative to `signal` that is read only if the handler needs it, because creating a signal takes microseconds. */
+  controller?: { readonly signal: AbortSignal }
   /** The body, for a route that takes an upload. */
   upload?: TypedBytes
 }
@@ -35,7 +37,8 @@ export class LocalCall extends Exchange<Content> implements Call {
 
   get signal(): AbortSignal {
     this.#abandoned ??= new AbortController()
-    const sources = [this.#abandoned.signal, this.#stopping, this.#options.signal, this.caller.ended]
+    const { controller, signal = controller?.signal } = this.#options
+    const sources = [this.#abandoned.signal, this.#stopping, signal, this.caller.ended]
     return (this.#signal ??= AbortSignal.any(sources.filter((source) => source !== undefined)))
   }
 

@@ -40,8 +40,12 @@ export class Upgrade {
   /** Takes over the connection and writes the 101 response. The arguments are those of `handleUpgrade` in `ws`. */
   readonly accept: (request: IncomingMessage, socket: Socket, head: Buffer) => void
 
-  constructor(accept: Upgrade['accept']) {
+  /** Frees the request and its response at the upgrade. The call's `signal` then no longer reports a disconnection. */
+  readonly isDetached: boolean
+
+  constructor(accept: Upgrade['accept'], { isDetached = false } = {}) {
     this.accept = accept
+    this.isDetached = isDetached
   }
 }
 

@@ -33,11 +33,11 @@ export async function callMethod(
   { api, events }: Backend,
   { route, isUpload }: Method,
   given: Params,
-  { caller, signal }: { caller: Caller; signal: AbortSignal },
+  { caller, controller }: { caller: Caller; controller: { readonly signal: AbortSignal } },
 ): Promise<Answer> {
   // Without a known start, events that happen while a client reconnects would be lost silently.
   const start = route.produces.includes(EVENTS_TYPE) && given['cursor'] === undefined ? { cursor: events.cursor } : NONE
-  const options: CallOptions = { caller, signal }
+  const options: CallOptions = { caller, controller }
   let params = start === NONE ? given : { ...given, ...start }
   if (isUpload) ({ params, upload: options.upload } = splitUpload(given, route.accepts[0]!))
   const content = await api.call(route, params, options)
@@ -45,7 +45,7 @@ export async function callMethod(
   const live = isEndless(route, params) ? route.live : undefined
   const source = 'rows' in content ? content.rows : content.type === EVENTS_TYPE ? eventsIn(content.chunks) : undefined
   const items = source === undefined ? chunksOf((content as TypedBytes).chunks) : groupRows(source, live, start)
-  return { items: untilAborted(items, [caller.ended, api.stopping, signal]) }
+  return { items: untilAborted(items, [caller.ended, api.stopping, controller.signal]) }
 }
 
 const NONE = {}

@@ -50,13 +50,14 @@ export class RpcCall {
   /** Resolves when the handler has finished, which may be later than a cancellation. It never rejects. */
   async run(): Promise<void> {
     for (;;) {
-      const { signal } = this.#attempt
+      const controller = this.#attempt
       try {
-        const answer = await callMethod(this.#backend, this.method, this.#params, { caller: this.#caller, signal })
-        if ('items' in answer) await this.#stream(answer.items, signal)
+        const answer = await callMethod(this.#backend, this.method, this.#params, { caller: this.#caller, controller })
+        if ('items' in answer) await this.#stream(answer.items, controller.signal)
         while (this.#link.isCongested) await this.#link.drained()
         return this.#finish(resultText(this.id ?? null, 'items' in answer ? { done: true } : answer.document))
       } catch (error) {
+        const { signal } = controller
         if (signal.reason === RENEWED && this.#respond !== undefined) continue
         if (codeOf(error) === 'E_INTERNAL' && !signal.aborted)
           this.#backend.log.error('call failed', { method: this.method.name, error })

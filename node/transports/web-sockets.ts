@@ -27,9 +27,9 @@ export class WebSockets {
   readonly #open = new Map<WebSocket, { link: Link; bytesRead: number }>()
 
   upgrade(open: OpenWebSocket): Upgrade {
-    return new Upgrade((request, socket, head) =>
-      this.#server.handleUpgrade(request, socket, head, (webSocket) => this.#serve(webSocket, socket, open)),
-    )
+    const accept: Upgrade['accept'] = (request, socket, head) =>
+      this.#server.handleUpgrade(request, socket, head, (webSocket) => this.#serve(webSocket, socket, open))
+    return new Upgrade(accept, { isDetached: true })
   }
 
   /** Closes the connections that have sent nothing since the last ping, and pings the others, which also keeps proxies open. */

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { codeIn, openRpc } from '../helpers/rpc.ts'
+import { benchTokens } from './access-tokens.ts'
 import { quantile, type Figure, type Report } from './figure.ts'
 
 const ROUND_TRIPS = 20_000
@@ -16,8 +17,8 @@ const REQUEST = JSON.stringify({ jsonrpc: '2.0', id: 0, ...CALL })
 
 /** A node in its own process, and clients in this one that hold a capability token. */
 export async function benchAccess(): Promise<Report> {
-  const remark = 'Each call is a stale read of one name with a capability token, from another process.'
-  return { figures: await benchTransports(), remarks: [remark] }
+  const remark = 'Each call on a socket is a stale read of one name with a capability token, from another process.'
+  return { figures: [...(await benchTransports()), ...(await benchTokens())], remarks: [remark] }
 }
 
 async function benchTransports(): Promise<Figure[]> {

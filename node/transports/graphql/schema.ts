@@ -93,7 +93,7 @@ async function resolveField(backend: Backend, method: Method, given: Params, ope
     return JSON.parse(text)
   }
   backend.count('graphql')
-  const answer = await callMethod(backend, method, plain(given), operation)
+  const answer = await callMethod(backend, method, plain(given), { caller: operation.caller, controller: operation })
   if ('document' in answer) return counted(answer.document)
   const all: unknown[] = []
   for await (const row of rowsIn(answer.items)) {
@@ -120,7 +120,10 @@ function subscribeTo(backend: Backend, method: Method, given: Params, operation:
     const signal = AbortSignal.any([stop.signal, operation.signal])
     try {
       backend.count('graphql')
-      const answer = await callMethod(backend, method, plain(given), { caller: operation.caller, signal })
+      const answer = await callMethod(backend, method, plain(given), {
+        caller: operation.caller,
+        controller: { signal },
+      })
       if ('document' in answer) yield plain(answer.document)
       else for await (const row of rowsIn(answer.items)) yield plain(row)
     } catch (error) {
