@@ -26,6 +26,15 @@ async function accessTo(path: string): Promise<{ api: string; token: string }> {
   return { api: await read('api'), token: await read('api.token') }
 }
 
+/** @returns undefined while the node cannot answer */
+export async function documentAt<T>(path: string, route: string): Promise<T | undefined> {
+  try {
+    return JSON.parse(await ask(await accessTo(path), route)) as T
+  } catch {
+    return undefined
+  }
+}
+
 export async function viewOf(path: string): Promise<(NodeView & { api: string }) | undefined> {
   try {
     const { api, token } = await accessTo(path)

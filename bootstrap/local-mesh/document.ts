@@ -4,7 +4,7 @@ import type { LocalMesh } from './mesh.ts'
 import { globalOf } from './view.ts'
 
 /** What `--once --json` prints. */
-export function documentOf(mesh: Pick<LocalMesh, 'running'>, readyMs: number) {
+export function documentOf(mesh: Pick<LocalMesh, 'running' | 'shared'>, readyMs: number) {
   const global = globalOf(mesh)
   return {
     meshId: mesh.running[0]?.view?.status.meshId,
@@ -21,6 +21,8 @@ export function documentOf(mesh: Pick<LocalMesh, 'running'>, readyMs: number) {
     })),
     global: global && { t: global.t, magnitudeSquared: global.magnitudeSquared, collapsed: global.collapsed },
     cells: cellsOf(mesh.running).map(({ name, leader, term, commitIndex }) => ({ name, leader, term, commitIndex })),
+    signal: mesh.shared?.signal ?? null,
+    time: mesh.shared?.time ?? null,
     chain: chainOf(mesh.running) ?? {},
   }
 }

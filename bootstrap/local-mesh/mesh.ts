@@ -7,11 +7,14 @@ import { chainLacks } from './chain.ts'
 import { startNode } from './cli.ts'
 import { viewOf, type NodeView } from './client.ts'
 import { prepare, type PlacedNode, type PrepareOptions } from './prepare.ts'
+import { sharedOf, type Shared } from './shared.ts'
 
 const POLL_MS = 100
 /** A node that is asked all the time starts late: it is left alone for so many times as long as it took to answer. */
 const POLL_REST = 10
 const LONGEST_POLL_MS = 500
+/** Signals and the clock change slowly, so they are asked for less often than the rest. */
+const SHARED_EVERY_MS = 5000
 /** A node that has not stopped by then is killed. */
 const STOP_TIMEOUT_MS = 10_000
 
@@ -30,6 +33,8 @@ export function endOf({ child }: RunningNode): number | string | undefined {
 /** Nine processes and what they say of themselves. */
 export class LocalMesh {
   readonly running: RunningNode[] = []
+  shared: Shared | undefined
+  #sharedAt = -Infinity
   readonly #options: PrepareOptions
   readonly #nodes: PlacedNode[]
   #stopping = false
@@ -89,6 +94,10 @@ export class LocalMesh {
 
   async refresh(): Promise<void> {
     await Promise.all(this.running.map(refresh))
+    if (performance.now() - this.#sharedAt < SHARED_EVERY_MS) return
+    this.#sharedAt = performance.now()
+    const asked = this.running.find(({ node, view }) => view !== undefined && node.column !== null)
+    this.shared = asked && (await sharedOf(asked.node))
   }
 
   /** Ends every process that this mesh started, and no other. Safe to call twice. */

@@ -2,6 +2,7 @@ import type { GlobalCoherence } from '../../node/operations.ts'
 import { cellsLine, cellsOf } from './cells.ts'
 import { chainLine, chainOf } from './chain.ts'
 import { endOf, type LocalMesh, type RunningNode } from './mesh.ts'
+import { sharedLines } from './shared.ts'
 
 const BAR_CELLS = 7
 const CLEAR_BELOW = '\u001B[0J'
@@ -28,7 +29,8 @@ export const LEGEND = [
 
 /** One row a node, then the mesh's own value, who leads the cells, and the chain; no line is over 80 columns. */
 export function table(mesh: LocalMesh): string {
-  const lines = [cellsLine(mesh.running), chainLine(mesh.running), witnessLine(mesh.running)].filter(Boolean)
+  const { running, shared } = mesh
+  const lines = [...sharedLines(shared), cellsLine(running), chainLine(running), witnessLine(running)].filter(Boolean)
   return [HEAD, ...mesh.running.map(nodeRow), ...globalRows(globalOf(mesh)), ...lines].join('\n')
 }
 
@@ -86,8 +88,9 @@ export class Screen {
   draw(text: string): void {
     // A terminal that does not know its size says 0.
     const [columns, rows] = [this.#out.columns || 80, this.#out.rows || 24]
-    const lines = text
-      .split('\n')
+    const all = text.split('\n')
+    const lines = all
+      .filter((line) => line !== '' || all.length < rows)
       .slice(0, rows - 1)
       .map((line) => line.slice(0, columns))
     const up = this.#lines > 0 ? `\u001B[${this.#lines}A\r` : ''

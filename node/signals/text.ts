@@ -26,7 +26,7 @@ export function lagText({ lag, clocksTooCoarse }: SignalSite): string {
   return `${fixed(lag.degrees)}° ± ${error}°, ${spanText(lag.ms)}`
 }
 
-function spanText(ms: number): string {
+export function spanText(ms: number): string {
   const size = Math.abs(ms)
   if (size < 1000) return `${fixed(ms)} ms`
   if (size < 120_000) return `${fixed(ms / 1000)} s`

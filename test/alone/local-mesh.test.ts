@@ -120,6 +120,13 @@ describe('local mesh', () => {
       expect(new Set(await Promise.all(cids)).size).to.equal(1)
     })
 
+    it('compares the signal between its seven sites', async () => {
+      await eventually(
+        'all are compared',
+        async () => (await document(join(mesh, 'alpha-1'), 'signals/default'))?.compared === 7,
+      )
+    })
+
     it('cannot be started a second time, not even with --fresh', async () => {
       const { code, stderr } = await launch('--once', '--fresh').end
       expect(code).to.equal(4)

@@ -96,6 +96,19 @@ describe('named signals on two nodes', function () {
     expect(answers.map(({ status }) => status)).to.deep.equal([401, 403, 401, 413, 400, 413])
   })
 
+  it('lets a capability token push without reading, and read only what it names', async () => {
+    const tokenFor = async (right) =>
+      (await stage.json('one', ['token', 'create', 'sensor', '--allow', right, '--for', '1h'])).token
+    const [pusher, reader] = [await tokenFor('signal.push:mine'), await tokenFor('signal.read:mine')]
+    const api = await fileOf('one', 'api')
+    const write = async (token, name) =>
+      (await push({ url: `${api}/api/v2/write?bucket=${name}`, token }, 't c=1')).status
+    const list = (token) => fetch(`${api}/api/v1/signals`, { headers: { authorization: `Bearer ${token}` } })
+    const statuses = [await write(pusher, 'mine'), await write(pusher, 'other'), await write(reader, 'mine')]
+    expect([...statuses, (await list(pusher)).status]).to.deep.equal([204, 403, 403, 403])
+    expect((await (await list(reader)).json()).signals.map(({ name }) => name)).to.deep.equal(['mine'])
+  })
+
   it('has at most 32 signals, and keeps them and their secrets across a restart', async () => {
     const { token } = await add('two', 's0 --push --level')
     for (let at = 1; at < 32; at++) await add('two', `s${at} --push --level`)

@@ -166,6 +166,24 @@ describe('local mesh, without processes', () => {
     expect(lines.at(-1)).to.equal('        75 % of the weight agrees; delta-1 dissents')
   })
 
+  it('shows how far the sites are together, which is furthest off, and the clock', () => {
+    const sites = [
+      { name: 'alpha-1', lag: null },
+      { name: 'beta-1', lag: { ms: 9 } },
+      { name: 'delta-1', lag: { ms: -18e6 } },
+    ]
+    const signal = { together: 0.9812, compared: 3, reference: 'alpha-1', sites }
+    const shared = { seenBy: 'alpha-1', signal, time: { state: 'in step', boundMs: 0.314 } }
+    expect(
+      table({ ...mesh({}), shared })
+        .split('\n')
+        .slice(-2),
+    ).to.deep.equal([
+      'SIGNAL  together 0.981 at 3 of 3 sites; delta-1 leads alpha-1 by 5.0 h',
+      'CLOCK   alpha-1: in step, within 0.31 ms of the mesh',
+    ])
+  })
+
   it('shows how many pins each node holds, in the columns of the head', () => {
     const [head, first, , last] = table(mesh({})).split('\n')
     for (const line of table(mesh({})).split('\n')) expect(line.length).to.be.at.most(80)
