@@ -11,6 +11,7 @@ import { addErrors } from './host/errors.ts'
 import type { Feature } from './host/feature.ts'
 import { ipfs } from './ipfs/feature.ts'
 import { journal } from './journal/feature.ts'
+import { kv } from './kv/feature.ts'
 import { membership } from './membership/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { names } from './names/feature.ts'
@@ -51,6 +52,7 @@ export const FEATURES: readonly Feature[] = [
   schemas,
   registers,
   topics,
+  kv,
   glyphs,
   practice,
   chain,

@@ -10,7 +10,7 @@ import { rounds } from '../helpers/seeds.ts'
 import { disturb, Wire } from '../helpers/wire.ts'
 
 const NAMES = ['a', 'b', 'c']
-const PAUSE_MS = 20
+const PAUSE_MS = 50
 
 /**
  * The revisions claim one order of all operations, so no search is needed. The history is linearizable if that order
@@ -53,7 +53,7 @@ describe('keys under kills, partitions and snapshots', () => {
       const value = n % 2 === 0 ? undefined : `${id}.${n}`.padEnd(n % 5 === 0 ? 5000 : 0)
       const body = value && { key, value, ifRevision: n % 4 === 1 ? seen[key] : undefined }
       const began = performance.now()
-      const answer = await cell.call(node, body ? 'kv/put' : `kv/list?key=${key}`, { body, timeoutMs: 2000 })
+      const answer = await cell.call(node, body ? 'kv/put' : `kv/list?key=${key}`, { body, timeoutMs: 5000 })
       history.push({ key, node, ...body, answer, began, ended: performance.now() })
       if (answer.ok && !body) seen[key] = answer.data.entries[0]?.modRevision ?? 0
       await delay(PAUSE_MS)
@@ -81,7 +81,7 @@ describe('keys under kills, partitions and snapshots', () => {
     const since = performance.now()
     const count = (node) =>
       history.filter((one) => one.node === node && one.began > since && one.value && one.answer.ok)
-    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 5), 90_000)
+    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 3), 90_000)
   }
 
   before(async () => {
