@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { buildPage } from '../../../bootstrap/page.js'
-import { ROUTES } from '../../helpers/routes.ts'
+import { CORE_ROUTES } from '../../helpers/routes.ts'
 import { preview, rangeOf, typeOf } from '../../../node/page/preview.ts'
 import type { Api } from '../../../node/http/server.ts'
 import { fakeOperations } from '../../helpers/fake-operations.ts'
@@ -75,7 +75,7 @@ describe('the page: who is signed in', () => {
   it('lets a page that was opened to look change nothing', async () => {
     const headers = { ...NO_TOKEN, cookie: await signIn('read'), origin: api.url }
     expect(JSON.parse((await ask(api, '/api/v1/page/rights', { headers })).body)).to.deep.equal({ right: 'read' })
-    for (const { method, path, policy } of ROUTES.filter(({ policy }) => policy === 'admin')) {
+    for (const { method, path, policy } of CORE_ROUTES.filter(({ policy }) => policy === 'admin')) {
       const answer = await ask(api, path, { method, headers: { ...headers, ...JSON_BODY } })
       expect([answer.status, codeOf(answer)], `${path} ${policy}`).to.deep.equal([403, 'E_READ_ONLY'])
     }
