@@ -8,6 +8,7 @@ import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { bundle } from '../bundle.js'
 import { buildPage } from '../page.js'
 import { documentOf } from './document.ts'
+import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
 import { LocalMesh } from './mesh.ts'
 import { NODES } from './plan.ts'
@@ -19,6 +20,7 @@ import { say, watch } from './watch.ts'
 const RECORDING = fileURLToPath(new URL('../recording/seattle-weather-hourly-normals.csv', import.meta.url))
 const FIRST_P2P_PORT = 18_789
 const FIRST_API_PORT = 3333
+const GATEWAY_PORT = 8080
 /** A terminal and npm both pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
 /** How often a person hears what a slow start waits for. */
@@ -59,7 +61,7 @@ function positive(text: string): number {
 async function run(options: Options, stop: AbortController): Promise<number> {
   const root = resolve(options.path)
   const wanted = [FIRST_P2P_PORT, FIRST_API_PORT].flatMap((first) => NODES.map((_, i) => first + i))
-  const nodes = place(root, await choosePorts(wanted))
+  const nodes = place(root, await choosePorts([...wanted, GATEWAY_PORT]))
   await makeRoot(root, nodes)
   if (options.fresh) await removeOld(root, nodes)
   // Stale only where somebody works on the sources: nine starts of half the time are worth it.
@@ -80,7 +82,8 @@ async function run(options: Options, stop: AbortController): Promise<number> {
     else {
       say(`ready after ${(readyMs / 1000).toFixed(1)} s`)
       const over = new AbortController()
-      const pinned = pinGlyphs(nodes[0]!, AbortSignal.any([stop.signal, over.signal]))
+      const either = AbortSignal.any([stop.signal, over.signal])
+      const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       await watch(mesh, options.for, stop.signal)
       over.abort()
       await pinned

@@ -16,6 +16,8 @@ export interface PlacedNode extends PlannedNode {
   /** Where it finds the nodes before it: two that dial each other at once have two connections, which take long to make. */
   bootstrap: string[]
   apiPort: number
+  /** Only the first node has a gateway. */
+  gatewayPort?: number | undefined
 }
 
 export interface PrepareOptions {
@@ -136,6 +138,7 @@ export async function configure(node: PlacedNode, options: PrepareOptions): Prom
     'network.listen': node.listen,
     'network.bootstrap': node.bootstrap.join(','),
     'api.port': node.apiPort,
+    ...(node.gatewayPort !== undefined && { 'gateway.port': node.gatewayPort }),
     ...plannedConfig(node, options.recording, options.daysPerSecond),
   }
   const document = await readConfigFile(resolvePaths({ path: node.path }).config)
@@ -152,5 +155,6 @@ export function place(root: string, ports: number[]): PlacedNode[] {
     listen: `${addresses[i]!},/ip4/127.0.0.1/tcp/0/ws`,
     bootstrap: addresses.filter((_, at) => at < i && NODES[at]!.role !== 'light'),
     apiPort: ports[i + NODES.length]!,
+    gatewayPort: i === 0 ? ports[2 * NODES.length] : undefined,
   }))
 }

@@ -54,6 +54,5 @@ export function dispositionOf({ query }: Request, usual?: { name: string; isAtta
   if (name === undefined) return kind === 'inline' ? {} : { 'content-disposition': kind }
   const ascii = name.replace(/[^\x20-\x7e]|["\\]/gu, '_')
   const escaped = encodeURIComponent(name).replace(/['()*]/g, (one) => `%${one.charCodeAt(0).toString(16)}`)
-  const exact = query.get('filename') ? `; filename*=UTF-8''${escaped}` : ''
-  return { 'content-disposition': `${kind}; filename="${ascii}"${exact}` }
+  return { 'content-disposition': `${kind}; filename="${ascii}"; filename*=UTF-8''${escaped}` }
 }

@@ -247,6 +247,7 @@ export const de = {
   'Nothing is pinned yet.': 'Noch ist nichts gepinnt.',
   'No pin has this name.': 'Kein Pin heißt so.',
   'Drop files or folders here to pin them.': 'Dateien oder Ordner hierher ziehen, um sie zu behalten.',
+  'Public on the gateway:': 'Öffentlich über das Gateway:',
   'Held by': 'Gehalten von',
   'These are the first {0}. Search to see others.': 'Dies sind die ersten {0}. Andere findet die Suche.',
   'Held by all': 'Von allen gehalten',

@@ -1,7 +1,8 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { listPublic } from '../../../../gateway/routes.ts'
 import type { listPinStatuses, showPinStatus } from '../../../../pins/routes.ts'
 import type { PinStatusDocument } from '../../../../pins/schemas.ts'
-import { get } from '../../api.ts'
+import { get, list } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
@@ -31,6 +32,11 @@ export default class ContentRoom extends Room {
     on: ['pin'],
     restMs: 1000,
   })
+  readonly #sites = new Live(this, (signal) => list<typeof listPublic>('/api/v1/gateway/pins', {}, signal), {
+    on: ['pin'],
+    restMs: 1000,
+    everyMs: 15_000,
+  })
 
   override render(): TemplateResult {
     const found = this.#found.value
@@ -45,6 +51,7 @@ export default class ContentRoom extends Room {
         ${this.canChange ? this.#adding() : nothing}
       </header>
       <content-uploads></content-uploads>
+      ${this.#links()}
       <input
         type="search"
         class="search"
@@ -60,6 +67,15 @@ export default class ContentRoom extends Room {
         @closed=${() => this.#choosePin(undefined)}
       ></pin-dialog>
     </div>`
+  }
+
+  #links(): TemplateResult | typeof nothing {
+    const sites = this.#sites.value?.slice(0, PAGE) ?? []
+    if (sites.length === 0) return nothing
+    return html`<p class="line">
+      ${t('Public on the gateway:')}
+      ${sites.map(({ cid, name, url }) => html`<a href=${url} target="_blank" rel="noreferrer">${name || shortCid(cid)}</a>`)}
+    </p>`
   }
 
   #adding(): TemplateResult {
