@@ -25,6 +25,7 @@ export async function startKubo(path, { router = undefined, env: more = {} } = {
     Routing: router === undefined ? { Type: 'none' } : { Type: 'delegated', DelegatedRouters: [router] },
   })
   config.Addresses.Gateway = `/ip4/127.0.0.1/tcp/${port}`
+  config.Gateway.PublicGateways = { localhost: { Paths: ['/ipfs'], UseSubdomains: true, DeserializedResponses: true } }
   await writeFile(join(path, 'config'), JSON.stringify(config))
   const child = spawn('ipfs', ['daemon', ...(router === undefined ? ['--offline'] : [])], { env })
   const ended = once(child, 'exit')
