@@ -18,7 +18,7 @@ export const MAX_LEASES = 100_000
 export const MAX_SHARED_KEYS = 10_000
 
 export const MAX_HISTORY_REVISIONS = 100_000
-export const MAX_HISTORY_EVENTS = 400_000
+export const MAX_HISTORY_EVENTS = 200_000
 export const MAX_HISTORY_BYTES = 268_435_456
 
 /** As in etcd, a shorter lease is lengthened so that it outlasts an election. */
