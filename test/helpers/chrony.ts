@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { userInfo } from 'node:os'
 import { promisify } from 'node:util'
 
 /**
@@ -13,7 +14,9 @@ export async function chronyOffsetMs(port: number, folder: string): Promise<numb
     'cmdport 0',
   ]
   const env = { PATH: `${process.env['PATH']}:/usr/sbin` }
-  const { stderr } = await promisify(execFile)('chronyd', ['-Q', '-t', '8', ...directives], { env }).catch((error) => {
+  const { stderr } = await promisify(execFile)('chronyd', ['-Q', '-u', userInfo().username, '-t', '8', ...directives], {
+    env,
+  }).catch((error) => {
     if (error.code === 'ENOENT') throw new Error('no chronyd on the PATH; get one by: apt install chrony')
     return error as { stderr: string }
   })
