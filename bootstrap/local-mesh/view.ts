@@ -88,9 +88,8 @@ export class Screen {
   draw(text: string): void {
     // A terminal that does not know its size says 0.
     const [columns, rows] = [this.#out.columns || 80, this.#out.rows || 24]
-    const all = text.split('\n')
-    const lines = all
-      .filter((line) => line !== '' || all.length < rows)
+    const lines = text
+      .split('\n')
       .slice(0, rows - 1)
       .map((line) => line.slice(0, columns))
     const up = this.#lines > 0 ? `\u001B[${this.#lines}A\r` : ''

@@ -24,7 +24,7 @@ export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: 
   while (!end.aborted) {
     await mesh.refresh()
     const news = [...changes.since(mesh)]
-    if (screen !== undefined) screen.draw([table(mesh), '', ...LEGEND, '', whatToTry(mesh, page)].join('\n'))
+    if (screen !== undefined) screen.draw([table(mesh), ...LEGEND, whatToTry(mesh, page)].join('\n'))
     else for (const line of news) process.stdout.write(`${line}\n`)
     await delay(REFRESH_MS, undefined, { signal: end }).catch(() => undefined)
   }
