@@ -29,6 +29,7 @@ const ON_DEMAND = [
   'graphql-http',
   'graphql-ws',
   'mqtt',
+  'quickjs-wasi',
   're2js',
 ]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */

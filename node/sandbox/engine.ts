@@ -1,0 +1,70 @@
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { QuickJS, type JSException, type QuickJSOptions } from 'quickjs-wasi'
+import { resolveImport, type Script } from './script.ts'
+
+/** Allows about 1000 nested calls. */
+const MAX_STACK_BYTES = 256 * 1024
+
+export interface EngineOptions {
+  /** Serves `import`. Use `loaderOf(script)`. */
+  moduleLoader: NonNullable<QuickJSOptions['moduleLoader']>
+  memoryBytes: number
+  /** QuickJS calls this about every 10 000 operations, at the same points in every run. True stops the script. */
+  shouldStop?: () => boolean
+  /** The script's clock. Its first reading also seeds `Math.random`. */
+  nowMs?: () => number
+}
+
+let compiled: { engine: WebAssembly.Module; encoding: WebAssembly.Module } | undefined
+
+function compile(name: string): WebAssembly.Module {
+  return new WebAssembly.Module(readFileSync(createRequire(import.meta.url).resolve(`quickjs-wasi/${name}`)))
+}
+
+/**
+ * Creates a QuickJS instance with `TextEncoder` and `TextDecoder`, in UTC, that can reach nothing outside itself.
+ * The caller must discard the instance after any error that is not a `JSException`.
+ */
+export async function createEngine(options: EngineOptions): Promise<QuickJS> {
+  const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0 } = options
+  compiled ??= { engine: compile('quickjs.wasm'), encoding: compile('encoding.so') }
+  return QuickJS.create({
+    wasm: compiled.engine,
+    extensions: [{ name: 'encoding', wasm: compiled.encoding }],
+    memoryLimit: memoryBytes,
+    maxStackSize: MAX_STACK_BYTES,
+    timezoneOffset: 0,
+    interruptHandler: shouldStop,
+    moduleLoader,
+    wasi: (memory) => ({
+      clock_time_get(_clock: number, _precision: bigint, at: number) {
+        new DataView(memory.buffer).setBigUint64(at, BigInt(Math.floor(nowMs())) * 1_000_000n, true)
+        return 0
+      },
+      random_get(at: number, length: number) {
+        new Uint8Array(memory.buffer, at, length).fill(0x5a)
+        return 0
+      },
+    }),
+  })
+}
+
+/** Lets the code that the host evaluates import `./MAIN`, and the script its own files. */
+export function loaderOf({ files }: Script): EngineOptions['moduleLoader'] {
+  return {
+    normalize(from, specifier) {
+      const name = resolveImport(from, specifier, (candidate) => Object.hasOwn(files, candidate))
+      // A string, because an Error would carry the host's stack into the script.
+      if (name === undefined) throw `cannot import "${specifier}": it is not one of the script's files`
+      return name
+    },
+    load: (name) => files[name]!,
+  }
+}
+
+/** One line such as `count.ts:3: TypeError: not a function`. Frames of files named `<...>` are the host's. */
+export function describeException({ name, message, stack }: Pick<JSException, 'name' | 'message' | 'stack'>): string {
+  const place = /^\s*at (?:.*\()?([^<\s(][^(\n]*?:\d+)(?::\d+)?\)?$/m.exec(stack ?? '')?.[1]
+  return `${place === undefined ? '' : `${place}: `}${name}: ${message}`
+}

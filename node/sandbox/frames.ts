@@ -1,0 +1,19 @@
+/** What a node tells its runner process. `id` names a worker. */
+export type ToRunner =
+  | { type: 'open'; id: number; script: string; data: unknown; heapMb: number }
+  | { type: 'message'; id: number; message: unknown }
+  | { type: 'answer'; id: number; answer: Answer }
+  | { type: 'end'; id: number }
+
+/** What a worker tells the node. */
+export type FromWorker = { type: 'message'; message: unknown } | { type: 'question'; question: unknown }
+
+export type FromRunner = (FromWorker | { type: 'ended'; ending: Ending }) & { id: number }
+
+export type Answer = { value: unknown } | { error: string }
+
+/** Why a worker ended although the node did not end it. `runner` means that the whole process is gone. */
+export interface Ending {
+  cause: 'memory' | 'error' | 'runner'
+  message: string
+}

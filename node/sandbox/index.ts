@@ -1,0 +1,6 @@
+export { createEngine, describeException, loaderOf } from './engine.ts'
+export type { Ending } from './frames.ts'
+export { link } from './link.ts'
+export { packScript } from './pack.ts'
+export { beside, Runner, type RunnerWorker } from './runner.ts'
+export { decodeScript, encodeScript, MAX_SCRIPT_BYTES, type Script } from './script.ts'

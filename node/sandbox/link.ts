@@ -1,0 +1,23 @@
+// A worker's connection to the node. Only code that runs inside the runner may import this file.
+import { parentPort, receiveMessageOnPort, workerData, type MessagePort } from 'node:worker_threads'
+import type { Answer, FromWorker } from './frames.ts'
+
+const own = (): { data: unknown; answers: MessagePort; bell: Int32Array } => workerData
+const post = (frame: FromWorker): void => parentPort!.postMessage(frame, [])
+
+export const link = {
+  /** The `data` that the node passed to `Runner.open`. */
+  data: (): unknown => own().data,
+  send: (message: unknown): void => post({ type: 'message', message }),
+  onMessage: <Message>(listener: (message: Message) => void): void => void parentPort!.on('message', listener),
+  /** Blocks the thread until the node has answered, and throws if the node's `answer` threw. */
+  ask(question: unknown): unknown {
+    const { answers, bell } = own()
+    Atomics.store(bell, 0, 0)
+    post({ type: 'question', question })
+    while (Atomics.load(bell, 0) === 0) Atomics.wait(bell, 0, 0)
+    const answer = receiveMessageOnPort(answers)!.message as Answer
+    if ('error' in answer) throw new Error(answer.error)
+    return answer.value
+  },
+}

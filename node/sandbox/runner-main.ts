@@ -1,0 +1,47 @@
+// The runner process. It starts worker threads and passes messages between them and the node.
+import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
+import type { Ending, FromRunner, FromWorker, ToRunner } from './frames.ts'
+
+/** The depth at which a module is stopped (instrument.ts) must be reached before the thread's stack is full. */
+const STACK_MB = 64
+
+const workers = new Map<number, { worker: Worker; answers: MessagePort; bell: Int32Array }>()
+
+const tell = (frame: FromRunner): void => void process.send!(frame)
+
+function open({ id, script, data, heapMb }: ToRunner & { type: 'open' }): void {
+  const { port1, port2 } = new MessageChannel()
+  const bell = new Int32Array(new SharedArrayBuffer(4))
+  const worker = new Worker(new URL(script), {
+    workerData: { data, answers: port2, bell },
+    transferList: [port2],
+    resourceLimits: { maxOldGenerationSizeMb: heapMb, stackSizeMb: STACK_MB },
+  })
+  let ending: Ending = { cause: 'error', message: 'the worker exited' }
+  workers.set(id, { worker, answers: port1, bell })
+  worker.on('message', (frame: FromWorker) => tell({ ...frame, id }))
+  worker.on('error', (error: NodeJS.ErrnoException) => {
+    ending = { cause: error.code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'memory' : 'error', message: String(error.message) }
+  })
+  worker.on('exit', () => {
+    workers.delete(id)
+    port1.close()
+    tell({ type: 'ended', id, ending })
+  })
+}
+
+process.on('message', (frame: ToRunner) => {
+  if (frame.type === 'open') return open(frame)
+  const entry = workers.get(frame.id)
+  if (entry === undefined) return
+  if (frame.type === 'end') return void entry.worker.terminate()
+  if (frame.type === 'message') return entry.worker.postMessage(frame.message, [])
+  entry.answers.postMessage(frame.answer, [])
+  Atomics.store(entry.bell, 0, 1)
+  Atomics.notify(entry.bell, 0)
+})
+
+// Ctrl-C reaches the whole process group. The node decides when its runner ends.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {})
+// An orderly exit would wait for workers that are busy.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'))
