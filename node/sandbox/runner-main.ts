@@ -2,8 +2,8 @@
 import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads'
 import type { Ending, FromRunner, FromWorker, ToRunner } from './frames.ts'
 
-/** The depth at which a module is stopped (instrument.ts) must be reached before the thread's stack is full. */
-const STACK_MB = 64
+/** Allows a module some 100 000 nested calls. */
+const STACK_MB = 16
 
 const workers = new Map<number, { worker: Worker; answers: MessagePort; bell: Int32Array }>()
 
