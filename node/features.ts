@@ -3,6 +3,7 @@ import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
 import { clock, clockApi } from './clock/feature.ts'
+import { cluster } from './cluster/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
 import { gateway } from './gateway/feature.ts'
@@ -12,11 +13,13 @@ import type { Feature } from './host/feature.ts'
 import { ipfs } from './ipfs/feature.ts'
 import { journal } from './journal/feature.ts'
 import { kv } from './kv/feature.ts'
+import { kubo } from './kubo/feature.ts'
 import { membership } from './membership/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { names } from './names/feature.ts'
 import { network } from './network/feature.ts'
 import { page } from './page/feature.ts'
+import { pinning } from './pinning/feature.ts'
 import { pins } from './pins/feature.ts'
 import { practice } from './practice/feature.ts'
 import { query } from './query/feature.ts'
@@ -48,6 +51,9 @@ export const FEATURES: readonly Feature[] = [
   ipfs,
   names,
   gateway,
+  pinning,
+  kubo,
+  cluster,
   tokens,
   schemas,
   registers,

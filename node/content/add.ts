@@ -6,6 +6,7 @@ import type { AddRow } from './schemas.ts'
 import type { BlockStore } from './blocks/index.ts'
 import { checkEncoding } from './file-names.ts'
 import { InFlight } from './in-flight.ts'
+import { USUAL_LAYOUT, type Layout } from './layout.ts'
 import { importLeaves } from './leaves.ts'
 import { checkName } from '../../protocols/shared/content-path.ts'
 
@@ -40,35 +41,51 @@ export async function* addEntries(
     import('./directories.ts'),
   ])
   // With a mode or a time, the importer would read the only leaf of a file again after `put`.
-  const leaves = new Chunker()
+  const { layout = USUAL_LAYOUT } = options
+  const leaves = new Chunker(layout.leafBytes)
   const blocks = new InFlight(target.store, (bytes) => target.isCopying === true && leaves.recycle(bytes))
   const files = unixfs({ blockstore: blocks } as unknown as Parameters<typeof unixfs>[0])
-  const profile = importOptions(options)
-  const treeBuilder = directoriesFromBelow(options.wrapWithDirectory)
+  const profile = importOptions(options, layout)
+  const treeBuilder = directoriesFromBelow(options.wrapWithDirectory, layout)
   const chunker = (file: AsyncIterable<Uint8Array>) => leaves.cut(file)
   const made = files.addAll(candidates(entries, options, target.signal), {
     ...profile,
     chunker,
     treeBuilder,
-    bufferImporter: importLeaves,
+    bufferImporter: (file, store) => importLeaves(file, store, layout),
   })
   for await (const result of blocks.rows(made)) {
     const isDirectory = result.unixfs?.isDirectory() === true
     const size = isDirectory ? 0 : Number(result.unixfs?.fileSize() ?? result.size)
-    yield { path: result.path ?? '', cid: result.cid.toString(), size, root: result.cid }
+    const whole = options.layout && { dagSize: Number(result.size) }
+    yield { path: result.path ?? '', cid: result.cid.toString(), size, ...whole, root: result.cid }
   }
 }
 
-/** CIDs equal to `ipfs add` under the profile unixfs-v1-2025 (IPIP-499). */
-function importOptions(options: AddOptions): ImportOptions {
+function importOptions(options: AddOptions, { cidVersion, maxLinks }: Layout): ImportOptions {
   return {
     profile: 'unixfs-v1-2025',
+    cidVersion,
+    layout: (leaves, join) => balanced(leaves, join, maxLinks),
     wrapWithDirectory: options.wrapWithDirectory,
     // The content of an entry is read to its end before the next comes: both are parts of one stream.
     fileImportConcurrency: 1,
     // `InFlight` writes many at once.
     blockWriteConcurrency: 1,
   }
+}
+
+/** Joins the blocks of a file level by level, until one is left. */
+async function balanced<Node>(
+  level: AsyncIterable<Node> | Iterable<Node>,
+  join: (children: Node[]) => Promise<Node>,
+  maxLinks: number,
+): Promise<Node> {
+  const parents: Node[] = []
+  const children: Node[] = []
+  for await (const node of level) if (children.push(node) === maxLinks) parents.push(await join(children.splice(0)))
+  if (children.length > 0) parents.push(await join(children))
+  return parents.length > 1 ? balanced(parents, join, maxLinks) : parents[0]!
 }
 
 async function* candidates(

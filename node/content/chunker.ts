@@ -1,8 +1,6 @@
 import { Uint8ArrayList } from 'uint8arraylist'
 import { countBuffers } from '../host/heap.ts'
-
-/** Of the profile unixfs-v1-2025. */
-export const LEAF_BYTES = 1_048_576
+import { USUAL_LAYOUT } from './layout.ts'
 
 /**
  * Cuts the files of one `add` into leaves, in buffers that are used again. With a new buffer for each leaf, V8 would collect
@@ -11,6 +9,11 @@ export const LEAF_BYTES = 1_048_576
 export class Chunker {
   readonly #lent = new WeakSet<Uint8Array>()
   readonly #free: Uint8Array[] = []
+  readonly #leafBytes: number
+
+  constructor(leafBytes = USUAL_LAYOUT.leafBytes) {
+    this.#leafBytes = leafBytes
+  }
 
   /** An empty file has one empty leaf. */
   async *cut(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -18,9 +21,9 @@ export class Chunker {
     let leaves = 0
     for await (const piece of file) {
       rest.append(piece)
-      for (; rest.byteLength >= LEAF_BYTES; leaves++) {
-        const leaf = this.#join([...rest.sublist(0, LEAF_BYTES)])
-        rest.consume(LEAF_BYTES)
+      for (; rest.byteLength >= this.#leafBytes; leaves++) {
+        const leaf = this.#join([...rest.sublist(0, this.#leafBytes)])
+        rest.consume(this.#leafBytes)
         yield leaf
       }
     }
@@ -34,13 +37,13 @@ export class Chunker {
 
   #join(pieces: Uint8Array[]): Uint8Array {
     if (pieces.length === 1) return pieces[0]!
-    const leaf = this.#free.pop() ?? new Uint8Array(LEAF_BYTES)
+    const leaf = this.#free.pop() ?? new Uint8Array(this.#leafBytes)
     let at = 0
     for (const piece of pieces.splice(0)) {
       leaf.set(piece, at)
       at += piece.byteLength
     }
-    countBuffers(LEAF_BYTES)
+    countBuffers(this.#leafBytes)
     this.#lent.add(leaf)
     return leaf
   }

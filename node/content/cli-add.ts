@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { addAbortSignal } from 'node:stream'
+import { Option } from 'commander'
 import {
   addContent,
   type AddPinRow,
@@ -20,6 +21,7 @@ import { readInput } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../http/route.ts'
 import { notUtf8 } from './file-names.ts'
+import { kuboLayout } from './layout.ts'
 import { localEntries, type FilesOptions } from './local-files.ts'
 import type { AddEntry } from './types.ts'
 import { examples, type Register } from '../cli/program.ts'
@@ -35,6 +37,9 @@ interface Flags extends WaitFlags {
   dereference?: true
   onlyHash?: true
   car?: true
+  cidVersion?: '0' | '1'
+  rawLeaves?: boolean
+  chunker?: string
   name?: string
   pin?: true
   public?: true
@@ -53,6 +58,12 @@ export const register: Register = (program, io) => {
     .option('--dereference', 'follow symbolic links instead of adding the links')
     .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
     .option('--car', 'import the blocks of a CAR archive')
+    .addOption(
+      new Option('--cid-version <n>', 'make the CIDs that `ipfs add` makes; its default is 0').choices(['0', '1']),
+    )
+    .option('--raw-leaves', 'as in `ipfs add`: store the data of files in raw blocks')
+    .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
+    .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
     .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
     .option('--pin', 'pin the content as it is added; permanently, unless --expire-in is given')
     .option('--public', 'with --pin, let anybody read the content from a gateway of the cell')
@@ -64,6 +75,7 @@ export const register: Register = (program, io) => {
     'echo hello | kairos add -Q - --name hello.txt',
     'kairos add hello.txt --pin --rmin 2 --wait',
     'kairos add -r site --pin --public',
+    'kairos add -r photos --cid-version 0',
     'kairos add --car photos.car --pin',
   )
 }
@@ -125,18 +137,31 @@ function checkFlags(paths: string[], flags: Flags): void {
     refuse('--only-hash stores nothing, so nothing can be pinned')
   if (car !== undefined && wrapWithDirectory !== undefined)
     refuse('--car stores blocks as they are, without a directory')
+  if (kuboLayout(layoutOptions(flags)) !== undefined && car !== undefined)
+    refuse('--car stores blocks as they are, so --cid-version, --raw-leaves and --chunker do not apply')
+}
+
+function layoutOptions({ cidVersion, rawLeaves, chunker }: Flags) {
+  return { cidVersion: cidVersion === undefined ? undefined : Number(cidVersion), rawLeaves, chunker }
 }
 
 async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
   const { type, query, chunks } = await bodyOf(io, paths, flags)
-  const params = { ...query, wrap: flags.wrapWithDirectory, public: flags.public, ...pinParams(flags) }
+  const params = {
+    ...query,
+    ...layoutOptions(flags),
+    wrap: flags.wrapWithDirectory,
+    public: flags.public,
+    ...pinParams(flags),
+  }
   yield* createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
 }
 
 /** What the node would make of it, made here and not kept. */
 async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<AddRow> {
   const { addEntries } = await import('./add.ts')
-  const options = { wrapWithDirectory: flags.wrapWithDirectory === true }
+  const layout = kuboLayout(layoutOptions(flags))
+  const options = { wrapWithDirectory: flags.wrapWithDirectory === true, ...(layout && { layout }) }
   const store = { put: async <Cid>(cid: Cid) => cid }
   const stream = await streamOf(io, paths, flags)
   const entries = stream === undefined ? filesOf(io, paths, flags) : [stream]

@@ -1,5 +1,6 @@
 import { UnixFS } from 'ipfs-unixfs'
 import { pack, storeDirectory, type BlockSink, type Packed } from './directory-blocks.ts'
+import type { Layout } from './layout.ts'
 
 type Files = ReturnType<typeof import('@helia/unixfs').unixfs>
 type TreeBuilder = NonNullable<NonNullable<Parameters<Files['addAll']>[1]>['treeBuilder']>
@@ -13,7 +14,7 @@ type Directory = Map<string, Packed | Directory>
  * before that whether a directory is to be sharded, and counts its subdirectories as nothing: many of them would leave
  * the profile, and very many not fit into a block.
  */
-export function directoriesFromBelow(isWrapped: boolean): TreeBuilder {
+export function directoriesFromBelow(isWrapped: boolean, layout: Layout): TreeBuilder {
   return async function* build(source, sink) {
     const root: Directory = new Map()
     for await (const entry of source) {
@@ -23,8 +24,8 @@ export function directoriesFromBelow(isWrapped: boolean): TreeBuilder {
       else if (names.length > 0) enter(directoryAt(root, names.slice(0, -1)), names.at(-1)!, entry)
       if (!isDirectory || names.length === 0) yield entry
     }
-    if (isWrapped) yield* written(root, '', sink)
-    else for (const [name, child] of root) if (child instanceof Map) yield* written(child, name, sink)
+    if (isWrapped) yield* written(root, '', sink, layout)
+    else for (const [name, child] of root) if (child instanceof Map) yield* written(child, name, sink, layout)
   }
 }
 
@@ -44,10 +45,16 @@ function directoryAt(root: Directory, names: readonly string[]): Directory {
 }
 
 /** Yields the directories below this one, and then this one. */
-async function* written(directory: Directory, path: string, sink: BlockSink): AsyncGenerator<Imported, Packed> {
+async function* written(
+  directory: Directory,
+  path: string,
+  sink: BlockSink,
+  layout: Layout,
+): AsyncGenerator<Imported, Packed> {
   for (const [name, child] of directory)
-    if (child instanceof Map) directory.set(name, yield* written(child, path === '' ? name : `${path}/${name}`, sink))
-  const stored = await storeDirectory(directory as Map<string, Packed>, sink)
+    if (child instanceof Map)
+      directory.set(name, yield* written(child, path === '' ? name : `${path}/${name}`, sink, layout))
+  const stored = await storeDirectory(directory as Map<string, Packed>, sink, layout)
   yield { cid: stored.cid, size: BigInt(stored.size), path, unixfs: new UnixFS({ type: 'directory' }) } as Imported
   return pack(stored)
 }

@@ -5,11 +5,12 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { keyOf } from '../../protocols/shared/key-of.ts'
+import { USUAL_LAYOUT, type Layout } from './layout.ts'
 
-/** The profile unixfs-v1-2025 shards a directory whose block would be larger. */
+/** A larger directory is sharded. The layout says what is measured. */
 const MAX_FLAT_BYTES = 262_144
 /** A link has at least a CID of this length. */
-const MIN_LINK_BYTES = 36
+const MIN_LINK_BYTES = 34
 const FANOUT = 256
 
 export interface BlockSink {
@@ -43,17 +44,28 @@ function linkTo(name: string, packed: Packed): dagPb.PBLink {
  * Stores a directory, flat or as a HAMT (https://specs.ipfs.tech/unixfs/). The importer's own builder holds kilobytes for
  * each entry until the whole directory is written; this one makes the links of one block at a time.
  */
-export async function storeDirectory(entries: ReadonlyMap<string, Packed>, sink: BlockSink): Promise<Stored> {
+export async function storeDirectory(
+  entries: ReadonlyMap<string, Packed>,
+  blocks: BlockSink,
+  layout = USUAL_LAYOUT,
+): Promise<Stored> {
+  const sink = { blocks, cidVersion: layout.cidVersion }
   if (entries.size * MIN_LINK_BYTES <= MAX_FLAT_BYTES) {
     const links = [...entries].map(([name, packed]) => linkTo(name, packed))
     const block = encode(new UnixFS({ type: 'directory' }), links)
-    if (block.length <= MAX_FLAT_BYTES) return store(block, links, sink)
+    const size =
+      layout.shardsBy === 'block'
+        ? block.length
+        : links.reduce((sum, { Name = '', Hash }) => sum + Buffer.byteLength(Name) + Hash.bytes.length, 0)
+    if (size <= MAX_FLAT_BYTES) return store(block, links, sink)
   }
   const hashed: Hashed[] = []
   for (const [name, packed] of entries)
     hashed.push({ name, packed, hash: keyOf(await murmur364.encode(Buffer.from(name))) })
   return storeShard(hashed, 0, sink)
 }
+
+type Target = { blocks: BlockSink } & Pick<Layout, 'cidVersion'>
 
 interface Hashed {
   name: string
@@ -62,7 +74,7 @@ interface Hashed {
   hash: string
 }
 
-async function storeShard(entries: readonly Hashed[], depth: number, sink: BlockSink): Promise<Stored> {
+async function storeShard(entries: readonly Hashed[], depth: number, sink: Target): Promise<Stored> {
   if (depth === entries[0]!.hash.length) {
     const names = entries.slice(0, 2).map(({ name }) => JSON.stringify(name))
     throw new CodedError('E_INVALID_INPUT', `${names.join(' and ')} have the same hash in a sharded directory`, {
@@ -90,8 +102,8 @@ function encode(unixfs: UnixFS, links: dagPb.PBLink[]): Uint8Array {
   return dagPb.encode(dagPb.prepare({ Data: unixfs.marshal(), Links: links }))
 }
 
-async function store(block: Uint8Array, links: readonly dagPb.PBLink[], sink: BlockSink): Promise<Stored> {
-  const cid = CID.createV1(dagPb.code, await sha256.digest(block))
-  await sink.put(cid, block)
+async function store(block: Uint8Array, links: readonly dagPb.PBLink[], sink: Target): Promise<Stored> {
+  const cid = CID.create(sink.cidVersion, dagPb.code, await sha256.digest(block))
+  await sink.blocks.put(cid, block)
   return { cid, size: links.reduce((sum, { Tsize = 0 }) => sum + Tsize, block.length) }
 }

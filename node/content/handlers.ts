@@ -1,9 +1,11 @@
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { mediaTypeOf } from '../http/media-type.ts'
-import { CAR_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
+import { CAR_TYPE, MULTIPART_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { type PinOptions, addContent, addPublic } from '../pins/index.ts'
+import { kuboLayout } from './layout.ts'
+import { readMultipart } from './multipart.ts'
 import * as route from './routes.ts'
 import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
@@ -37,6 +39,7 @@ export function create(node: NodeContext): RunningFeature {
 type AddParams = ParamsOf<typeof addContent>
 
 function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
+  if (isOf(call, MULTIPART_TYPE)) return readMultipart(call.upload(), call.header('content-type'))
   return isOf(call, TAR_TYPE) ? readTar(call.upload()) : oneFile(call)
 }
 
@@ -49,9 +52,11 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
 }
 
 function addOptionsOf(call: Call<AddParams>): PinningAddOptions {
-  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...given } = call.params
+  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
+  const { cidVersion, rawLeaves, chunker, ...given } = rest
+  const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
   const archive = { car: true as const, ...(isPublic && { isSelfContained: true as const }) }
-  const added = { wrapWithDirectory: wrap, ...(isOf(call, CAR_TYPE) && archive) }
+  const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
   if (!pin) return added
   const options: PinOptions = pinName === undefined ? given : { name: pinName, ...given }
   if (!wait) return { ...added, pin: options }

@@ -3,7 +3,16 @@ import { count } from '../http/shapes.ts'
 
 const bytes = count.describe('Bytes')
 
-export const addRow = z.object({ path: z.string(), cid: z.string(), size: bytes }).meta({ id: 'AddRow' })
+export const addRow = z
+  .object({
+    path: z.string(),
+    cid: z.string(),
+    size: bytes,
+    dagSize: bytes
+      .exactOptional()
+      .describe('Includes all linked blocks; present with cidVersion, rawLeaves or chunker'),
+  })
+  .meta({ id: 'AddRow' })
 export type AddRow = z.output<typeof addRow>
 
 export const lsRow = z

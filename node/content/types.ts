@@ -9,6 +9,7 @@ import type { Sublevel } from '../storage/sublevel.ts'
 import type { MemberPorts } from './block-service.ts'
 import type { GetBlock } from './dag.ts'
 import type { FetchOptions } from './fetcher.ts'
+import type { Layout } from './layout.ts'
 import type { Lease, LocalPins } from './pins/index.ts'
 import type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './schemas.ts'
 
@@ -135,6 +136,8 @@ export interface PinningContentOperations extends Omit<ContentOperations, 'add'>
 
 export interface AddOptions {
   wrapWithDirectory: boolean
+  /** The default is the profile unixfs-v1-2025. */
+  layout?: Layout
   /** The entries are CAR archives: their blocks are stored as they are. */
   car?: true
   /** An archive may not rely on blocks that the node already has. */

@@ -15,6 +15,8 @@ export const JSON_TYPE = 'application/json'
 export const NDJSON_TYPE = 'application/x-ndjson'
 export const BYTES_TYPE = 'application/octet-stream'
 export const TAR_TYPE = 'application/x-tar'
+/** A form on another site can send multipart/form-data, but not this type. */
+export const MULTIPART_TYPE = 'multipart/mixed'
 export const CAR_TYPE = 'application/vnd.ipld.car'
 export const EVENTS_TYPE = 'text/event-stream'
 

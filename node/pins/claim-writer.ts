@@ -85,12 +85,7 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
       hint: '`kairos pin ls CID` lists them',
     })
   }
-  const pins = changed.map(([cid, pin]): PinChange => ({
-    cid,
-    was: versionOfPin(tree, cid),
-    pin: pin === undefined ? null : specOf(cid, pin, proposer.self),
-    claims: pin === undefined || isImplied(cid, pin) ? [] : [...pin.claims],
-  }))
+  const pins = pinChangesOf(edit, proposer.self)
   try {
     await proposer.cell.submit(requestOf(claimsSet, { pins, follows }))
   } catch (error) {
@@ -98,6 +93,16 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
     if (codeOf(error) !== 'E_MEMBER_OUTDATED' || hasStored) throw error
     await proposeAsReleased(proposer, edit)
   }
+}
+
+/** Returns the planned pins in the form that `preparePinChanges` takes. */
+export function pinChangesOf({ tree, pins }: ClaimEdit, self: string): PinChange[] {
+  return [...pins].map(([cid, pin]) => ({
+    cid,
+    was: versionOfPin(tree, cid),
+    pin: pin === undefined ? null : specOf(cid, pin, self),
+    claims: pin === undefined || isImplied(cid, pin) ? [] : [...pin.claims],
+  }))
 }
 
 function specOf(cid: string, { claims, origins, allocations, ...pin }: ClaimedPin, owner: string): PinSpec {

@@ -1,8 +1,9 @@
 // What other features may import from this one.
 export { addPublic } from './add-public.ts'
 export { addContent } from './add-route.ts'
-export { claimsOn, type ClaimEdit } from './claim-edit.ts'
-export { editClaims } from './claim-writer.ts'
+export { ClaimEdit, claimsOn } from './claim-edit.ts'
+export { editClaims, pinChangesOf } from './claim-writer.ts'
+export { claimOf, withClaim, without } from './claims.ts'
 export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli-flags.ts'
 export { showWaiting } from './cli-waiting.ts'
 export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
@@ -19,7 +20,7 @@ export {
   type OutsideReport,
 } from './mark-commands.ts'
 export { markRights } from './mark-rights.ts'
-export { markedPin } from './marked-documents.ts'
+export { markedPin, markedStatus } from './marked-documents.ts'
 export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
 export type { PinService } from './open.ts'
@@ -35,11 +36,13 @@ export {
   setMarks,
   type PublicRoot,
 } from './public-marks.ts'
+export { addPin, getPin, listPins, recoverPins, removePin, showPinStatus, updatePin } from './routes.ts'
 export {
   markOptions,
   pinClaim,
   pinDocument,
   pinOptions,
+  pinStatus,
   pinSummary,
   replicationOrder,
   type AddPinRow,

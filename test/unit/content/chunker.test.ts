@@ -1,11 +1,14 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { Chunker, LEAF_BYTES } from '../../../node/content/chunker.ts'
+import { Chunker } from '../../../node/content/chunker.ts'
+import { USUAL_LAYOUT } from '../../../node/content/layout.ts'
 import { collectAll, startContentNode } from '../../helpers/content-node.ts'
 
 async function* inPieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.byteLength; at += size) yield bytes.subarray(at, at + size)
 }
+
+const LEAF_BYTES = USUAL_LAYOUT.leafBytes
 
 describe('the chunker', () => {
   const leafSizes = [[0], [1], [LEAF_BYTES], [LEAF_BYTES, 1], [LEAF_BYTES, LEAF_BYTES, LEAF_BYTES]]

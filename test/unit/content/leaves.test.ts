@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { LEAF_BYTES } from '../../../node/content/chunker.ts'
+import { USUAL_LAYOUT } from '../../../node/content/layout.ts'
 import { importLeaves } from '../../../node/content/leaves.ts'
 import { collectAll } from '../../helpers/content-node.ts'
 
@@ -11,6 +11,8 @@ async function* slowly(blocks: Uint8Array[], end?: Promise<void>): AsyncGenerato
   yield* blocks
   await end
 }
+
+const LEAF_BYTES = USUAL_LAYOUT.leafBytes
 
 describe('the leaves of a file', () => {
   // The short ones are hashed before the long ones ahead of them.

@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { addArchives, addFiles, refuseOptions } from './uploads.ts'
+export { layoutParams } from './routes.ts'
