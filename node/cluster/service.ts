@@ -5,7 +5,7 @@ import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { version } from '../host/version.ts'
 import { json } from '../http/answer.ts'
-import { errorSentence, jsonLines, withoutCookies } from '../http/imitation.ts'
+import { errorSentence, jsonLines } from '../http/imitation.ts'
 import { Reply } from '../http/reply.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
 import { showId } from '../status/index.ts'
@@ -25,7 +25,7 @@ export function create(node: NodeContext, { port }: ClusterConfig): RunningFeatu
     port,
     hosts: [api.host, ...api.allow_hosts],
     corsOrigins: api.cors_origins,
-    handlers: [...peerHandlers(node), ...pinHandlers(node)].map(withoutCookies),
+    handlers: [...peerHandlers(node), ...pinHandlers(node)],
     formatError,
   })
   return {
@@ -74,7 +74,8 @@ function peerHandlers(node: NodeContext): Handler[] {
       const now = node.clock.system()
       const times = { expire: (now + METRIC_TTL_MS) * 1e6, received_at: now * 1e6 }
       const peers = name === 'freespace' || name === 'ping' ? present : []
-      const valueOf = (peer: string) => (name === 'ping' ? '' : String(spaceOf(node.cellState!.tree, peer)?.freeBytes ?? 0))
+      const valueOf = (peer: string) =>
+        name === 'ping' ? '' : String(spaceOf(node.cellState!.tree, peer)?.freeBytes ?? 0)
       return json(peers.map((peer) => ({ name, peer, value: valueOf(peer), valid: true, ...times })))
     }),
   ]

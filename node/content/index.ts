@@ -17,6 +17,7 @@ export { readFile } from './read.ts'
 export { showVerify } from './repo-rows.ts'
 export { collectGarbage, getContent, listDirectory, readContent, showRepo } from './routes.ts'
 export { addRow, verifyRow, type AddRow, type GcRow, type VerifyRow } from './schemas.ts'
+export { readTar } from './tar/read.ts'
 export { writeTar } from './tar/write.ts'
 export { resolvePath, walkTree } from './tree.ts'
 export type {

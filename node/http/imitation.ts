@@ -1,9 +1,8 @@
-import { CodedError } from '../../protocols/shared/errors.ts'
 import { errorBody } from '../host/errors.ts'
 import { bytes } from './answer.ts'
 import { Reply } from './reply.ts'
 import { JSON_TYPE } from './route.ts'
-import type { Call, Handler } from './serve.ts'
+import type { Call } from './serve.ts'
 
 // Helpers for routes that imitate another program's API.
 
@@ -31,20 +30,4 @@ export function jsonLines(call: Call<unknown>, rows: AsyncIterable<unknown> | It
     for await (const row of rows) yield Buffer.from(`${JSON.stringify(row)}\n`)
   }
   return cutOnError(call, lines(), JSON_TYPE, { 'x-chunked-output': '1' })
-}
-
-/** Any site's form can send a POST without a JSON body, so such a route must not accept the page's cookie. */
-export function withoutCookies(handler: Handler): Handler {
-  return {
-    ...handler,
-    async answer(call) {
-      if (
-        call.header('cookie') !== undefined &&
-        call.caller.may === undefined &&
-        call.header('authorization') === undefined
-      )
-        throw new CodedError('E_UNAUTHORIZED', 'this route needs a token in the Authorization header')
-      return handler.answer(call)
-    },
-  }
 }

@@ -1,5 +1,5 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { decodeNode, getContent, listDirectory, readContent } from '../content/index.ts'
+import { decodeNode, getContent, listDirectory, readContent, readTar, writeTar } from '../content/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { json } from '../http/answer.ts'
 import { cutOnError, jsonLines } from '../http/imitation.ts'
@@ -23,7 +23,7 @@ export function fileHandlers(node: NodeContext): Handler[] {
       { path: plainPath(params.arg[0]!), car },
       { caller, signal },
     )
-    return cutOnError(call, chunks, type, STREAM)
+    return cutOnError(call, car ? chunks : writeTar(readTar(chunks), ''), type, STREAM)
   }
   return [
     serve(route.add, async (call) => {

@@ -6,7 +6,7 @@ import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { version } from '../host/version.ts'
 import { json } from '../http/answer.ts'
-import { errorSentence, jsonLines, withoutCookies } from '../http/imitation.ts'
+import { errorSentence, jsonLines } from '../http/imitation.ts'
 import type { Reply } from '../http/reply.ts'
 import { demand } from '../http/rights.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
@@ -57,7 +57,7 @@ export function create(node: NodeContext): RunningFeature {
       return handler.answer(call)
     },
   })
-  return { handlers: all.map(checked).map(withoutCookies) }
+  return { handlers: all.map(checked) }
 }
 
 /** The options of a call to one of our own routes. */

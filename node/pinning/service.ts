@@ -22,7 +22,10 @@ export function create(node: NodeContext): RunningFeature {
   const cell = node.cellState!
   const self = node.membership.self.peerId
   const statuses = new Statuses(node)
-  const gauge = node.metrics.gauge('kairos_pinning_request_entries', 'Requests of the Pinning Service API that the cell keeps')
+  const gauge = node.metrics.gauge(
+    'kairos_pinning_request_entries',
+    'Requests of the Pinning Service API that the cell keeps',
+  )
   node.metrics.beforeScrape(() => gauge.set(requests.use(cell.tree).keys))
 
   async function add({ params, caller, signal }: Call<route.GivenPin>, remove?: string): Promise<Reply> {

@@ -24,7 +24,8 @@ describe('the APIs of other IPFS programs', () => {
     const text = await response.text()
     return { status: response.status, text, ...(text.startsWith('{') && { json: JSON.parse(text.split('\n')[0]) }) }
   }
-  const pins = (token, method, rest = '', body = undefined) => send(token, method, `${node.url}/pinning/pins${rest}`, body)
+  const pins = (token, method, rest = '', body = undefined) =>
+    send(token, method, `${node.url}/pinning/pins${rest}`, body)
   const rpc = (token, rest, body = undefined) => send(token, 'POST', `${node.url}/api/v0/${rest}`, body)
   const isPinned = async (cid) => (await stage.kairos('one', ['pin', 'ls', cid])).code === 0
   const newCid = async (text) => String((await block(text)).cid)
@@ -44,7 +45,8 @@ describe('the APIs of other IPFS programs', () => {
     const [first, second, bobs] = made.map(({ json }) => `/${json.requestid}`)
     expect(made.map(({ status, json }) => [status, json.pin.cid])).to.deep.equal(made.map(() => [202, cid]))
     expect((await pins(ann, 'GET')).json.count).to.equal(2)
-    for (const method of ['GET', 'DELETE']) expect((await pins(bob, method, first)).json.error.reason).to.equal('NOT_FOUND')
+    for (const method of ['GET', 'DELETE'])
+      expect((await pins(bob, method, first)).json.error.reason).to.equal('NOT_FOUND')
     expect((await pins(bob, 'POST', first, { cid })).status).to.equal(404)
     expect((await send(ann, 'GET', `${node.url}/api/v1/pins`)).status).to.equal(403)
     await node.did('pin', 'rm', cid)
@@ -59,7 +61,10 @@ describe('the APIs of other IPFS programs', () => {
     for (const one of [hidden, wanted]) source.offer(one)
     const anns = (await pins(ann, 'POST', '', { cid: String(hidden.cid) })).json
     const bobs = (await pins(bob, 'POST', '', { cid: String(wanted.cid) })).json
-    await eventually('it is pinned', async () => (await pins(bob, 'GET', `/${bobs.requestid}`)).json.status === 'pinned')
+    await eventually(
+      'it is pinned',
+      async () => (await pins(bob, 'GET', `/${bobs.requestid}`)).json.status === 'pinned',
+    )
     const { status, info } = (await pins(ann, 'GET', `/${anns.requestid}`)).json
     expect([status, source.asked.join()]).to.satisfy(([now, asked]) => now === 'queued' && !asked.includes(hidden.cid))
     expect(info.status_details).to.include('The mesh is private')
@@ -70,11 +75,19 @@ describe('the APIs of other IPFS programs', () => {
 
   it('pages through concurrent requests, filters them, and replaces one in a single step', async () => {
     const cids = await Promise.all(['a', 'b', 'c', 'd', 'e'].map(newCid))
-    const made = await Promise.all(cids.map((cid, at) => pins(ann, 'POST', '', { cid, name: `Photo ${at}`, meta: { at: `${at}` } })))
+    const made = await Promise.all(
+      cids.map((cid, at) => pins(ann, 'POST', '', { cid, name: `Photo ${at}`, meta: { at: `${at}` } })),
+    )
     const first = (await pins(ann, 'GET', `?${EVERY_STATUS}&limit=3`)).json
     const rest = (await pins(ann, 'GET', `?${EVERY_STATUS}&before=${first.results[2].created}`)).json
     expect([...first.results, ...rest.results].map(({ pin }) => pin.cid)).to.have.members(cids)
-    for (const [query, count] of [['', 0], ['name=photo+1', 0], ['name=OTO&match=ipartial', 5], ['meta={"at":"2"}', 1], [`cid=${cids.slice(3)}`, 2]])
+    for (const [query, count] of [
+      ['', 0],
+      ['name=photo+1', 0],
+      ['name=OTO&match=ipartial', 5],
+      ['meta={"at":"2"}', 1],
+      [`cid=${cids.slice(3)}`, 2],
+    ])
       expect((await pins(ann, 'GET', `?${query}`)).json.count, query).to.equal(count)
     const replaced = await pins(ann, 'POST', `/${made[0].json.requestid}`, { cid: await newCid('f') })
     expect([await isPinned(cids[0]), await isPinned(replaced.json.pin.cid)]).to.deep.equal([false, true])
@@ -83,12 +96,21 @@ describe('the APIs of other IPFS programs', () => {
   })
 
   it('makes Kubo’s default CIDs, through the RPC and with `kairos add --cid-version 0`', async () => {
-    expect((await rpc(app, 'add', form('a%20b', 'hello world\n'))).json).to.deep.equal({ Name: 'a b', Hash: HELLO, Size: '20' })
+    expect((await rpc(app, 'add', form('a%20b', 'hello world\n'))).json).to.deep.equal({
+      Name: 'a b',
+      Hash: HELLO,
+      Size: '20',
+    })
     expect((await rpc(app, 'add', form('d', '', 'application/x-directory'))).json.Hash).to.equal(EMPTY_DIRECTORY)
-    expect([await isPinned(HELLO), (await rpc(app, `cat?arg=/ipfs/${HELLO}&offset=6`)).text]).to.deep.equal([true, 'world\n'])
+    expect([await isPinned(HELLO), (await rpc(app, `cat?arg=/ipfs/${HELLO}&offset=6`)).text]).to.deep.equal([
+      true,
+      'world\n',
+    ])
     const root = await writeTree(stage.path('files'), { hello: 'hello world\n', empty: '' })
     for (const more of [[], ['--only-hash']])
-      expect(await node.did('add', '-rq', root, '--cid-version', '0', ...more)).to.include(HELLO).and.include(EMPTY)
+      expect(await node.did('add', '-r', root, '--cid-version', '0', ...more))
+        .to.include(HELLO)
+        .and.include(EMPTY)
     expect((await stage.kairos('one', ['add', root, '-r', '--chunker', 'rabin'])).stderr).to.include('size-BYTES')
   })
 
@@ -96,7 +118,15 @@ describe('the APIs of other IPFS programs', () => {
     const adder = await node.token('adder', 'content.add', `content.read:${HELLO}`)
     expect((await rpc(adder, 'add?pin=false', form('a', 'other'))).status).to.equal(200)
     expect((await rpc(adder, `block/stat?arg=/ipfs/${HELLO}`)).json.Size).to.equal(20)
-    for (const command of ['add', 'block/put?pin=true', `cat?arg=${EMPTY}`, `block/get?arg=${EMPTY}`, `ls?arg=${EMPTY}`, `pin/rm?arg=${HELLO}`, 'repo/gc'])
+    for (const command of [
+      'add',
+      'block/put?pin=true',
+      `cat?arg=${EMPTY}`,
+      `block/get?arg=${EMPTY}`,
+      `ls?arg=${EMPTY}`,
+      `pin/rm?arg=${HELLO}`,
+      'repo/gc',
+    ])
       expect((await rpc(adder, command, form('a', 'other'))).status, command).to.equal(403)
     expect((await rpc('wrong', 'version')).json).to.include({ Type: 'error', Code: 0 })
     expect((await rpc(app, 'swarm/peers')).json.Message).to.include('kairos peers')
@@ -118,9 +148,12 @@ describe('the APIs of other IPFS programs', () => {
   })
 
   it('keeps requests over a restart', async () => {
-    const listed = async () => (await pins(ann, 'GET', `?${EVERY_STATUS}`)).json.results.map(({ requestid }) => requestid)
+    const listed = async () =>
+      (await pins(ann, 'GET', `?${EVERY_STATUS}`)).json.results.map(({ requestid }) => requestid)
     const before = await listed()
     await node.restart()
-    expect(await listed()).to.deep.equal(before).and.have.length(5)
+    expect(await listed())
+      .to.deep.equal(before)
+      .and.have.length(5)
   })
 })

@@ -9,12 +9,14 @@ import { startKubo } from '../helpers/kubo-daemon.ts'
 import { Stage } from '../helpers/processes.ts'
 
 /** With names of 222 bytes, 1024 entries are exactly the largest directory that Kubo leaves unsharded. */
-const many = (folder, count) => Array.from({ length: count }, (_, at) => [`${folder}/${String(at).padStart(222, 'n')}`, `${at % 7}`])
+const many = (folder, count) =>
+  Array.from({ length: count }, (_, at) => [`${folder}/${String(at).padStart(222, 'n')}`, `${at % 7}`])
 const FILES = { empty: '', 'ü +%20.txt': 'odd', chunk: randomBytes(262_144), 'docs/large': randomBytes(700_000) }
 
 describe('the `ipfs` command', () => {
   let stage, node, kubo, token, tree, root
-  const ours = (...args) => kubo.ipfs('--api', `/ip4/127.0.0.1/tcp/${node.port}`, '--api-auth', `bearer:${token}`, ...args)
+  const ours = (...args) =>
+    kubo.ipfs('--api', `/ip4/127.0.0.1/tcp/${node.port}`, '--api-auth', `bearer:${token}`, ...args)
   const lines = (text) => text.split('\n').sort()
   async function same(...args) {
     const answer = await ours(...args)
@@ -38,12 +40,19 @@ describe('the `ipfs` command', () => {
     expect(await same('add', '-r', '--progress=false', tree)).to.include(root)
     await same('add', '-nwq', `${tree}/chunk`, `${tree}/empty`)
     for (const options of [['--cid-version=0'], ['--cid-version=1'], ['--raw-leaves'], ['--chunker=size-1000']])
-      expect(await node.did('add', '-rnQ', tree, ...options), `${options}`).to.equal(await same('add', '-rnQ', tree, ...options))
-    expect(await node.did('add', '-rQ', tree, '--cid-version=1', '--no-raw-leaves')).to.equal(await same('add', '-rnQ', tree, '--cid-version=1', '--raw-leaves=false'))
+      expect(await node.did('add', '-rnQ', tree, ...options), `${options}`).to.equal(
+        await same('add', '-rnQ', tree, ...options),
+      )
+    expect(await node.did('add', '-rQ', tree, '--cid-version=1', '--no-raw-leaves')).to.equal(
+      await same('add', '-rnQ', tree, '--cid-version=1', '--raw-leaves=false'),
+    )
   })
 
   it('shards directories at the same size as Kubo', async () => {
-    const large = await writeTree(stage.path('large'), Object.fromEntries([...many('flat', 1024), ...many('sharded', 1025)]))
+    const large = await writeTree(
+      stage.path('large'),
+      Object.fromEntries([...many('flat', 1024), ...many('sharded', 1025)]),
+    )
     const cid = await same('add', '-rQ', large)
     expect(await node.did('add', '-rnQ', large, '--cid-version=0')).to.equal(cid)
     await same('add', '-rnQ', large, '--cid-version=1')
@@ -51,25 +60,42 @@ describe('the `ipfs` command', () => {
 
   it('reads files, blocks and archives', async () => {
     await same('cat', `/ipfs/${root}/ü +%20.txt`, `${root}/ü +%20.txt`, '--offset=1', '--length=4')
-    for (const command of ['ls', 'ls --stream', 'resolve', 'dag resolve', 'block stat']) await same(...command.split(' '), `/ipfs/${root}/docs`)
+    for (const command of ['ls', 'ls --stream', 'resolve', 'dag resolve', 'block stat'])
+      await same(...command.split(' '), `/ipfs/${root}/docs`)
     await ours('get', root, '-o', stage.path('got'))
     expect((await readFile(stage.path('got', 'link'))).equals(FILES['docs/large'])).to.equal(true)
     const api = ['--api', `/ip4/127.0.0.1/tcp/${node.port}`, '--api-auth', `bearer:${token}`]
     const env = { ...process.env, IPFS_PATH: stage.path('kubo') }
-    const { stdout } = await promisify(execFile)('ipfs', [...api, 'dag', 'export', root], { env, encoding: 'buffer', maxBuffer: 2 ** 22 })
+    const { stdout } = await promisify(execFile)('ipfs', [...api, 'dag', 'export', root], {
+      env,
+      encoding: 'buffer',
+      maxBuffer: 2 ** 22,
+    })
     await writeFile(stage.path('tree.car'), stdout)
     expect(await same('dag', 'import', stage.path('tree.car'))).to.include('success')
   })
 
   it('puts blocks, pins them and publishes names', async () => {
     await writeFile(stage.path('node.json'), JSON.stringify({ a: { b: 1, to: { '/': root } } }))
-    const [dag, raw] = [await same('dag', 'put', stage.path('node.json')), await same('block', 'put', stage.path('node.json'))]
+    const [dag, raw] = [
+      await same('dag', 'put', stage.path('node.json')),
+      await same('block', 'put', stage.path('node.json')),
+    ]
     for (const path of ['a/b', 'a/to/docs/large']) await same('dag', 'resolve', `${dag}/${path}`)
-    for (const command of [`block get ${raw}`, `pin add ${raw}`, `pin ls ${raw}`, `pin rm ${raw}`, `pin update ${root} ${dag}`]) await same(...command.split(' '))
-    expect(await ours('pin', 'ls', '--type=recursive')).to.include(`${dag} recursive`).and.not.include(root)
+    for (const command of [
+      `block get ${raw}`,
+      `pin add ${raw}`,
+      `pin ls ${raw}`,
+      `pin rm ${raw}`,
+      `pin update ${root} ${dag}`,
+    ])
+      await same(...command.split(' '))
+    expect(await ours('pin', 'ls', '--type=recursive'))
+      .to.include(`${dag} recursive`)
+      .and.not.include(root)
     const name = await ours('name', 'publish', '-Q', `/ipfs/${raw}`)
     expect(await ours('name', 'resolve', name)).to.equal(`/ipfs/${raw}`)
-    expect(await ours('id', '-f', '<id>')).to.equal(await node.did('id', '-q'))
+    expect(await ours('id', '-f', '<id>')).to.equal(node.peerId)
     expect(await ours('repo', 'stat')).to.include('NumObjects')
     expect(await ours('swarm', 'peers').catch(({ stderr }) => stderr)).to.include('kairos peers')
   })

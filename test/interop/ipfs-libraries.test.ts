@@ -36,24 +36,42 @@ describe('libraries for IPFS', () => {
     const { folder } = await installPackages(`${SUITE}@1.8.1`)
     // This package contains the specification.
     const mock = await installPackages('mock-ipfs-pinning-service@0.4.2')
-    await writeFile(stage.path('hook.mjs'), offlineHook(join(mock.folder, 'node_modules/mock-ipfs-pinning-service/api/openapi.yaml')))
+    await writeFile(
+      stage.path('hook.mjs'),
+      offlineHook(join(mock.folder, 'node_modules/mock-ipfs-pinning-service/api/openapi.yaml')),
+    )
     const suite = join(folder, 'node_modules', SUITE)
-    const args = ['--import', stage.path('hook.mjs'), join(suite, 'dist/src/index.js'), '-s', `${node.url}/pinning`, token]
-    const results = join(suite, 'docs', '127.0.0.1.json')
+    const args = [
+      '--import',
+      stage.path('hook.mjs'),
+      join(suite, 'dist/src/index.js'),
+      '-s',
+      `${node.url}/pinning`,
+      token,
+    ]
+    const results = join(suite, 'dist/docs', '127.0.0.1.json')
     await writeFile(results, '{}').catch(() => undefined)
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: stage.path(), maxBuffer: 2 ** 26 })
     expect(JSON.parse(await readFile(results, 'utf8')), stdout.slice(-3000)).to.include({ total: 9, passed: 9 })
   })
 
   it('serves kubo-rpc-client', async () => {
-    const ipfs = (await load('kubo-rpc-client')).create({ url: node.url, headers: { authorization: `Bearer ${token}` } })
+    const ipfs = (await load('kubo-rpc-client')).create({
+      url: node.url,
+      headers: { authorization: `Bearer ${token}` },
+    })
     const all = (items) => Array.fromAsync(items)
     const hello = await ipfs.add('hello world\n')
     expect([String(hello.cid), hello.size]).to.deep.equal(['QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o', 20])
     const large = randomBytes(3_000_000)
-    const { cid } = (await all(ipfs.addAll([{ path: 'd/ü +', content: large }, { path: 'd/e' }], { wrapWithDirectory: true }))).at(-1)
+    const { cid } = (
+      await all(ipfs.addAll([{ path: 'd/ü +', content: large }, { path: 'd/e' }], { wrapWithDirectory: true }))
+    ).at(-1)
     expect(Buffer.concat(await all(ipfs.cat(`${cid}/d/ü +`))).equals(large)).to.equal(true)
-    expect((await all(ipfs.ls(`${cid}/d`))).map(({ name, type }) => `${type} ${name}`)).to.deep.equal(['dir e', 'file ü +'])
+    expect((await all(ipfs.ls(`${cid}/d`))).map(({ name, type }) => `${type} ${name}`)).to.deep.equal([
+      'dir e',
+      'file ü +',
+    ])
     expect(String((await all(ipfs.dag.import([ipfs.dag.export(cid)])))[0].root.cid)).to.equal(String(cid))
     const dag = await ipfs.dag.put({ to: hello.cid, n: 1 })
     expect((await ipfs.dag.get(dag, { path: 'n' })).value).to.equal(1)
@@ -61,10 +79,12 @@ describe('libraries for IPFS', () => {
     expect(Buffer.from(await ipfs.block.get(raw)).toString()).to.equal('a block')
     await ipfs.pin.add(dag)
     await ipfs.pin.rm(hello.cid)
-    expect((await all(ipfs.pin.ls())).map((pin) => String(pin.cid))).to.include.members([`${dag}`, `${cid}`]).and.not.include(`${hello.cid}`)
+    expect((await all(ipfs.pin.ls())).map((pin) => String(pin.cid)))
+      .to.include.members([`${dag}`, `${cid}`])
+      .and.not.include(`${hello.cid}`)
     const { name } = await ipfs.name.publish(`/ipfs/${dag}`)
     expect(await all(ipfs.name.resolve(name))).to.deep.equal([`/ipfs/${dag}`])
-    expect(String((await ipfs.id()).id)).to.equal(await node.did('id', '-q'))
+    expect(String((await ipfs.id()).id)).to.equal(node.peerId)
     expect((await ipfs.version()).version).to.include('kairos')
     expect((await all(ipfs.cat(cid)).catch((error) => error)).message).to.include('is a directory')
   })
@@ -72,15 +92,23 @@ describe('libraries for IPFS', () => {
   it('serves @nftstorage/ipfs-cluster', async () => {
     const { Cluster } = await load('@nftstorage/ipfs-cluster')
     const cluster = new Cluster(node.clusterUrl, { headers: { authorization: `Basic ${btoa(`app:${token}`)}` } })
-    const [one, two, self] = [await block('one'), await block('two'), await node.did('id', '-q')]
+    const [one, two, self] = [await block('one'), await block('two'), node.peerId]
     const cid = String(one.cid)
-    expect(await cluster.add(new File(['one'], 'one.txt'), { metadata: { a: 'b' } })).to.include({ name: 'one.txt', cid, size: 3 })
+    expect(await cluster.add(new File(['one'], 'one.txt'), { metadata: { a: 'b' } })).to.include({
+      name: 'one.txt',
+      cid,
+      size: 3,
+    })
     expect((await cluster.allocation(cid)).metadata).to.deep.equal({ a: 'b' })
     const added = await cluster.addDirectory([new File(['one'], 'a'), new File(['two'], 'b')])
     expect(added.map(({ name }) => name)).to.deep.equal(['a', 'b', ''])
     expect(await cluster.addCAR(new Blob([carOf([two])]))).to.include({ name: 'blob', cid: String(two.cid), bytes: 3 })
     expect(await cluster.pin(cid, { name: 'renamed', replicationFactorMin: 1 })).to.include({ cid, name: 'renamed' })
-    for (const status of [await cluster.status(cid), await cluster.recover(cid), ...(await cluster.statusAll({ cids: [cid] }))])
+    for (const status of [
+      await cluster.status(cid),
+      await cluster.recover(cid),
+      ...(await cluster.statusAll({ cids: [cid] })),
+    ])
       expect(status.peerMap[self]).to.include({ status: 'pinned', peerName: 'one' })
     expect((await cluster.statusAll({ filter: ['pinned'] })).map((status) => status.cid)).to.include(cid)
     expect(await cluster.statusAll({ filter: ['pin_error'] })).to.deep.equal([])

@@ -14,14 +14,15 @@ export interface TarEntry extends FileAttributes {
 /**
  * Streams an archive.
  *
+ * @param directoryEnd - follows the name of a directory; `ipfs get` refuses the usual slash
  * @throws {CodedError} E_TAR when a file is longer or shorter than its size, as one that changes
  *   while it is read
  */
-export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncIterable<Uint8Array> {
+export async function* writeTar(entries: AsyncIterable<TarEntry>, directoryEnd = '/'): AsyncIterable<Uint8Array> {
   for await (const { path, type, size, content, link = '', mode, mtime } of entries) {
     const stored = { ...(mode !== undefined && { mode }), ...(mtime !== undefined && { mtime }) }
     if (type === 'directory') {
-      yield* encodeHeader({ path: `${path}/`, type: '5', size: 0, link: '', ...stored })
+      yield* encodeHeader({ path: `${path}${directoryEnd}`, type: '5', size: 0, link: '', ...stored })
       continue
     }
     if (type === 'symlink') {
