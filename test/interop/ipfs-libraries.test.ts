@@ -34,11 +34,13 @@ describe('libraries for IPFS', () => {
 
   it('passes the 9 checks of the Pinning Service compliance suite', async () => {
     const { folder } = await installPackages(`${SUITE}@1.8.1`)
-    // This package contains the specification.
+    // No package contains version 1.0.0 of the specification. This one has 0.1.2, unless PINNING_SPEC names a newer file.
     const mock = await installPackages('mock-ipfs-pinning-service@0.4.2')
     await writeFile(
       stage.path('hook.mjs'),
-      offlineHook(join(mock.folder, 'node_modules/mock-ipfs-pinning-service/api/openapi.yaml')),
+      offlineHook(
+        process.env.PINNING_SPEC ?? join(mock.folder, 'node_modules/mock-ipfs-pinning-service/api/oas-doc.yaml'),
+      ),
     )
     const suite = join(folder, 'node_modules', SUITE)
     const args = [

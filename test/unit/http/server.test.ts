@@ -133,7 +133,7 @@ describe('API server', () => {
       })
     expect(paths['/api/v1/add']?.['post'])
       .to.have.nested.property('requestBody.content')
-      .with.all.keys('application/octet-stream', 'application/x-tar', 'application/vnd.ipld.car')
+      .with.all.keys('application/octet-stream', 'application/x-tar', 'application/vnd.ipld.car', 'multipart/mixed')
     expect(paths['/api/v1/state/import']?.['post'])
       .to.have.nested.property('requestBody.content')
       .with.all.keys('application/x-ndjson')
