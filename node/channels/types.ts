@@ -1,0 +1,31 @@
+/** An alert as Alertmanager describes it. Equal labels mean the same alert. */
+export interface LabelledAlert {
+  labels: Record<string, string>
+  annotations: Record<string, string>
+  startsAtMs: number
+  /** Present once the alert is resolved. */
+  endsAtMs?: number
+}
+
+export interface Message {
+  title?: string
+  text: string
+  /** What webhooks and Alertmanager get. Without it they get one alert that is made of the title and the text. */
+  alerts?: LabelledAlert[]
+}
+
+/** What other features get from `await node.load(channels)`. */
+export interface Channels {
+  /** Whether there is such a channel that takes messages. */
+  has(name: string): boolean
+  /**
+   * Resolves when the message is in the queue on disk. If the queue is full, a message with `alerts` displaces the oldest.
+   *
+   * @throws {CodedError} E_NO_CHANNEL, E_CHANNEL_LIMIT
+   */
+  notify(name: string, message: Message): Promise<void>
+  /** Sends a test message at once. @throws {CodedError} E_NO_CHANNEL, E_CHANNEL_FAILED */
+  test(name: string, signal: AbortSignal): Promise<void>
+  /** Tells an Alertmanager that these alerts still fire. It does nothing for other kinds of channel. */
+  repeat(name: string, alerts: LabelledAlert[]): Promise<void>
+}

@@ -1,0 +1,5 @@
+import { refused, type ErrorTable } from '../host/error-kinds.ts'
+
+export const ERRORS: ErrorTable = {
+  E_SHORT_HISTORY: refused('A forecast needs a history that is three times as long as its horizon.'),
+}
