@@ -2,6 +2,7 @@ import { admin } from './admin/feature.ts'
 import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
+import { chaos } from './chaos/feature.ts'
 import { clock, clockApi } from './clock/feature.ts'
 import { cluster } from './cluster/feature.ts'
 import { coherence } from './coherence/feature.ts'
@@ -22,12 +23,17 @@ import { page } from './page/feature.ts'
 import { pinning } from './pinning/feature.ts'
 import { pins } from './pins/feature.ts'
 import { practice } from './practice/feature.ts'
+import { quarantine } from './quarantine/feature.ts'
 import { query } from './query/feature.ts'
 import { registers } from './registers/feature.ts'
 import { risks } from './risks/feature.ts'
+import { rollups } from './rollups/feature.ts'
+import { scale } from './scale/feature.ts'
 import { schemas } from './schemas/feature.ts'
 import { signals } from './signals/feature.ts'
+import { stable } from './stable/feature.ts'
 import { status } from './status/feature.ts'
+import { tasks } from './tasks/feature.ts'
 import { tokens } from './tokens/feature.ts'
 import { transports } from './transports/feature.ts'
 import { topics } from './topics/feature.ts'
@@ -67,6 +73,12 @@ export const FEATURES: readonly Feature[] = [
   journal,
   witness,
   risks,
+  tasks,
+  rollups,
+  stable,
+  quarantine,
+  chaos,
+  scale,
   page,
 ]
 

@@ -22,6 +22,7 @@ export * from './pin-claims.ts'
 export { EVERYWHERE, pinCidSchema, pinSpecSchema, type PinSpec } from './pin-fields.ts'
 export * from './pin-readers.ts'
 export { askedOf, unpin } from './pins.ts'
+export { isQuarantined, quarantines } from './quarantine.ts'
 export * from './readers.ts'
 export {
   planRepair,

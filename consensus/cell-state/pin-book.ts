@@ -2,6 +2,7 @@ import { allocate, defaultReplication, domainsOf, replicationOf, type Replicatio
 import type { Draft } from './draft.ts'
 import { EVERYWHERE } from './pin-fields.ts'
 import { pinRecord, type PinRecord } from './pin-records.ts'
+import { isQuarantined } from './quarantine.ts'
 import { counterRecord, KEY, memberRecord, type Result } from './records.ts'
 import { standingSeats, type Seat } from './seats.ts'
 
@@ -14,6 +15,8 @@ export class PinBook {
   /** who may get copies, ascending by seat, with the pins that they hold as the command has changed them */
   readonly #able: { -readonly [Key in keyof Seat]: Seat[Key] }[]
   readonly #usual: Replication
+  /** The seats in quarantine. There are none unless all members know the commands of version 5. */
+  readonly #quarantined: readonly number[]
   readonly #pending = new Map<string, PinRecord | undefined>()
   /** of each seat, by how many its pins have changed */
   readonly #changes = new Map<number, number>()
@@ -25,6 +28,9 @@ export class PinBook {
     this.#standing = standingSeats(draft.tree)
     this.#able = this.#standing.filter(({ draining }) => !draining).map((seat) => ({ ...seat }))
     this.#usual = defaultReplication(this.#able)
+    this.#quarantined = this.#able
+      .filter(({ peerId }) => isQuarantined(draft.tree, peerId, draft.time))
+      .map(({ seat }) => seat)
   }
 
   get(cid: string): PinRecord | undefined {
@@ -48,11 +54,15 @@ export class PinBook {
 
   /**
    * Gives a pin to those that are to hold it. Who is being drained keeps its copy beside them, until repair has seen
-   * that the others have it.
+   * that the others have it. A member in quarantine gets a new copy only if it is preferred or the minimum needs it.
    */
   allot(cid: string, pin: Omit<PinRecord, 'revision'>, preferred: readonly number[]): Refusal | undefined {
     const { min, max } = replicationOf(pin, this.#usual)
-    const seats = allocate(this.#able, { cid, min, max, preferred, kept: pin.seats })
+    const wanted = { cid, min, max, preferred, kept: pin.seats }
+    const steady = this.#able.filter(
+      ({ seat }) => !this.#quarantined.includes(seat) || pin.seats.includes(seat) || preferred.includes(seat),
+    )
+    const seats = allocate(steady, wanted) ?? allocate(this.#able, wanted)
     if (seats === undefined)
       return { ok: false, code: 'E_PIN_SHORT', wants: Math.max(1, min), has: domainsOf(this.#able) }
     const leaving = pin.seats.filter((seat) => this.#standing.some((one) => one.seat === seat && one.draining))

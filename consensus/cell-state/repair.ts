@@ -1,6 +1,7 @@
 import { allocate, domainsOf } from './allocation.ts'
 import { EVERYWHERE } from './pin-fields.ts'
 import { seats, type AgreedPin } from './pin-readers.ts'
+import { isQuarantined } from './quarantine.ts'
 import type { Seat } from './seats.ts'
 import type { Tree } from './tree.ts'
 
@@ -52,10 +53,11 @@ export function planRepair(
 ): RepairPlan {
   const standing = seats(tree)
   const held = new Map(standing.map(({ seat, pins }) => [seat, pins]))
+  const quarantined = standing.filter(({ peerId }) => isQuarantined(tree, peerId))
   const moves: PinMove[] = []
   const short: PinShort[] = []
   for (const pin of page) {
-    const copies = copiesOf(pin, standing, facts)
+    const copies = sparing(quarantined, pin, copiesOf(pin, standing, facts))
     const repaired = pin.max === EVERYWHERE ? spread(pin, copies) : repair(pin, copies)
     const has = domainsOf([...copies.sound, ...repaired.add])
     if (has < pin.min) short.push({ cid: pin.cid, name: pin.name, wants: pin.min, has })
@@ -65,6 +67,13 @@ export function planRepair(
     moves.push(moveOf(pin, change, isRest ? 'rebalance' : reasonOf(pin, copies, change)))
   }
   return { moves, short }
+}
+
+/** A member in quarantine gets a copy only if the minimum cannot be reached without it. */
+function sparing(quarantined: readonly Seat[], { min }: AgreedPin, copies: Copies): Copies {
+  if (quarantined.length === 0) return copies
+  const candidates = copies.candidates.filter((seat) => !quarantined.includes(seat))
+  return domainsOf([...copies.sound, ...candidates]) < min ? copies : { ...copies, candidates }
 }
 
 function moveOf({ cid, name, revision }: AgreedPin, { add, drop }: Change, reason: RepairReason): PinMove {

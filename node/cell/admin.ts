@@ -4,6 +4,7 @@ import {
   generationOf,
   isGranted,
   isLeftBehind,
+  isQuarantined,
   memberByRaftId,
   memberGrant,
   members,
@@ -81,6 +82,10 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
         hint: `run the command on ${this.#nameOf(this.#leaderOf(cell)) || 'the leader'}`,
       })
     }
+    if (to !== undefined && isQuarantined(this.#tree, to))
+      throw new CodedError('E_MEMBER_QUARANTINED', `${this.#nameOf(to) || to} is in quarantine, so it must not lead`, {
+        hint: 'name another voter, or end the quarantine with `kairos members release`',
+      })
     if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
     cell.transfer(member?.id)
     await until(() => cell.status.leader !== 0 && cell.status.leader !== before, 'nobody took the leadership over')
@@ -128,19 +133,21 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     // The first member to join gets the founder's id and vote, so the founder must join before anyone else.
     if (this.#members().length === 0)
       throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
-    if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString())
+    if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
+    if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
+      this.#requireCurrent(peer.toString(), 'a member is in quarantine')
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }
 
-  /** Refuses earlier releases, which would redeem void tickets and would not stop for the next generation. */
-  #requireCurrent(peerId: string): void {
+  /** Refuses earlier releases, which know neither generations nor quarantines and would act on another state. */
+  #requireCurrent(peerId: string, reason: string): void {
     const heads = this.#init.headsOf(peerId)
     if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
     if (isOutdated(heads))
       throw new CodedError(
         'E_MEMBER_OUTDATED',
-        `${this.#nameOf(peerId) || peerId} needs an upgrade: the cell was recovered, and an earlier release cannot follow that`,
+        `${this.#nameOf(peerId) || peerId} needs an upgrade: ${reason}, and an earlier release cannot follow that`,
       )
   }
 

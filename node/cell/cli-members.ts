@@ -5,6 +5,7 @@ import { examples, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
+import { releaseMember } from '../quarantine/index.ts'
 import { drainMember, grantRight, labelMember, listMembers, removeMember, undrainMember } from './routes.ts'
 import { drainText, grantText, membersText, removalText } from './text.ts'
 
@@ -49,6 +50,14 @@ export const register: Register = (program, io) => {
     description: 'stop draining a member (peer id or name)',
     examples: ['kairos members undrain alpha-2'],
     text: drainText,
+  })
+  routeVerb(members, io, releaseMember, {
+    name: 'release',
+    arguments: ['peer'],
+    description: 'end the quarantine of a member (peer id or name) that kept losing contact',
+    examples: ['kairos members release alpha-2'],
+    text: ({ name, wasQuarantined }) =>
+      printable(`${name} ${wasQuarantined ? 'is released from' : 'is not in'} quarantine`),
   })
 }
 

@@ -5,6 +5,7 @@ import {
   labelsOf,
   memberByRaftId,
   pinsHeldBy,
+  quarantines,
   type Tree,
 } from '../../consensus/cell-state/index.ts'
 import type { Member } from '../../protocols/admission/index.ts'
@@ -70,6 +71,7 @@ export function memberRows(
   const leads = cell?.status.role === 'leader'
   return standing(tree).map(({ id, peerId, status, since }) => {
     const progress = leads ? cell.status.progress.find((one) => one.id === id) : undefined
+    const quarantine = quarantines.get(tree, peerId)
     return {
       peerId,
       ...describe(peerId),
@@ -82,6 +84,7 @@ export function memberRows(
       isActive: progress?.active ?? null,
       since: new Date(since).toISOString(),
       draining: isDraining(tree, peerId),
+      ...(quarantine && { quarantinedUntil: new Date(quarantine.until).toISOString() }),
       copies: pinsHeldBy(tree, peerId),
       labels: Object.fromEntries(labelsOf(tree, peerId).map(({ key, value }) => [key, value])),
     }

@@ -28,6 +28,7 @@ export const cellMemberRow = z
     draining: z
       .boolean()
       .describe('Whether the member is being drained: its copies move elsewhere and it gets no new ones'),
+    quarantinedUntil: isoTime.exactOptional().describe('Present while the member is in quarantine for flapping'),
     copies: count.describe('Number of copies allocated to the member'),
     labels: z.record(z.string(), z.string()).describe('In the order of their keys, at most 64'),
   })

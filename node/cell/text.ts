@@ -76,7 +76,7 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
     member.peerId,
     `${member.name}${isSelf ? ' (this)' : ''}`,
     String(member.raftId),
-    member.draining ? 'draining' : member.status,
+    member.draining ? 'draining' : member.quarantinedUntil === undefined ? member.status : 'quarantined',
     counts,
     isLeader ? 'leader' : '',
     behind === null ? '-' : String(behind),

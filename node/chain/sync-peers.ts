@@ -36,6 +36,8 @@ export interface FollowInit {
   onFatal(cause: unknown): void
   log: Logger
   options?: Partial<FollowOptions>
+  /** Fetches new epochs this often, instead of following a peer. */
+  pollMs?: number | undefined
 }
 
 export interface FollowProgress {

@@ -134,6 +134,7 @@ class Follower implements ChainSync {
     if (best >= from && sources.every(({ height, lowest }) => height < from || lowest > from)) {
       return this.#wait('waiting', 'E_SYNC_PRUNED')
     }
+    if (this.#init.pollMs !== undefined) return this.#poll(sources, best, this.#init.pollMs)
     if (best > chain.height + NEAR || (this.#init.isValidator() && best > chain.height)) await this.#catchUp(sources)
     else await this.#follow(sources)
   }
@@ -156,6 +157,14 @@ class Follower implements ChainSync {
     this.#pace.enter('catching-up')
     await catchUp(this.#syncRun(), sources)
     if (chain.height === before) await this.#wait('catching-up', undefined)
+  }
+
+  /** Polls at the multiples of `everyMs`, which is when the scheduler wakes the node in low power. */
+  async #poll(sources: readonly Source[], best: number, everyMs: number): Promise<void> {
+    if (best > this.#init.chain.height) await this.#catchUp(sources)
+    if (best > this.#init.chain.height) return
+    this.#pace.enter('following')
+    await delay(everyMs - (performance.now() % everyMs), AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
   }
 
   async #follow(sources: readonly Source[]): Promise<void> {
@@ -251,7 +260,7 @@ class FollowPace {
   }
 }
 
-interface FollowingInit extends Pick<MeshServiceInit, 'libp2p' | 'judge' | 'log' | 'onFatal'> {
+interface FollowingInit extends Pick<MeshServiceInit, 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
   record: EpochRecord
   /** Only a full node has this. */
   validating: Validating | undefined
@@ -291,6 +300,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
       init.judge(peer, verdict)
     },
     onFatal: init.onFatal,
+    pollMs: init.pollMs,
     log: init.log.forComponent('kairos:follow'),
   })
 }

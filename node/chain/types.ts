@@ -101,6 +101,8 @@ export interface MeshServiceInit {
   config: Config['mesh']
   /** The time that this validator proposes for epochs, Unix milliseconds. */
   now: () => number
+  /** Makes a node that is no validator fetch new epochs this often, instead of having each one pushed. */
+  pollMs?: number | undefined
   /** Whether this node has addresses of others, remembered or configured. */
   knowsPeers: boolean
   /** `mesh` beside the node's database */

@@ -7,12 +7,22 @@ import { aheadOrBehind, msText, summaryText } from './text.ts'
 const HOST_TOLERANCE_MS = 100
 /** After a crash the time is up to 10 s ahead, which passes by itself. */
 const MAX_EXCESS_MS = 15_000
+const LOW_POWER_BOUND_MS = 1000
 
-export function checkMeshClock(reading: TimeReading, sources: readonly SourceRow[], config: TimeConfig): Finding[] {
-  return [meshClock(reading, sources), ...hostClock(reading, config), ...listeners(reading, sources, config)]
+export function checkMeshClock(
+  reading: TimeReading,
+  sources: readonly SourceRow[],
+  config: TimeConfig,
+  isLowPower = false,
+): Finding[] {
+  return [
+    meshClock(reading, sources, isLowPower),
+    ...hostClock(reading, config),
+    ...listeners(reading, sources, config),
+  ]
 }
 
-function meshClock(reading: TimeReading, sources: readonly SourceRow[]): Finding {
+function meshClock(reading: TimeReading, sources: readonly SourceRow[], isLowPower: boolean): Finding {
   const check = 'mesh clock'
   const summary = summaryText(reading)
   const namesOf = (state: SourceRow['state']): string =>
@@ -23,7 +33,8 @@ function meshClock(reading: TimeReading, sources: readonly SourceRow[]): Finding
       `is ${msText(reading.excessMs)} ahead, and runs slowly because it must not go backwards`,
       'If a clock was wrong and is right again, run `kairos time reset`.',
     )
-  if (reading.state === 'in step') return good(check, summary)
+  // A node in low power measures only once a minute, so it is usually in holdover.
+  if (reading.state === 'in step' || (isLowPower && reading.boundMs < LOW_POWER_BOUND_MS)) return good(check, summary)
   if (namesOf('unsupported') !== '')
     return warning(check, `${summary}; these validators have no mesh clock: ${namesOf('unsupported')}`, 'Upgrade them.')
   const silent = namesOf('silent') === '' ? '' : `; no answer from ${namesOf('silent')}`

@@ -19,6 +19,8 @@ export interface GuardedClockInit {
  * that nothing expires early and no future time gets into the cell, the chain or the journal.
  */
 export class GuardedClock implements WallClock {
+  /** `kairos chaos skew` adds this to `system`. It never reaches `now`, so nothing is recorded or expires by it. */
+  skewMs = 0
   readonly #init: GuardedClockInit
   /** The latest trusted time minus the monotonic time. It only grows, so a clock that was briefly behind can return. */
   #offsetMs: number
@@ -36,7 +38,7 @@ export class GuardedClock implements WallClock {
     return system
   }
 
-  readonly system = (): number => this.#init.system()
+  readonly system = (): number => this.#init.system() + this.skewMs
 
   get jumpMs(): number {
     const [system, expected] = [this.#init.system(), this.trustedMs]

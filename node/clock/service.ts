@@ -11,6 +11,8 @@ import { MeshClock } from './mesh/mesh-clock.ts'
 import { msText, summaryText } from './text.ts'
 
 const TICK_MS = 1000
+/** The ceiling must be raised before the time reaches it, which takes at least five seconds. */
+const LOW_POWER_CEILING_MS = 4000
 const DIAL_EVERY_MS = 16_000
 /** `time reset` does not mention a smaller step. */
 const NOTABLE_MS = 1
@@ -18,6 +20,7 @@ const NOTABLE_MS = 1
 export async function create(node: EarlyContext, config: TimeConfig): Promise<RunningFeature<MeshClock>> {
   const meshClock = await MeshClock.open(node, config.host_error_ms)
   const sockets: Socket[] = []
+  const isLowPower = node.config.power === 'low'
   const handler = new TimeHandler({
     libp2p: node.network.libp2p,
     state: () => meshClock.tell(),
@@ -51,7 +54,12 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
     },
     tasks: [
       { name: 'measure clocks', everyMs: TICK_MS, run: tick },
-      { name: 'store the ceiling of mesh time', everyMs: TICK_MS, run: () => meshClock.raiseCeiling() },
+      {
+        name: 'store the ceiling of mesh time',
+        everyMs: isLowPower ? LOW_POWER_CEILING_MS : TICK_MS,
+        isPunctual: true,
+        run: () => meshClock.raiseCeiling(),
+      },
       {
         name: 'dial a source of time',
         everyMs: DIAL_EVERY_MS,
@@ -60,7 +68,7 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
       },
     ],
     status: () => [{ label: 'time', text: summaryText(meshClock.read()) }],
-    checks: () => [checkJump(node), ...checkMeshClock(meshClock.read(), meshClock.rows(), config)],
+    checks: () => [checkJump(node), ...checkMeshClock(meshClock.read(), meshClock.rows(), config, isLowPower)],
   }
 }
 

@@ -4,6 +4,7 @@ import { checkSignal, signalStep, type SignalConfig } from './ingest/config.ts'
 import { engineInit, signalConfig } from './settings.ts'
 import { transducerParams, type TransducerConfig } from './transducer-params.ts'
 import { ROLES } from '../host/roles.ts'
+import { checkPower } from '../config/power.ts'
 import type { Config } from '../config/schema.ts'
 
 /**
@@ -16,6 +17,7 @@ import type { Config } from '../config/schema.ts'
  */
 export function checkConfig(config: Config): void {
   checkApi(config.api)
+  checkPower(config)
   const { role } = config.node
   if (config.signal.source === 'none' || !ROLES[role].emissary) return
   checkReference(config.signal)

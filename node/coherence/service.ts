@@ -26,6 +26,8 @@ export interface CoherenceService extends Service {
   readonly isLive: boolean
   /** The source is open, but its samples are overdue. */
   readonly isStalled: boolean
+  /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
+  mute(isMuted: boolean): void
   /** Calls `listener` with each batch of samples that the transducers get. */
   onSamples(listener: (samples: readonly Sample[]) => void): void
   /** What the transducers say now; null where the role runs none or the signal is silent. */
@@ -65,9 +67,8 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   const signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
   const told = new Set<string>()
   const abort = new AbortController()
-  const patienceMs = silenceAfterMs(config, source)
-  let lastSampleAt = -Infinity
-  const startedAt = performance.now()
+  const [patienceMs, startedAt] = [silenceAfterMs(config, source), performance.now()]
+  let [lastSampleAt, isMuted] = [-Infinity, false]
   const listeners: ((samples: readonly Sample[]) => void)[] = []
   let done: Promise<void> = Promise.resolve()
 
@@ -83,6 +84,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
     try {
       for await (const batch of createIngest(source, { signal: abort.signal, onEvent, ...depsOf(init) })) {
         engine.advance(batch)
+        if (isMuted) continue
         for (const listener of listeners) listener(batch)
         signal.samples += batch.length
         lastSampleAt = performance.now()
@@ -108,6 +110,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
     get isStalled() {
       return signal.state === 'running' && !isLive() && performance.now() - startedAt > patienceMs
     },
+    mute: (isOn) => void (isMuted = isOn),
     onSamples: (listener) => void listeners.push(listener),
     document: () => (isLive() ? engine : SILENT).document(),
     async start() {

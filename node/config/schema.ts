@@ -7,6 +7,10 @@ import { emissary, kairos, logging, master, memory, security, sync, witnessing }
 
 const own = z.strictObject({
   name: nameSchema.default('kairos').describe('Human-readable name of this node.'),
+  power: z
+    .enum(['normal', 'low'])
+    .default('normal')
+    .describe('With low, a light node keeps two peers and wakes once a minute.'),
   node,
   kairos,
   master,

@@ -34,6 +34,7 @@ export async function assembleLibp2p(
   parts: Parts,
 ): Promise<{ libp2p: MeshLibp2p; datastore: DhtDatastore; addressBook: AddressBook }> {
   const { membership, config } = init
+  const { isLowPower } = config
   const role = ROLES[init.role]
   const relays = config.relay.enabled !== false && role.relay !== 'none'
   const encrypters = [await encrypterOf(config.transport, membership.host)]
@@ -54,8 +55,8 @@ export async function assembleLibp2p(
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
       ...baseServices(init.started),
-      pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score }),
-      dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces }),
+      pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score, isLowPower }),
+      dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces, isLowPower }),
       ...(relays ? { relay: await relayServer(config.relay) } : {}),
     },
   }

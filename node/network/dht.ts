@@ -8,6 +8,8 @@ export interface DhtInit {
   meshId: string
   mode: 'server' | 'client'
   namespaces: Record<string, DhtNamespace>
+  /** The table is not maintained, so the DHT costs nothing until a command looks something up. */
+  isLowPower?: boolean | undefined
 }
 
 /** Peers that a record is kept by, those closest to its key. */
@@ -15,6 +17,8 @@ export const BUCKET_SIZE = 20
 
 /** The table is first refreshed after one to two times this, so that nodes do not all refresh at once. */
 const FIRST_REFRESH_MS = 60_000
+/** The longest delay of a timer. */
+const NEVER_MS = 2 ** 31 - 1
 /** For so long a handshake stands for a ping. */
 const FRESH_MS = 10_000
 
@@ -39,9 +43,14 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     maxOutboundStreams: 32,
     incomingMessageTimeout: 5_000,
     datastorePrefix: '/dht',
+    ...(init.isLowPower === true && {
+      querySelfInterval: NEVER_MS,
+      initialQuerySelfInterval: NEVER_MS,
+      allowQueryWithZeroPeers: true,
+    }),
   })
   return (components) =>
-    refreshingLater(addOnlyConnectedPeers(create(withFewerPings(withSender(components))), components))
+    refreshingLater(addOnlyConnectedPeers(create(withFewerPings(withSender(components))), components), init.isLowPower)
 }
 
 /** What kad-dht has, though its types do not say so. */
@@ -79,9 +88,10 @@ interface Refresh {
 }
 
 /** At its start kad-dht looks up its own key and random ones, and dials whom it asks. The random ones can wait. */
-function refreshingLater(dht: KadDHT): KadDHT {
+function refreshingLater(dht: KadDHT, isLowPower = false): KadDHT {
   const { routingTableRefresh: refresh } = dht as unknown as { routingTableRefresh: Refresh }
   refresh.afterStart = async () => {
+    if (isLowPower) return
     const ms = FIRST_REFRESH_MS * (1 + Math.random())
     refresh.refreshTimeoutId = setTimeout(() => refresh.refreshTable(true), ms)
   }

@@ -5,9 +5,11 @@ import type { NetworkInit } from './types.ts'
 /** Subscribes to the ordinary topics now. A full node subscribes to a dormant topic when a neighbour has done so. */
 export function joinTopics(
   pubsub: GossipSub,
-  { topics, role, started }: Pick<NetworkInit, 'topics' | 'role' | 'started'>,
+  { topics, role, started, config }: Pick<NetworkInit, 'topics' | 'role' | 'started' | 'config'>,
   onFailure: (error: unknown) => void,
 ): void {
+  // A node can publish without subscribing, and then it is not woken by the reports of all others.
+  if (config.isLowPower === true) return
   for (const { topic, beforeJoin } of topics) if (beforeJoin === undefined) pubsub.subscribe(topic)
   if (role !== 'full') return
   const dormant = new Map(topics.filter((spec) => spec.beforeJoin !== undefined).map((spec) => [spec.topic, spec]))

@@ -11,6 +11,7 @@ export interface GaterInit {
   trusted: AddressRanges
   ledger: PeerScores
   now(): number
+  isIsolated?(): boolean
   connections(peerId: PeerId): Connection[]
   /** Of the relay that this node serves; empty when it serves none. */
   reservations(): Iterable<{ peerId: string; host: string | undefined }>
@@ -26,7 +27,10 @@ export function createGater(init: GaterInit): ConnectionGater {
   const rates = new TokenBuckets(limits.MAX_TRACKED_ADDRESSES)
   const pending = new PendingHandshakes()
 
+  const isShutOut = (peerId: PeerId): boolean => init.isIsolated?.() === true || init.ledger.isBanned(peerId.toString())
+
   function denyInboundConnection(connection: MultiaddrConnection): boolean {
+    if (init.isIsolated?.() === true) return true
     const host = hostOf(connection.remoteAddr)
     const trusted = host === undefined || init.trusted.has(host)
     const owner = host === undefined ? relayOf(connection.remoteAddr) : ownerOf(host)
@@ -38,7 +42,7 @@ export function createGater(init: GaterInit): ConnectionGater {
   }
 
   function denyEncrypted(peerId: PeerId): boolean {
-    return init.ledger.isBanned(peerId.toString()) || init.connections(peerId).length >= limits.MAX_CONNECTIONS_PER_PEER
+    return isShutOut(peerId) || init.connections(peerId).length >= limits.MAX_CONNECTIONS_PER_PEER
   }
 
   return {
@@ -49,7 +53,7 @@ export function createGater(init: GaterInit): ConnectionGater {
       pending.remove(connection)
       return false
     },
-    denyDialPeer: (peerId) => init.ledger.isBanned(peerId.toString()),
+    denyDialPeer: isShutOut,
     denyDialMultiaddr: (address) => !isDiallable(address),
     denyInboundRelayReservation: (source) =>
       init.hasPlaceFor?.(source.toString()) === false || tooManyReservations(init, source),

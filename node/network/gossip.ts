@@ -5,6 +5,7 @@ import { keyOf } from '../../protocols/shared/key-of.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from './address-range.ts'
+import { LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from './types.ts'
 
@@ -39,15 +40,28 @@ const TOPIC_SCORE = {
   invalidMessageDeliveriesDecay: 0.97,
 }
 
+const RPC_LIMITS = {
+  maxSubscriptions: 128,
+  maxMessages: 256,
+  maxIhaveMessageIDs: 2000,
+  maxIwantMessageIDs: 2000,
+  maxIdontwantMessageIDs: 512,
+  maxControlMessages: 64,
+  maxPeerInfos: 16,
+}
+
 export interface GossipInit {
   topics: TopicSpec[]
   trusted: AddressRanges
+  isLowPower?: boolean | undefined
   /** From the ledger: what a peer lost before this connection. */
   score(peerId: string): number
 }
 
 export function gossipService(init: GossipInit): (components: GossipSubComponents) => GossipSub {
+  const tickMs = 1000 * (init.isLowPower === true ? LOW_POWER_SLOWDOWN : 1)
   return gossipsub({
+    heartbeatInterval: tickMs,
     globalSignaturePolicy: StrictSign,
     fallbackToFloodsub: false,
     allowPublishToZeroTopicPeers: true,
@@ -55,15 +69,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
     // A light node behind a relay hears and says as much as any other.
     runOnLimitedConnection: true,
     maxInboundDataLength: 262_144,
-    decodeRpcLimits: {
-      maxSubscriptions: 128,
-      maxMessages: 256,
-      maxIhaveMessageIDs: 2000,
-      maxIwantMessageIDs: 2000,
-      maxIdontwantMessageIDs: 512,
-      maxControlMessages: 64,
-      maxPeerInfos: 16,
-    },
+    decodeRpcLimits: RPC_LIMITS,
     maxTopicBytesPerPeer: 131_072,
     // Two: the old stream may still be closing when the new one opens.
     maxInboundStreams: 2,
@@ -104,7 +110,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
       behaviourPenaltyWeight: -10,
       behaviourPenaltyThreshold: 2,
       behaviourPenaltyDecay: 0.9,
-      decayInterval: 1000,
+      decayInterval: tickMs,
       decayToZero: 0.01,
       retainScore: 3_600_000,
     },

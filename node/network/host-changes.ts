@@ -7,6 +7,7 @@ const LOOK_EVERY_MS = 1_000
 const SLEEP_MS = 10_000
 
 export interface HostChangesInit {
+  everyMs?: number
   /** @param lost - the IP addresses that the machine no longer has */
   onChange(lost: ReadonlySet<string>): void
   addresses?: () => string[]
@@ -22,13 +23,13 @@ export class HostChanges implements Service {
   #timer: NodeJS.Timeout | undefined
 
   constructor(init: HostChangesInit) {
-    this.#init = { addresses: interfaceAddresses, now: machineTime, ...init }
+    this.#init = { addresses: interfaceAddresses, now: machineTime, everyMs: LOOK_EVERY_MS, ...init }
   }
 
   async start(): Promise<void> {
     this.#addresses = this.#read()
     this.#lookedAt = this.#init.now()
-    this.#timer = setInterval(() => this.look(), LOOK_EVERY_MS)
+    this.#timer = setInterval(() => this.look(), this.#init.everyMs)
   }
 
   async stop(): Promise<void> {

@@ -2,6 +2,7 @@
 export { AddressRanges, isRelayed, ownerOf } from './address-range.ts'
 export { scopeOf, withoutPeer, type Scope } from './address-scope.ts'
 export { createAuthorLookup, type AuthorLookup } from './author-lookup.ts'
+export { delaySending, wasClosedInOrder } from './connection-parts.ts'
 export type { DhtNamespace } from './dht-datastore.ts'
 export { encrypterOf } from './encrypter.ts'
 export { cachePublicKeys } from './key-cache.ts'

@@ -32,6 +32,10 @@ export const ADDRESS_DIAL_TIMEOUT_MS = 10_000
 export const PING_INTERVAL_MS = 10_000
 export const DEAD_AFTER_MS = 20_000
 
+/** In low power, a node keeps this many peers, and the network's timers run this many times slower. */
+export const LOW_POWER_PEERS = 2
+export const LOW_POWER_SLOWDOWN = 20
+
 export const WATCHDOG_INTERVAL_MS = 200
 export const BAN_MS = 30 * 60_000
 export const MAX_BAN_MS = 24 * 60 * 60_000

@@ -75,6 +75,7 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
     trusted,
     ledger,
     now,
+    isIsolated: () => network?.isIsolated === true,
     connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
     reservations: () => reservationsOf(libp2p?.services.relay),
     hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)]),
@@ -109,6 +110,7 @@ class MeshNetwork implements Network {
   readonly knowsPeers: boolean
   readonly records: ValueRecords
   readonly reach: Reach
+  isIsolated = false
   /** Tells this run of the node from others with its key. */
   readonly #run = randomBytes(8).toString('hex')
   readonly #init: NetworkInit
@@ -148,12 +150,14 @@ class MeshNetwork implements Network {
       ledger,
       connected: () => libp2p.getPeers().map(String),
       ban: (peerId, score) => this.#ban(peerId, score),
+      isLowPower: init.config.isLowPower,
     })
     this.#reconnect = new Reconnect({
       libp2p,
       logger,
       bootstrap: init.config.bootstrap,
       remembered: memory.all(),
+      isLowPower: init.config.isLowPower,
       isBanned: (peerId) => ledger.isBanned(peerId),
       dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
     })
@@ -184,6 +188,7 @@ class MeshNetwork implements Network {
       membership,
       reconnect: this.#reconnect,
       relays: () => this.relays(),
+      isLowPower: this.#init.config.isLowPower,
     })
     return [this.#status, this.reach, ...recovery, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
   }
@@ -339,12 +344,18 @@ class MeshNetwork implements Network {
     this.#status.refresh()
   }
 
+  isolate(isIsolated: boolean): void {
+    this.isIsolated = isIsolated
+    if (!isIsolated) return this.#reconnect.hurry()
+    for (const connection of this.libp2p.getConnections()) connection.abort(new CodedError('E_ABORTED', 'isolated'))
+  }
+
   penalise(peerId: string, points: number): void {
     this.#made.ledger.penalise(peerId, points)
   }
 
   provide(root: CID): void {
-    this.#roots.provide(root)
+    if (this.#init.config.isLowPower !== true) this.#roots.provide(root)
   }
 
   findProviders(root: CID, signal: AbortSignal): AsyncIterable<Provider> {

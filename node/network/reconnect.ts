@@ -6,7 +6,7 @@ import type { Service } from '../host/service.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
 import { backoffMs } from './backoff.ts'
-import { DIAL_TIMEOUT_MS } from './limits.ts'
+import { DIAL_TIMEOUT_MS, LOW_POWER_PEERS, LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { GoodPeer } from './peer-memory.ts'
 
 const TICK_MS = 250
@@ -23,6 +23,8 @@ const NEEDED_RETRY_MS = 4_000
 const MAX_HEARSAY = 256
 /** Attempts before a peer known by hearsay only is dropped. */
 const HEARSAY_ATTEMPTS = 5
+/** In low power, a further peer stays connected for at least this long. */
+const SPARE_MS = 30_000
 
 interface Target {
   kind: 'bootstrap' | 'remembered' | 'hearsay'
@@ -41,6 +43,7 @@ export interface ReconnectInit {
   logger: ComponentLogger
   bootstrap: string[]
   remembered: GoodPeer[]
+  isLowPower?: boolean | undefined
   isBanned(peerId: string): boolean
   /** By all ways that there are to a member. */
   dial(peerId: PeerId, signal: AbortSignal): Promise<Connection>
@@ -71,7 +74,7 @@ export class Reconnect implements Service {
     for (const address of this.#init.bootstrap) this.#add('bootstrap', peerIdOf(address), [multiaddr(address)])
     this.#init.libp2p.addEventListener('peer:discovery', this.#onDiscovery)
     this.#init.libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
-    this.#timer = setInterval(() => this.#tick(), TICK_MS)
+    this.#timer = setInterval(() => this.#tick(), TICK_MS * (this.#init.isLowPower ? LOW_POWER_SLOWDOWN : 1))
     this.#tick()
   }
 
@@ -111,6 +114,7 @@ export class Reconnect implements Service {
 
   #missingPeers(): number {
     const { libp2p } = this.#init
+    if (this.#init.isLowPower) return LOW_POWER_PEERS - libp2p.getPeers().length
     const outbound = libp2p.getConnections().filter(({ direction }) => direction === 'outbound').length
     // Two that dialled each other at once have two connections.
     return Math.max(ENOUGH_PEERS - libp2p.getPeers().length, MIN_OUTBOUND - outbound)
@@ -136,7 +140,24 @@ export class Reconnect implements Service {
     this.#targets.set(key, { kind, peerId, isAddress, addresses: [...addresses, ...known], ...waiting })
   }
 
+  /** Dials only as many peers as are missing, and first those that the node depends on. */
+  #tickInLowPower(): void {
+    const { libp2p, isBanned } = this.#init
+    const now = machineTime()
+    const rank = (key: string): number => (this.#isNeeded(key) ? 0 : 1)
+    const peers = libp2p.getPeers().sort((a, b) => rank(a.toString()) - rank(b.toString()))
+    for (const peer of peers.slice(LOW_POWER_PEERS))
+      if (libp2p.getConnections(peer).every((one) => isUnused(one, now))) libp2p.hangUp(peer).catch(() => undefined)
+    const connected = new Set(peers.map(String))
+    const room = this.#missingPeers() - [...this.#targets.values()].filter(({ dialling }) => dialling).length
+    const due = [...this.#targets]
+      .filter(([key, { dialling, dueMs }]) => !dialling && dueMs <= now && !connected.has(key) && !isBanned(key))
+      .sort(([a, one], [b, other]) => one.attempt - other.attempt || rank(a) - rank(b))
+    for (const [key, target] of due.slice(0, Math.max(0, room))) void this.#dial(key, target)
+  }
+
   #tick(): void {
+    if (this.#init.isLowPower) return this.#tickInLowPower()
     const { libp2p, isBanned } = this.#init
     const connected = new Set(libp2p.getPeers().map(String))
     const now = machineTime()
@@ -197,6 +218,11 @@ export class Reconnect implements Service {
     this.#targets.set(key, { ...target, kind: 'remembered', isAddress: false, dialling: false })
     this.#targets.set(String(target.addresses[0]), { ...target, peerId: undefined, dialling: false })
   }
+}
+
+/** Whether a connection that a command opened has served its purpose. Gossip keeps its streams open in any case. */
+function isUnused({ timeline, streams }: Connection, now: number): boolean {
+  return now - timeline.open > SPARE_MS && streams.every(({ protocol }) => protocol.startsWith('/meshsub/'))
 }
 
 /** Hearsay that has failed comes after all else: dead peers must not keep a live one waiting. */

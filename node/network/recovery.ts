@@ -5,20 +5,35 @@ import { HostChanges } from './host-changes.ts'
 import { Liveness, type LivenessInit } from './liveness.ts'
 import type { Reconnect } from './reconnect.ts'
 
+/** In low power, a connection is pinged once a minute, and ended after two minutes without an answer. */
+const LOW_POWER_TICK_MS = 3000
+/** This must stay below the time that is taken for a sleep of the machine. */
+const LOW_POWER_LOOK_MS = 7500
+
 export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger'> {
   membership: Pick<Membership, 'self' | 'member'>
   reconnect: Pick<Reconnect, 'hurry' | 'dependOn'>
   /** The peer ids of the members through which this node is reached. */
   relays(): string[]
+  isLowPower?: boolean | undefined
 }
 
 /** The services that bring a node back after a changed address, a restarted router or a sleep. */
-export function recoveryServices({ libp2p, logger, membership, reconnect, relays }: RecoveryInit): Service[] {
+export function recoveryServices({
+  libp2p,
+  logger,
+  membership,
+  reconnect,
+  relays,
+  isLowPower,
+}: RecoveryInit): Service[] {
   const isWatched = (peerId: string): boolean =>
     dependsOn(membership.self, membership.member(peerId)) || relays().includes(peerId)
   reconnect.dependOn(isWatched)
-  const liveness = new Liveness({ libp2p, logger, isWatched })
+  const pace = isLowPower === true ? { isWatched: () => false, tickEveryMs: LOW_POWER_TICK_MS } : { isWatched }
+  const liveness = new Liveness({ libp2p, logger, ...pace })
   const changes = new HostChanges({
+    ...(isLowPower === true && { everyMs: LOW_POWER_LOOK_MS }),
     onChange(lost) {
       liveness.hostChanged(lost)
       reconnect.hurry()

@@ -9,6 +9,7 @@ export function networkConfig(config: Config): NetworkConfig {
     listen: network.listen,
     announce: network.announce,
     bootstrap: bootstrapAddresses(config),
+    ...(config.power === 'low' && { isLowPower: true }),
     mdns: network.mdns,
     upnp: network.upnp,
     allowRanges: network.allow_ranges,

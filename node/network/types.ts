@@ -22,6 +22,8 @@ export interface NetworkConfig {
   bootstrap: string[]
   mdns: boolean
   upnp?: boolean
+  /** The node keeps two peers, receives no gossip, and slows its timers down. */
+  isLowPower?: boolean
   /** The operator's own ranges, with the looser limits; loopback always is. */
   allowRanges: string[]
   maxConnections: number
@@ -168,6 +170,8 @@ export interface Network extends Service {
   peers(): Promise<NetworkPeer[]>
   peerCounts(): PeerCounts
   status(peerId: string): PeerStatus | undefined
+  /** Cuts all connections and refuses new ones, or ends that. It is for `kairos chaos`. */
+  isolate(isIsolated: boolean): void
   /** Tells all connected peers this node's status now, instead of within the next 30 s. */
   refreshStatus(): void
   /** A member that is heard, and may not be connected. */

@@ -2,7 +2,7 @@ import type { GossipSub } from '@libp2p/gossipsub'
 import type { Service } from '../host/service.ts'
 import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from './gossip.ts'
 import type { PeerScores } from './peer-score.ts'
-import { WATCHDOG_INTERVAL_MS } from './limits.ts'
+import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from './limits.ts'
 
 /** gossipsub's class has these beyond its interface. */
 export interface ScoredGossip {
@@ -41,6 +41,7 @@ export class LedgerShare {
 }
 
 export interface WatchdogInit {
+  isLowPower?: boolean | undefined
   pubsub: GossipSub
   share: LedgerShare
   ledger: PeerScores
@@ -64,7 +65,10 @@ export class Watchdog implements Service {
   }
 
   async start(): Promise<void> {
-    this.#timer = setInterval(() => this.#look(), WATCHDOG_INTERVAL_MS)
+    this.#timer = setInterval(
+      () => this.#look(),
+      WATCHDOG_INTERVAL_MS * (this.#init.isLowPower ? LOW_POWER_SLOWDOWN : 1),
+    )
   }
 
   async stop(): Promise<void> {

@@ -36,7 +36,16 @@ export {
   setMarks,
   type PublicRoot,
 } from './public-marks.ts'
-export { addPin, getPin, listPins, recoverPins, removePin, showPinStatus, updatePin } from './routes.ts'
+export {
+  addPin,
+  getPin,
+  listPins,
+  listPinStatuses,
+  recoverPins,
+  removePin,
+  showPinStatus,
+  updatePin,
+} from './routes.ts'
 export {
   markOptions,
   pinClaim,

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import {
+  isQuarantined,
   pinCount,
   pinOf,
   allocate,
@@ -362,7 +363,7 @@ export class NodePins implements PinOperations, Service {
 
 /**
  * Who would now get a copy of something new, by the rules of the cell. This node comes first: it has the bytes. Unless
- * the user names holders, members that are not connected are left out if the others can hold the minimum.
+ * the user names holders, members that are away or in quarantine are left out if the others can hold the minimum.
  */
 function placementOf(
   tree: Tree,
@@ -375,7 +376,9 @@ function placementOf(
   const seatOf = (peerId: string): number[] => able.filter((one) => one.peerId === peerId).map(({ seat }) => seat)
   const preferred = wanted.flatMap(seatOf)
   const rules = { ...replicationOf(asked, defaultReplication(able)), cid: '', preferred, kept: [] }
-  const present = able.filter(({ peerId }) => peerId === mesh.self || mesh.isConnected(peerId))
+  const present = able.filter(
+    ({ peerId }) => (peerId === mesh.self || mesh.isConnected(peerId)) && !isQuarantined(tree, peerId),
+  )
   const chosen = allocate(options.allocations === undefined ? present : able, rules) ?? allocate(able, rules) ?? []
   return able.filter(({ seat }) => chosen.includes(seat)).map(({ peerId }) => peerId)
 }

@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import type { NodeCell } from '../cell/service.ts'
 import type { NodeMesh } from '../chain/service.ts'
 import { COMMANDS } from '../commands.ts'
+import { LOW_POWER_TICK_MS } from '../config/power.ts'
 import { ROLES } from '../host/roles.ts'
 import type { PinsetIndex } from '../pins/pinset-index.ts'
 import type { Connected } from './network.ts'
@@ -68,6 +69,7 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
       config: runtime.config.mesh,
       now: clock.now,
       system: clock.system,
+      pollMs: runtime.config.power === 'low' ? LOW_POWER_TICK_MS : undefined,
       knowsPeers: network.knowsPeers,
       directory: resolve(runtime.paths.data, '../mesh'),
       cell: cell?.state,

@@ -1,6 +1,7 @@
 import type { NodeCell } from '../cell/service.ts'
 import type { NodeMesh } from '../chain/service.ts'
 import type { Paths } from '../config/paths.ts'
+import { applyPower, LOW_POWER_TICK_MS } from '../config/power.ts'
 import type { Config } from '../config/schema.ts'
 import type { Content } from '../content/index.ts'
 import { EVENT_RIGHTS, EVENT_TYPES, FEATURES } from '../features.ts'
@@ -52,7 +53,7 @@ export class Runtime {
 
   constructor({ paths, config, log, now = machineTime }: NodeInit) {
     this.paths = paths
-    this.config = config
+    this.config = applyPower(config)
     this.log = log
     this.main = log.forComponent('kairos:node')
     this.systemTime = now
@@ -61,7 +62,7 @@ export class Runtime {
       types: EVENT_TYPES,
       rights: EVENT_RIGHTS,
     })
-    this.scheduler = new Scheduler(this.main)
+    this.scheduler = new Scheduler(this.main, { tickMs: config.power === 'low' ? LOW_POWER_TICK_MS : undefined })
     this.features = new FeatureHost(FEATURES, this.life)
     // A caller may ignore `stopped`, so its rejection must not count as unhandled.
     this.stopped.catch(() => undefined)

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { ClassicLevel, type OpenOptions } from 'classic-level'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { checkFiles } from './check-files.ts'
@@ -6,6 +7,7 @@ import { ensureDirectory } from './files.ts'
 import { GroupCommit, type Commit } from './group-commit.ts'
 import { GroupRead } from './group-read.ts'
 import { InlineReads } from './inline-reads.ts'
+import { writeDelayOf } from './slow-writes.ts'
 import { RESTORE_HINT, storageError } from './storage-error.ts'
 import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
 import type { Sublevel, SublevelOptions, Write, WriteOptions } from './sublevel.ts'
@@ -187,6 +189,8 @@ class LevelDatabase implements Database {
   }
 
   async #write(operations: LevelOperation[], sync: boolean): Promise<void> {
+    const delayMs = writeDelayOf(this.#level.location)
+    if (delayMs > 0) await delay(delayMs)
     try {
       await this.#level.batch(operations, { sync })
       this.#mark.wrote(operations.length, sync)

@@ -56,7 +56,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
     stop: async () => void unsubscribe(),
     handlers: [...tokenHandlers(parts), ...policyHandlers(parts)],
     tasks: [
-      { name: 'end expired tokens', everyMs: 250, run: () => verifier.endExpired() },
+      { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
       { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired() },
     ],
     checks: () => [...checkTokens(ledger.rows()), ...checkPolicy(policy())],

@@ -29,6 +29,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet.ts')).benchInternet,
   signals: async () => (await import('./signals.ts')).benchSignals,
+  upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */

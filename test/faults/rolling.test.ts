@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { CellClients } from '../helpers/cell-clients.ts'
 import { RealCell, type CellOptions } from '../helpers/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'
-import { LONGEST_START_MS } from '../helpers/processes.ts'
+import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 import { RELEASES } from '../helpers/releases.ts'
 
 const ANSWERS = 20
@@ -36,19 +36,30 @@ for (const release of RELEASES)
       await old?.remove()
     })
 
-    /** As an operator waits before the next one. */
-    const restart = async (name: string, program: CellOptions) => {
+    const height = async (name: string) => (await cell.get(name, 'status')).chain.height
+
+    /** As docs/operations.md describes it: today's command line asks a node, which may still run the release. */
+    const restart = async (name: string, asked: string, program: CellOptions) => {
+      await cell.stage.did(asked, ['stable', '--without', name, '--wait'])
       expect(await cell.end(name)).to.equal(0)
+      const [other] = cell.running
+      const stoppedAt = await height(other)
       await clients!.serves(ANSWERS)
+      await eventually(`the chain goes on without ${name}`, async () => (await height(other)) > stoppedAt)
       await cell.run(name, program)
       await cell.acquainted()
       await clients!.serves(ANSWERS)
     }
 
-    it('is upgraded one by one, one of them is taken back, and answers linearizably all the time', async function () {
+    it('is upgraded one by one, one of them is taken back, and answers linearizably and decides epochs all the time', async function () {
       this.timeout(8 * LONGEST_START_MS)
-      for (const name of cell.names) await restart(name, { bin: undefined })
-      await restart('a', { bin: old!.bin })
+      await cell.stage.did('a', ['stable', '--wait'])
+      // The chain's only validator is `a`, and a released node cannot hand its vote over.
+      expect((await cell.stage.kairos('a', ['stable', '--without', 'a'])).stdout).to.include('the chain would pause')
+      await restart('b', 'b', { bin: undefined })
+      await restart('a', 'b', { bin: undefined })
+      await restart('c', 'c', { bin: undefined })
+      await restart('a', 'a', { bin: old!.bin })
       await clients!.stop()
       expect(clients!.verdict).to.deep.equal({ ok: true })
     })

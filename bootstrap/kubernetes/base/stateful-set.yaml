@@ -13,7 +13,8 @@ spec:
         prometheus.io/scrape: 'true'
         prometheus.io/port: '9464'
     spec:
-      terminationGracePeriodSeconds: 30
+      # The preStop hook may take two minutes of this time.
+      terminationGracePeriodSeconds: 150
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -56,6 +57,11 @@ spec:
           ports:
             - { name: mesh, containerPort: 18789 }
             - { name: monitoring, containerPort: 9464 }
+          lifecycle:
+            # Kubernetes stops the pod when the hook has ended, whatever its exit code.
+            preStop:
+              exec:
+                command: [sh, -c, 'kairos stable --without "$POD" --wait --timeout 2m']
           startupProbe:
             httpGet: { path: /healthz, port: monitoring }
             periodSeconds: 5

@@ -220,10 +220,10 @@ export class MeshClock implements MeshTime {
 
   /** A jump of the machine's clock that nobody has confirmed does not reach mesh time. */
   #moment(): Moment {
-    const { jumpMs } = this.#node.clock
+    const { jumpMs, skewMs } = this.#node.clock
     const monotonic = performance.now()
     const host = Math.max(0, monotonic + this.#hostOffsetMs - jumpMs)
-    return { monotonic, host, hostErrorMs: jumpMs === 0 ? this.#hostErrorMs : Infinity }
+    return { monotonic, host, hostErrorMs: jumpMs === 0 && !skewMs ? this.#hostErrorMs : Infinity }
   }
 
   #roster(): Roster {

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto'
+import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { createAuditHandler, type AuditHandler } from '../../../protocols/audit/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { untilIdle } from '../../host/idle.ts'
 import type { Service } from '../../host/service.ts'
 import { machineTime } from '../../host/wall-clock.ts'
 import type { Proofs } from '../ports.ts'
@@ -129,8 +131,13 @@ class AuditService implements Audit {
   async #audit(signal: AbortSignal): Promise<void> {
     await this.#repeat(signal, async () => {
       const waitMs = await this.#auditor.waitMs()
+      const utilisation = performance.eventLoopUtilization()
       await delay(Math.min(waitMs, LOOK_MS), undefined, { signal })
-      if (waitMs <= LOOK_MS) await this.#auditor.step(signal)
+      if (waitMs > LOOK_MS) return
+      // The wait for an idle node is short beside the pause, so that a busy node still audits each copy in its period.
+      await untilIdle(signal, waitMs / 4, utilisation)
+      signal.throwIfAborted()
+      await this.#auditor.step(signal)
     })
   }
 

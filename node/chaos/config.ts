@@ -1,0 +1,6 @@
+import { z } from 'zod'
+
+export const section = z
+  .strictObject({ enabled: z.boolean().default(false).describe('Allow `kairos chaos`. It is read only at the start.') })
+  .prefault({})
+  .describe('Faults for rehearsals.')

@@ -1,0 +1,60 @@
+import type { Connection, Libp2p } from '@libp2p/interface'
+import { Uint8ArrayList } from 'uint8arraylist'
+
+type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
+
+/** What libp2p's connections are made of, though its types do not say so. */
+interface Parts {
+  muxer?: { localGoAway?: number; remoteGoAway?: number }
+  maConn?: { sendData: Send; status: string }
+}
+
+/** The code with which yamux says that it closes a connection on purpose. */
+const NORMAL_TERMINATION = 0
+
+/** Whether one end announced that it would close the connection, as a node does when it stops. */
+export function wasClosedInOrder(connection: Connection): boolean {
+  const { localGoAway, remoteGoAway } = (connection as Parts).muxer ?? {}
+  return localGoAway === NORMAL_TERMINATION || remoteGoAway === NORMAL_TERMINATION
+}
+
+/**
+ * Holds back all bytes for peers, for `kairos chaos`. The muxer's windows bound how much can wait.
+ *
+ * @returns a function that sends what is waiting and ends the delay
+ */
+export function delaySending(libp2p: Libp2p, ms: number): () => void {
+  const ends = new Map<Connection, () => void>()
+  // A relayed connection runs inside a direct one, and is delayed with it.
+  const begin = (connection: Connection): void => {
+    const { maConn } = connection as Parts
+    if (connection.direct && maConn !== undefined) ends.set(connection, delayed(maConn, ms))
+  }
+  const listening = new AbortController()
+  const { signal } = listening
+  libp2p.addEventListener('connection:open', ({ detail }) => begin(detail), { signal })
+  libp2p.addEventListener('connection:close', ({ detail }) => void ends.delete(detail), { signal })
+  for (const connection of libp2p.getConnections()) begin(connection)
+  return () => {
+    listening.abort()
+    for (const end of ends.values()) end()
+  }
+}
+
+function delayed(maConn: NonNullable<Parts['maConn']>, ms: number): () => void {
+  const { sendData } = maConn
+  const waiting: { data: Uint8ArrayList; timer: NodeJS.Timeout }[] = []
+  const sendNext = (): void => {
+    const { data, timer } = waiting.shift()!
+    clearTimeout(timer)
+    if (maConn.status === 'open') sendData.call(maConn, data)
+  }
+  maConn.sendData = (data) => {
+    waiting.push({ data: new Uint8ArrayList(data.slice()), timer: setTimeout(sendNext, ms) })
+    return { sentBytes: data.byteLength, canSendMore: true }
+  }
+  return () => {
+    maConn.sendData = sendData
+    while (waiting.length > 0) sendNext()
+  }
+}

@@ -1,0 +1,42 @@
+import { labelMember, listMembers } from '../cell/index.ts'
+import { showValidators } from '../chain/index.ts'
+import { createClient } from '../cli/client.ts'
+import type { Io } from '../cli/io.ts'
+import { listPeers } from '../network/index.ts'
+import { listPins, listPinStatuses } from '../pins/index.ts'
+import { queryMesh } from '../query/index.ts'
+import { showId } from '../status/index.ts'
+import { reportByStatus, reportOwnCell } from './cell-report.ts'
+import type { StableDocument } from './routes.ts'
+import type { Source } from './source.ts'
+import { survey } from './survey.ts'
+
+/** Reads through the API of a released node, which has no routes for `kairos stable`. */
+export async function apiSource(io: Io): Promise<Source> {
+  const client = createClient(io)
+  return {
+    self: await client.ask(showId),
+    signal: io.signal,
+    now: () => Date.now(),
+    members: async () => (await client.ask(listMembers)).members,
+    validators: () => client.ask(showValidators),
+    peers: async () => (await client.ask(listPeers)).peers,
+    async status(peer) {
+      let data: unknown
+      for await (const row of client.rows(queryMesh, { what: 'status', peer })) data = row.data
+      return data
+    },
+    pins: (page) => client.ask(listPins, page),
+    pinStatuses: (page) => client.ask(listPinStatuses, page),
+    label: (peer, key, value) => client.ask(labelMember, { peer, key, value }),
+  }
+}
+
+export async function unsignedStability(source: Source): Promise<StableDocument> {
+  const found = await survey(source)
+  const reports = found.chain.operators.map(async ({ cell }) =>
+    cell === found.ownCell ? reportOwnCell(source) : reportByStatus(found, cell),
+  )
+  const cells = (await Promise.all(reports)).map((report) => ({ ...report, signer: null }))
+  return { isStable: cells.every(({ missing }) => missing.length === 0), cells }
+}

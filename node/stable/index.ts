@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export { stable } from './feature.ts'
+export { hasStopLease } from './lease.ts'
