@@ -1,10 +1,13 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { ParamsOf } from '../http/route.ts'
+import { asKuboAdds } from '../kubo/index.ts'
 import type { PinDocument, PinOptions, PinStatusDocument } from '../pins/index.ts'
 import type * as endpoint from './endpoints.ts'
 
 /** Go's zero time, which stands for "never". */
 const NEVER = '0001-01-01T00:00:00Z'
+/** The pinset has only CIDs of version 1. This key of the metadata lets lists spell a CID as the client did. */
+const VERSION_KEY = 'cid-version'
 const UNIT_SECONDS: Readonly<Record<string, number>> = { h: 3600, m: 60, s: 1, ms: 0.001 }
 
 type Given = Pick<
@@ -20,12 +23,13 @@ type Given = Pick<
 >
 
 /** Translates Cluster's options of a pin. The route that gets them validates them. */
-export function pinOptionsOf(given: Given, now: number): Omit<PinOptions, 'follows'> {
+export function pinOptionsOf(given: Given, now: number, isV0: boolean): Omit<PinOptions, 'follows'> {
   const { name, mode, replication, 'user-allocations': allocations } = given
   const [min, max] = [replication || given['replication-min'], replication || given['replication-max']]
   const metadata = Object.entries(given).flatMap(([key, value]) =>
     key.startsWith('meta-') ? [[key.slice(5), String(value)] as const] : [],
   )
+  if (isV0) metadata.push([VERSION_KEY, '0'])
   return {
     ...(name !== '' && { name }),
     ...(mode !== '' && { mode }),
@@ -51,8 +55,16 @@ function secondsIn(duration: string): number {
   return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_SECONDS[unit!]!, 0)
 }
 
+export function listedCid({ cid, metadata }: PinDocument): string {
+  return metadata[VERSION_KEY] === '0' ? asKuboAdds(cid) : cid
+}
+
+function metadataOf({ metadata }: PinDocument): Record<string, string> {
+  return Object.fromEntries(Object.entries(metadata).filter(([key]) => key !== VERSION_KEY))
+}
+
 /** @param cid - as the client spelled it */
-export function clusterPin(pin: PinDocument, cid = pin.cid) {
+export function clusterPin(pin: PinDocument, cid = listedCid(pin)) {
   return {
     cid,
     name: pin.name,
@@ -63,7 +75,7 @@ export function clusterPin(pin: PinDocument, cid = pin.cid) {
     allocations: pin.allocations,
     user_allocations: null,
     expire_at: pin.expires ?? NEVER,
-    metadata: pin.metadata,
+    metadata: metadataOf(pin),
     origins: pin.origins,
     max_depth: pin.mode === 'direct' ? 0 : -1,
     shard_size: 0,
@@ -82,6 +94,7 @@ export function clusterStatus(cid: string, copies: readonly Copy[], pin: PinDocu
     const ids = { peername: name, ipfs_peer_id: peerId, ipfs_peer_addresses: [] }
     return [peerId, { ...ids, status, timestamp: since, error, attempt_count: attempts, priority_pin: false }] as const
   })
-  const { name = '', allocations = [], origins = [], metadata = null, created = NEVER } = pin ?? {}
+  const { name = '', allocations = [], origins = [], created = NEVER } = pin ?? {}
+  const metadata = pin === undefined ? null : metadataOf(pin)
   return { cid, name, allocations, origins, created, metadata, peer_map: Object.fromEntries(peers) }
 }

@@ -20,7 +20,7 @@ import {
   updatePin,
   type PinDocument,
 } from '../pins/index.ts'
-import { clusterPin, clusterStatus, pinOptionsOf } from './documents.ts'
+import { clusterPin, clusterStatus, listedCid, pinOptionsOf } from './documents.ts'
 import * as endpoint from './endpoints.ts'
 
 /** Cluster's filters that stand for several statuses. */
@@ -34,7 +34,7 @@ const ASKED_AT_ONCE = 32
 
 const from = ({ caller, signal }: Call<unknown>) => ({ caller, signal })
 const pathOf = (rest: string): string => (rest.startsWith('ipns/') ? `/${rest}` : rest.replace(/^ip(fs|ld)\//, ''))
-const spelled = (pin: PinDocument, path: string) => clusterPin(pin, isCid(path) ? path : pin.cid)
+const spelled = (pin: PinDocument, path: string) => clusterPin(pin, isCid(path) ? path : listedCid(pin))
 
 export function pinHandlers(node: NodeContext): Handler[] {
   const { api } = node
@@ -47,7 +47,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
     serve(endpoint.add, (call) => add(node, call)),
     serve(endpoint.pin, async (call) => {
       const [path, source] = [pathOf(call.params.rest), call.params['pin-update']]
-      const options = pinOptionsOf(call.params, node.clock.system())
+      const options = pinOptionsOf(call.params, node.clock.system(), /^Qm\w+$/.test(path))
       if (source !== '') await api.call(updatePin, { from: source, to: path, keep: true }, from(call))
       const answer = await api.call(addPin, { path, ...options }, from(call))
       return json(spelled((answer as { document: PinDocument }).document, path))
@@ -84,7 +84,8 @@ export function pinHandlers(node: NodeContext): Handler[] {
 async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>): Promise<Reply> {
   const { params } = call
   refuseOptions(params, ['mode'])
-  const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.system())
+  const isV0 = params['cid-version'] === 0 && params.format !== 'car'
+  const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.system(), isV0)
   const pinning = { ...options, pin: !params['no-pin'], pinName: name }
   const rows =
     params.format === 'car'
@@ -135,10 +136,14 @@ async function* statuses(
   const wanted = filter.flatMap((word) => GROUPS.get(word) ?? [word])
   if (!wanted.every((word) => pinStatus.safeParse(word).success))
     throw new CodedError('E_PARAMETER', `filter: give some of ${[...pinStatus.options, 'error', 'queued'].join(', ')}`)
-  const isWanted = ({ peer_map }: ReturnType<typeof clusterStatus>): boolean =>
-    filter.length === 0 || Object.values(peer_map).some(({ status }) => wanted.includes(status))
-  for (const cid of cids) yield* [await statusOf(node, call, cid)].filter(isWanted)
+  /** As in Cluster, a filter leaves out the peers that do not match, and the pins that then have none. */
+  const filtered = (one: ReturnType<typeof clusterStatus>) => {
+    if (filter.length === 0) return [one]
+    const peers = Object.entries(one.peer_map).filter(([, { status }]) => wanted.includes(status))
+    return peers.length === 0 ? [] : [{ ...one, peer_map: Object.fromEntries(peers) }]
+  }
+  for (const cid of cids) yield* filtered(await statusOf(node, call, cid))
   if (cids.length > 0) return
   for await (const page of pages(node, call))
-    yield* (await Promise.all(page.map((pin) => statusOf(node, call, pin.cid, pin)))).filter(isWanted)
+    yield* (await Promise.all(page.map((pin) => statusOf(node, call, listedCid(pin), pin)))).flatMap(filtered)
 }

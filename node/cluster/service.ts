@@ -50,7 +50,7 @@ async function peersOf({ api, network }: NodeContext, { caller, signal }: Call<u
       addresses,
       cluster_peers: members.map((member) => member.peerId),
       cluster_peers_addresses: [],
-      version: isSelf ? version().version : '',
+      version: isSelf ? version().version : 'unknown',
       commit: '',
       rpc_protocol_version: `/kairos/${self.protocolVersion}`,
       error,

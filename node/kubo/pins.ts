@@ -99,7 +99,7 @@ async function* rowsOf(
 }
 
 /** The pinset has only CIDs of version 1. A list shows version 0 where it exists, since `add` returns that by default. */
-function asKuboAdds(text: string): string {
+export function asKuboAdds(text: string): string {
   const cid = CID.parse(text)
   const hasV0 = cid.code === dagPb.code && cid.multihash.code === sha256.code && cid.multihash.size === 32
   return hasV0 ? String(cid.toV0()) : text

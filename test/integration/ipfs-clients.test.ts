@@ -1,4 +1,6 @@
+import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
+import { RealCell } from '../helpers/cell.ts'
 import { block, startSource, writeTree } from '../helpers/gateway.ts'
 import { ALL_RIGHTS, startForClients } from '../helpers/ipfs-clients.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
@@ -141,6 +143,8 @@ describe('the APIs of other IPFS programs', () => {
     const pin = (await ask(app, 'GET', `allocations/${cid}`)).json
     expect(pin).to.deep.include({ cid, name: 'n', metadata: { a: 'b' } })
     expect(Date.parse(pin.expire_at) - Date.parse(pin.timestamp)).to.be.closeTo(5_400_000, 120_000)
+    for (const list of ['pins?filter=pinned', 'allocations'])
+      expect((await ask(app, 'GET', list)).text).to.include(`"${cid}"`)
     expect((await ask(ann, 'DELETE', `pins/${cid}`)).json.code).to.equal(403)
     expect((await ask('wrong', 'GET', 'pins')).json.code).to.equal(401)
     await ask(app, 'DELETE', `pins/ipfs/${cid}`)
@@ -155,5 +159,28 @@ describe('the APIs of other IPFS programs', () => {
     expect(await listed())
       .to.deep.equal(before)
       .and.have.length(5)
+  })
+})
+
+describe('pinning requests in a cell of three', () => {
+  let cell
+  before(async () => (cell = await RealCell.of(3)))
+  after(() => cell.close())
+
+  it('are copied to other members, and outlive the node that took them', async () => {
+    const read = async (name, file) => (await readFile(cell.stage.path(name, file), 'utf8')).trim()
+    const ask = async (name, method, path, body = undefined) => {
+      const headers = { authorization: `Bearer ${await read(name, 'api.token')}` }
+      if (typeof body === 'string') headers['content-type'] = 'application/json'
+      return fetch(`${await read(name, 'api')}${path}`, { method, headers, body })
+    }
+    const { Hash: cid } = await (await ask('b', 'POST', '/api/v0/add?pin=false', form('a', 'on b only'))).json()
+    const { requestid } = await (await ask('a', 'POST', '/pinning/pins', JSON.stringify({ cid }))).json()
+    const path = `/pinning/pins/${requestid}`
+    await eventually('it is pinned', async () => (await (await ask('c', 'GET', path)).json()).status === 'pinned')
+    await cell.end('a')
+    await eventually('the others answer', async () => (await ask('b', 'GET', path)).status === 200)
+    expect((await ask('b', 'DELETE', path)).status).to.equal(202)
+    expect((await ask('c', 'GET', path)).status).to.equal(404)
   })
 })

@@ -11,9 +11,15 @@ import { installPackages } from './npm.ts'
 
 const SUITE = '@ipfs-shipyard/pinning-service-compliance'
 
-/** The suite would download the specification and pause a second between requests. Its checks stay as they are. */
+/**
+ * The suite would download the specification and pause a second between requests, and its schema library needs functions
+ * that Node has removed. Its checks stay as they are.
+ */
 const offlineHook = (specification) => `
 import { registerHooks } from 'node:module'
+import util from 'node:util'
+for (const type of ['String', 'Number', 'Boolean', 'Function', 'Undefined']) util['is' + type] = (value) => typeof value === type.toLowerCase()
+util.isObject = (value) => value !== null && typeof value === 'object'
 registerHooks({ load(url, context, next) {
   const loaded = next(url, context)
   if (!/compliance.*utils.(constants|getQueue).js$/.test(url)) return loaded
