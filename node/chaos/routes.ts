@@ -31,6 +31,7 @@ export const injectFault = defineRoute({
     byMs: z.number().int().min(-50_000).max(50_000).exactOptional().describe('The size of a delay or a skew'),
     allowPause: z.boolean().default(false).describe('As for `kairos stable --without`'),
   }),
+  subject: ['kind'],
   answers: { rows: chaosRow },
 })
 

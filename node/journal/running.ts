@@ -15,6 +15,7 @@ import { JournalCopies } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import { readEntry, type Said } from './entries.ts'
 import { Journal } from './journal.ts'
+import { sparingLowPower } from './low-power.ts'
 import { lostHeadIn } from './lost-head.ts'
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
@@ -235,6 +236,7 @@ export class RunningJournal {
     const { network, membership, privateKey, judge, log } = this.#node
     const isFollowed = (peer: PeerId): boolean =>
       copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
+    const isDue = sparingLowPower(network)
     this.#copies = new JournalCopies({
       now: this.#node.clock.system,
       libp2p: network.libp2p,
@@ -243,7 +245,7 @@ export class RunningJournal {
       sign: (message) => privateKey.sign(message),
       database: this.#database,
       isWitness: copies === 'mesh',
-      peers: () => network.libp2p.getPeers().filter(isFollowed),
+      peers: () => network.libp2p.getPeers().filter(isFollowed).filter(isDue),
       keptFrom: this.#keptFrom,
       nameOf: (peerId) => this.#nameOf(peerId),
       say: (said) => this.#journal.say(said),

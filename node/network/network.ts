@@ -140,6 +140,7 @@ class MeshNetwork implements Network {
       logger,
       member: (peerId) => membership.member(peerId),
       own: () => this.#ownStatus(),
+      isLowPower: init.config.isLowPower,
       onStatus: (peerId, status) => this.#onStatus(peerId, status),
       onRefused: (peerId, { side, refusal }) => this.events.emit('refused', { peerId, side, ...refusal }),
     })
@@ -375,7 +376,8 @@ class MeshNetwork implements Network {
   #ownStatus(): PeerStatus {
     const { cell, name } = this.#init.membership.self
     const { role, version } = this.#init
-    const heads = { ...this.#init.heads?.(), run: this.#run, reach: this.reachability }
+    const power = this.#init.config.isLowPower === true && { power: 'low' }
+    const heads = { ...this.#init.heads?.(), ...power, run: this.#run, reach: this.reachability }
     return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: this.#now() }
   }
 

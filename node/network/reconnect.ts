@@ -145,9 +145,11 @@ export class Reconnect implements Service {
     const { libp2p, isBanned } = this.#init
     const now = machineTime()
     const rank = (key: string): number => (this.#isNeeded(key) ? 0 : 1)
-    const peers = libp2p.getPeers().sort((a, b) => rank(a.toString()) - rank(b.toString()))
+    const isSpare = (peer: PeerId): boolean => libp2p.getConnections(peer).every((one) => isUnused(one, now))
+    const order = (peer: PeerId): number => 2 * Number(isSpare(peer)) + rank(peer.toString())
+    const peers = libp2p.getPeers().sort((a, b) => order(a) - order(b))
     for (const peer of peers.slice(LOW_POWER_PEERS))
-      if (libp2p.getConnections(peer).every((one) => isUnused(one, now))) libp2p.hangUp(peer).catch(() => undefined)
+      if (isSpare(peer)) libp2p.hangUp(peer).catch(() => undefined)
     const connected = new Set(peers.map(String))
     const room = this.#missingPeers() - [...this.#targets.values()].filter(({ dialling }) => dialling).length
     const due = [...this.#targets]

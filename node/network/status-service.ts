@@ -26,6 +26,7 @@ export interface StatusServiceInit {
   logger: ComponentLogger
   member: Membership['member']
   own(): PeerStatus
+  isLowPower?: boolean | undefined
   onStatus(peerId: string, status: PeerStatus): void
   onRefused(peerId: string, outcome: Extract<StatusOutcome, { kind: 'refused' }>): void
 }
@@ -56,7 +57,7 @@ export class StatusService implements Service {
     })
     libp2p.addEventListener('connection:open', this.#onConnection)
     libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
-    this.#timer = setInterval(() => this.#sweep(), SWEEP_MS)
+    this.#timer = setInterval(() => this.#sweep(), this.#init.isLowPower ? 2 * STATUS_INTERVAL_MS : SWEEP_MS)
   }
 
   async stop(): Promise<void> {
@@ -120,7 +121,8 @@ export class StatusService implements Service {
   #sweep(): void {
     for (const connection of this.#init.libp2p.getConnections()) {
       const ageMs = machineTime() - (this.#heardMs.get(connection) ?? connection.timeline.open)
-      const dueMs = connection.direction === 'outbound' ? STATUS_INTERVAL_MS : 2 * STATUS_INTERVAL_MS
+      const isAsker = connection.direction === 'outbound' && this.#init.isLowPower !== true
+      const dueMs = isAsker ? STATUS_INTERVAL_MS : 2 * STATUS_INTERVAL_MS
       if (ageMs >= dueMs) void this.#ask(connection)
     }
   }

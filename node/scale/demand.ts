@@ -66,8 +66,9 @@ export class Demand {
     if (known.length < MIN_STEPS) return
     const first = Math.min(...known)
     const values = Array.from({ length: current - first }, (_, at) => this.#peaks.get(first + at) ?? Number.NaN)
+    const { forecastSeries } = await import('../forecast/index.ts')
     await slice()
-    const point = values.slice(-STEPS_PER_DAY).slice(0, HORIZON)
+    const { point } = forecastSeries(values, { horizon: HORIZON, seasons: [STEPS_PER_DAY, 7 * STEPS_PER_DAY] })
     this.#forecast = Math.max(0, ...point.filter(Number.isFinite))
   }
 }

@@ -40,8 +40,8 @@ export class Runtime {
   readonly events: EventLog
   readonly scheduler: Scheduler
   readonly features: FeatureHost
-  readonly metrics: Metrics = createMetrics()
-  readonly pinCounts = pinCounters(this.metrics)
+  readonly metrics: Metrics
+  readonly pinCounts: ReturnType<typeof pinCounters>
   readonly late: LateServices = {}
   readonly life = new Lifecycle((service, error) => {
     this.main.error('a service did not stop cleanly', { service, error })
@@ -52,6 +52,9 @@ export class Runtime {
   #hasFailed = false
 
   constructor({ paths, config, log, now = machineTime }: NodeInit) {
+    const isLowPower = config.power === 'low'
+    this.metrics = createMetrics({ isLowPower })
+    this.pinCounts = pinCounters(this.metrics)
     this.paths = paths
     this.config = applyPower(config)
     this.log = log
@@ -62,7 +65,7 @@ export class Runtime {
       types: EVENT_TYPES,
       rights: EVENT_RIGHTS,
     })
-    this.scheduler = new Scheduler(this.main, { tickMs: config.power === 'low' ? LOW_POWER_TICK_MS : undefined })
+    this.scheduler = new Scheduler(this.main, { tickMs: isLowPower ? LOW_POWER_TICK_MS : undefined })
     this.features = new FeatureHost(FEATURES, this.life)
     // A caller may ignore `stopped`, so its rejection must not count as unhandled.
     this.stopped.catch(() => undefined)

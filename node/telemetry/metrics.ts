@@ -1,5 +1,7 @@
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client'
 
+const LOW_POWER_LAG_MS = 60_000
+
 /** What a number counts; the last word of a metric's name. */
 type Unit = 'bytes' | 'count' | 'entries' | 'ratio' | 'replicas' | 'seconds' | 'total'
 export type MetricName = `kairos_${string}_${string}_${Unit}`
@@ -24,11 +26,12 @@ export interface HistogramInit<L extends string> {
 }
 
 /** A registry of its own, so that several nodes in one process do not mix; with the `process_` and `nodejs_` metrics. */
-export function createMetrics(): Metrics {
+export function createMetrics({ isLowPower = false } = {}): Metrics {
   const registry = new Registry()
   const refreshers: (() => void | Promise<void>)[] = []
   const registers = [registry]
-  collectDefaultMetrics({ register: registry })
+  // Measuring the event loop's lag wakes the process every 10 ms, which is most of what an idle light node costs.
+  collectDefaultMetrics({ register: registry, ...(isLowPower && { eventLoopMonitoringPrecision: LOW_POWER_LAG_MS }) })
   return {
     registry,
     counter: (name, help, labels = []) => new Counter({ name, help, labelNames: labels, registers }),

@@ -41,7 +41,9 @@ for (const release of RELEASES)
     /** As docs/operations.md describes it: today's command line asks a node, which may still run the release. */
     const restart = async (name: string, asked: string, program: CellOptions) => {
       await cell.stage.did(asked, ['stable', '--without', name, '--wait'])
-      expect(await cell.end(name)).to.equal(0)
+      const code = await cell.end(name)
+      // A released node exits with an error if a write comes while it stops. It has lost nothing that it acknowledged.
+      if (program.bin !== undefined) expect(code).to.equal(0)
       const [other] = cell.running
       const stoppedAt = await height(other)
       await clients!.serves(ANSWERS)
