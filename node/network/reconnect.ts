@@ -148,8 +148,7 @@ export class Reconnect implements Service {
     const isSpare = (peer: PeerId): boolean => libp2p.getConnections(peer).every((one) => isUnused(one, now))
     const order = (peer: PeerId): number => 2 * Number(isSpare(peer)) + rank(peer.toString())
     const peers = libp2p.getPeers().sort((a, b) => order(a) - order(b))
-    for (const peer of peers.slice(LOW_POWER_PEERS))
-      if (isSpare(peer)) libp2p.hangUp(peer).catch(() => undefined)
+    for (const peer of peers.slice(LOW_POWER_PEERS)) if (isSpare(peer)) libp2p.hangUp(peer).catch(() => undefined)
     const connected = new Set(peers.map(String))
     const room = this.#missingPeers() - [...this.#targets.values()].filter(({ dialling }) => dialling).length
     const due = [...this.#targets]
