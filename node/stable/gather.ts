@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { equalBytes } from '../../consensus/light/bytes.ts'
+import { decodeExport } from '../../consensus/light/file.ts'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../host/node-context.ts'
@@ -9,6 +10,7 @@ import { askPeer, nodeSource } from './node-source.ts'
 import type { StableDocument } from './routes.ts'
 import { NONCE_BYTES, openStatement, PROOF_FORMAT, proofFile, type SignedStatement } from './statement.ts'
 import { survey } from './survey.ts'
+import { checkStatements } from './verify.ts'
 
 const STATEMENT_TIMEOUT_MS = 25_000
 /** These codes show that a member is away or has not been upgraded. After any other, its cell may still be at work. */
@@ -77,5 +79,14 @@ export async function proofOf(
       hint: 'upgrade at least one of its full nodes',
     })
   })
-  return proofFile.encode({ format: PROOF_FORMAT, statements, epoch: await node.mesh.exportEpoch('latest', from) })
+  const epoch = await node.mesh.exportEpoch('latest', from)
+  try {
+    checkStatements(statements, decodeExport(epoch).state)
+  } catch (cause) {
+    throw new CodedError('E_NOT_STABLE', 'the latest epoch on this node does not prove who signed the statements', {
+      hint: 'ask a full node, or try again after the next epoch',
+      cause,
+    })
+  }
+  return proofFile.encode({ format: PROOF_FORMAT, statements, epoch })
 }
