@@ -1,12 +1,15 @@
 import { admin } from './admin/feature.ts'
+import { alerts } from './alerts/feature.ts'
 import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
 import { chaos } from './chaos/feature.ts'
+import { channels } from './channels/feature.ts'
 import { clock, clockApi } from './clock/feature.ts'
 import { cluster } from './cluster/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
+import { forecast } from './forecast/feature.ts'
 import { gateway } from './gateway/feature.ts'
 import { glyphs } from './glyphs/feature.ts'
 import { addErrors } from './host/errors.ts'
@@ -70,6 +73,9 @@ export const FEATURES: readonly Feature[] = [
   chain,
   coherence,
   signals,
+  channels,
+  alerts,
+  forecast,
   journal,
   witness,
   risks,

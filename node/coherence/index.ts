@@ -1,5 +1,6 @@
 // What other features may import from this one.
 export { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze/analyze.ts'
+export { readColumn } from './analyze/column.ts'
 export { checkConfig } from './check-config.ts'
 export { inner, magnitude, magnitudeSquared, unit, type Complex } from './complex.ts'
 export { decide } from './global/decision.ts'

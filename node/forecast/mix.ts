@@ -150,3 +150,11 @@ function widthsOf(trials: readonly Trial[], level: number): number[] {
 function quarterOf(ahead: number, reach: number): number {
   return Math.ceil((4 * ahead) / reach) - 1
 }
+
+/** A day and a week in steps, as far as they are whole numbers of steps. */
+export function seasonsOf(stepMs: number): number[] {
+  const lengths = [86_400_000, 604_800_000].map((ms) => ms / stepMs)
+  return lengths
+    .filter((length) => length > 1.5 && Math.abs(length - Math.round(length)) < 1e-3 * length)
+    .map(Math.round)
+}

@@ -114,11 +114,14 @@ export class FeatureHost {
       unsubscribe()
       return (started ??= this.#start(feature, feature.service, node, life))
     }
-    const unsubscribe = onAgreedState(onDemand, node, () => {
+    const loadUnasked = (): void => {
       load().catch((error: unknown) => log.error('a feature did not start', { feature: name, error }))
-    })
+    }
+    const unsubscribe = onAgreedState(onDemand, node, loadUnasked)
+    const timer = onDemand.afterMs === undefined ? undefined : setTimeout(loadUnasked, onDemand.afterMs).unref()
     const stop = async (): Promise<void> => {
       unsubscribe()
+      clearTimeout(timer)
       await life.stop()
       await started?.catch(() => undefined)
     }

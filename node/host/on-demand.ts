@@ -12,6 +12,8 @@ export interface OnDemand {
    * that are full nodes then start the feature and subscribe too, and so do theirs.
    */
   hasDormantGossip?: true
+  /** The feature is loaded this long after the node's start at the latest. */
+  afterMs?: number
   /** Decides at the node's start whether the feature has work, for example from its configuration or its store. */
   // oxlint-disable-next-line no-explicit-any -- each feature names the type of its own section
   isNeeded?(node: NodeContext, config: any): boolean | Promise<boolean>

@@ -1,0 +1,125 @@
+import { pipe } from 'it-pipe'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { lineBytes } from '../ingest/lines.ts'
+import { bytes, FILE_AHEAD } from '../ingest/sources.ts'
+import { TableReader } from '../ingest/table.ts'
+import { until } from '../ingest/transforms.ts'
+import { readEdfHeader } from './edf.ts'
+import { edfTable } from './edf-table.ts'
+import { readHead } from './even.ts'
+import { need, type AnalyzeOptions } from './options.ts'
+
+/** Beyond this many rows, neighbours are averaged, so that a recording of any length fits into memory. */
+const MAX_ROWS = 2 ** 20
+const TIME_HEADER = /(?:^|[,;\t{]) *"?((?:date[ _-]?)?time(?:[ _-]?stamp)?|date|ts|t)"? *(?:[,;\t:]|$)/im
+
+type Options = Pick<AnalyzeOptions, 'file' | 'column' | 'timeColumn' | 'rateHz' | 'missing' | 'onBadSample'>
+
+export interface Column {
+  column: string
+  /** In seconds. If the recording has neither times nor a rate, they are the numbers of the rows. */
+  times: number[]
+  isTimed: boolean
+  /** NaN is a missing value. */
+  values: number[]
+  warnings: string[]
+}
+
+/** Reads one column of any recording that `analyze` reads. The column need not be named if there is only one. */
+export async function readColumn(
+  options: Options,
+  { stdin, signal }: { stdin: AsyncIterable<Uint8Array | string>; signal: AbortSignal },
+): Promise<Column> {
+  const { file, column } = options
+  const edf = file === '-' ? undefined : await readEdfHeader(file)
+  if (edf === undefined)
+    return readTable(options, file === '-' ? (stdin as AsyncIterable<Uint8Array>) : bytes(file), signal)
+  const labels = edf.channels.map(({ label }) => label)
+  need(column !== undefined || labels.length === 1, `say which signal to read with --column: ${labels.join(', ')}`)
+  const table = edfTable(edf, column === undefined ? undefined : [column], false, options)
+  const read = await readTable({ file, column: table.names[0], rateHz: table.options.rateHz }, table.stdin, signal)
+  return { ...read, warnings: [...edf.warnings, ...read.warnings] }
+}
+
+async function readTable(options: Options, input: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<Column> {
+  const { file, column, rateHz, missing, onBadSample } = options
+  const source = until(input, signal)
+  const { chunks } = await readHead(source)
+  const time = options.timeColumn ?? (rateHz === undefined ? timeHeaderIn(Buffer.concat(chunks), column) : undefined)
+  const read: Column = { column: column ?? '', times: [], values: [], isTimed: true, warnings: [] }
+  const add = thinning(read)
+  let row = 0
+  const arrival = (): number => {
+    read.isTimed = false
+    return row++
+  }
+  const values = column === undefined ? undefined : [column]
+  const reader = new TableReader(
+    {
+      values,
+      time,
+      rateHz,
+      arrival: rateHz === undefined ? arrival : undefined,
+      missing,
+      onBadSample,
+      isRaw: true,
+      ahead: FILE_AHEAD,
+    },
+    {
+      open(names) {
+        if (names.length !== 1)
+          throw new CodedError('E_INPUT_COLUMN', `${file} has ${names.length} columns of numbers`, {
+            hint: `name one with --column: ${names.join(', ')}`,
+          })
+        read.column = names[0]!
+      },
+      row: (at, [value = NaN]) => add(at, value),
+      bad: () => undefined,
+      warn: (text) => void read.warnings.push(text),
+    },
+  )
+  async function* whole(): AsyncGenerator<Uint8Array> {
+    yield* chunks
+    yield* source
+  }
+  for await (const some of pipe(whole(), lineBytes())) reader.take(some)
+  signal.throwIfAborted()
+  reader.end()
+  if (!read.values.some(Number.isFinite)) throw new CodedError('E_INPUT_EMPTY', `${file} holds no readings`)
+  return read
+}
+
+function timeHeaderIn(head: Buffer, column: string | undefined): string | undefined {
+  const [, name] =
+    TIME_HEADER.exec(
+      head
+        .subarray(0, 4096)
+        .toString()
+        .replace(/[\0\ufeff\ufffd]/g, ''),
+    ) ?? []
+  return name === column ? undefined : name
+}
+
+/** Returns a function that appends a row, as the mean of as many rows as `MAX_ROWS` demands. */
+function thinning({ times, values }: Column): (time: number, value: number) => void {
+  let [stride, rows, count] = [1, 0, 0]
+  return (time, value) => {
+    if (rows++ % stride === 0) {
+      if (times.length === MAX_ROWS) {
+        for (let at = 0; at < MAX_ROWS / 2; at++) {
+          const [a, b] = [values[2 * at]!, values[2 * at + 1]!]
+          times[at] = times[2 * at]!
+          values[at] = Number.isNaN(a) ? b : Number.isNaN(b) ? a : (a + b) / 2
+        }
+        times.length = values.length = MAX_ROWS / 2
+        stride *= 2
+      }
+      times.push(time)
+      values.push(NaN)
+      count = 0
+    }
+    if (Number.isNaN(value)) return
+    const last = values.length - 1
+    values[last] = count++ === 0 ? value : values[last]! + (value - values[last]!) / count
+  }
+}
