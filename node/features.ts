@@ -19,6 +19,7 @@ import { journal } from './journal/feature.ts'
 import { kv } from './kv/feature.ts'
 import { kubo } from './kubo/feature.ts'
 import { membership } from './membership/feature.ts'
+import { models } from './models/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
 import { names } from './names/feature.ts'
 import { network } from './network/feature.ts'
@@ -68,6 +69,7 @@ export const FEATURES: readonly Feature[] = [
   registers,
   topics,
   kv,
+  models,
   glyphs,
   practice,
   chain,

@@ -5,6 +5,7 @@ import { blocksCodecs } from './blocks/index.ts'
 import { journalCodecs } from './journal/index.ts'
 import { kvCodecs } from './kv/index.ts'
 import { linksCodecs } from './links/index.ts'
+import { modelsCodecs } from './models/index.ts'
 import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
 import { queryCodecs } from './query/index.ts'
@@ -34,6 +35,7 @@ export const DECODERS: readonly Decoder[] = [
   ...journalCodecs,
   ...kvCodecs,
   ...linksCodecs,
+  ...modelsCodecs,
   ...phaseCodecs,
   ...pinsCodecs,
   ...queryCodecs,

@@ -2,7 +2,13 @@ import { z } from 'zod'
 import type { Route } from '../../node/http/route.ts'
 
 /** Valid parameters, by `METHOD path`, for the routes whose schema is too particular for `sampleOf` to satisfy. */
-const SAMPLES: Record<string, object> = {}
+const SAMPLES: Record<string, object> = {
+  // The node refuses this token before it contacts any hub.
+  'POST /api/v1/models/pull': { source: 'a', token: 'not a token' },
+  'POST /api/v1/models/quantize': { model: 'a', type: 'Q8_0' },
+  'POST /api/v1/models/chat': { model: 'a', prompt: 'a' },
+  'POST /api/v1/models/run': { model: 'a', prompt: 'a' },
+}
 
 /** The routes that the dispatcher lets anybody call, each with what protects it instead. */
 export const PUBLIC_ROUTES: Record<string, string> = {

@@ -28,6 +28,7 @@ import {
   requestCodec as journalRequestCodec,
 } from '../../../protocols/journal/codec.ts'
 import { kvCodecs } from '../../../protocols/kv/index.ts'
+import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
 import { encodeReport, envelopeCodec, type PhaseReport } from '../../../protocols/phase/codec.ts'
 import { pinsAnswerCodec, pinsRequestCodec } from '../../../protocols/pins/codec.ts'
@@ -101,6 +102,8 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     type: 'entries',
     entries: [new Uint8Array(40).fill(3), Uint8Array.of(1)],
   }),
+  'models request': modelsCodecs[0].encode({ call: Buffer.from('{"type":"state"}') }),
+  'models answer': modelsCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(7), isLast: true }),
   'kv request': kvCodecs[0].encode({ body: new Uint8Array(20).fill(5), subject: 'shop' }),
   'kv answer': kvCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(6), isLast: true }),
   'audit request': auditRequestCodec.encode({

@@ -1,0 +1,58 @@
+import { z } from 'zod'
+import { mayAccess } from '../http/rights.ts'
+import type { ParamsOf } from '../http/route.ts'
+import { serve, type Call, type Handler } from '../http/serve.ts'
+import { embed, type Inference } from './inference.ts'
+import { askOnce, checked } from './peers.ts'
+import * as route from './routes.ts'
+
+const content = z.object({ content: z.string().nullish() }).optional()
+/** A completion, or one of its chunks. */
+const completion = z.object({
+  choices: z.array(z.object({ message: content, delta: content, finish_reason: z.string().nullish() })),
+})
+
+/** The routes of inference that the command line, the page and agents use. */
+export function inferenceHandlers(inference: Inference): Handler[] {
+  const chat = ({ params, signal }: Call<ParamsOf<typeof route.runModel>>, stream: boolean) => {
+    const { model, system, prompt, temperature, maxTokens } = params
+    const said = (role: string, text: string | undefined) => (text === undefined ? [] : [{ role, content: text }])
+    const messages = [...said('system', system), ...(params.messages ?? []), ...said('user', prompt)]
+    const request = { model, messages, stream, temperature, max_tokens: maxTokens }
+    return inference.run(model, { type: 'chat', request }, signal)
+  }
+  return [
+    serve(route.listModels, async ({ caller, signal }) => ({
+      models: (await inference.list(signal)).filter(({ name }) => mayAccess(caller, 'model.read', name)),
+    })),
+    serve(route.listLoadedModels, async ({ caller, signal }) => {
+      const { members, silent } = await inference.ps(signal)
+      const isVisible = ({ name }: { name: string }): boolean => mayAccess(caller, 'model.read', name)
+      const visible = members.map((one) => ({
+        ...one,
+        loaded: one.loaded.filter(isVisible),
+        served: one.served.filter(isVisible),
+      }))
+      return { members: visible, silent }
+    }),
+    serve(route.chatWithModel, async (call) => {
+      const { origin, messages } = await chat(call, false)
+      return { ...textOf(await askOnce(messages, completion)), ...origin }
+    }),
+    serve(route.runModel, async function* (call) {
+      const { origin, messages } = await chat(call, true)
+      for await (const message of messages) {
+        const piece = textOf(checked(completion, message))
+        if (piece.text !== '' || piece.finishReason !== null) yield { ...piece, ...origin }
+      }
+    }),
+    serve(route.embedWithModel, async ({ params: { model, input }, signal }) => {
+      const { origin, vectors, tokens } = await embed(inference, model, [input].flat(), signal)
+      return { vectors: vectors.map((vector) => [...vector]), tokens, ...origin }
+    }),
+  ]
+}
+
+function textOf({ choices: [choice] }: z.output<typeof completion>): { text: string; finishReason: string | null } {
+  return { text: (choice?.message ?? choice?.delta)?.content ?? '', finishReason: choice?.finish_reason ?? null }
+}

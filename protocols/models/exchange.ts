@@ -1,0 +1,106 @@
+import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { z } from 'zod'
+import { ask } from '../shared/ask.ts'
+import { closing } from '../shared/closing.ts'
+import { defineCodec } from '../shared/codec.ts'
+import { CodedError } from '../shared/errors.ts'
+import { bytes, failed, failureOf } from '../shared/fields.ts'
+import { sendFrame, writeFrame } from '../shared/frames.ts'
+import { readRequest } from '../shared/read-request.ts'
+import { WorkCount } from '../shared/work-count.ts'
+
+export const MODELS_PROTOCOL = '/kairos/models/1.0.0'
+const MAX_CALL_BYTES = 4_194_304 + 4096
+const MAX_MESSAGE_BYTES = 64 * 1_048_576
+const PART_BYTES = 262_144
+const MAX_STREAMS = 128
+const REQUEST_TIMEOUT_MS = 30_000
+const ALIVE_MS = 3000
+const SILENCE_MS = 15_000
+
+const part = z.strictObject({ type: z.literal('part'), bytes: bytes(1, PART_BYTES), isLast: z.boolean() })
+const mark = z.strictObject({ type: z.enum(['alive', 'end']) })
+
+const requestCodec = defineCodec(
+  'models request',
+  MAX_CALL_BYTES + 64,
+  z.strictObject({ call: bytes(1, MAX_CALL_BYTES) }),
+)
+const answerCodec = defineCodec('models answer', PART_BYTES + 64, z.discriminatedUnion('type', [part, mark, failed]))
+export const modelsCodecs = [requestCodec, answerCodec] as const
+
+/**
+ * Sends one call and yields the messages of its answer. Leaving the loop cancels the work at the peer.
+ *
+ * @throws {CodedError} the peer's error, E_PEER_UNREACHABLE, E_TIMEOUT, E_ABORTED
+ */
+export async function* askModels(
+  open: (signal: AbortSignal) => Promise<Stream>,
+  call: Uint8Array,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const brokenCode = 'E_PEER_UNREACHABLE'
+  const options = { signal, maxFrameBytes: answerCodec.maxBytes, silenceMs: SILENCE_MS, brokenCode }
+  const parts: Uint8Array[] = []
+  for await (const frame of ask(open, requestCodec.encode({ call }), options)) {
+    const answer = answerCodec.decode(frame)
+    if (answer.type === 'error') throw new CodedError(answer.code, answer.message, { hint: answer.hint })
+    if (answer.type === 'end') return
+    if (answer.type !== 'part') continue
+    if (parts.push(answer.bytes) * PART_BYTES > MAX_MESSAGE_BYTES)
+      throw new CodedError('E_FRAME_TOO_LARGE', 'a message of the peer is longer than 64 MiB')
+    if (answer.isLast) yield Buffer.concat(parts.splice(0))
+  }
+  throw new CodedError(brokenCode, 'the answer of the peer broke off')
+}
+
+interface ServeInit {
+  libp2p: Libp2p
+  isOfCell(peer: PeerId): boolean
+  answer(call: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Ends the answers that are under way. */
+  signal: AbortSignal
+}
+
+/** Registers the protocol. The caller removes it with `libp2p.unhandle`. */
+export async function serveModels(init: ServeInit): Promise<void> {
+  const work = new WorkCount(MAX_STREAMS - 16, 256)
+  const onStream = async (stream: Stream, peer: PeerId): Promise<void> => {
+    const signal = AbortSignal.any([closing(stream), init.signal])
+    const refuse = (error: unknown) => writeFrame(stream, answerCodec.encode(failureOf(error)), signal)
+    try {
+      if (!init.isOfCell(peer))
+        await refuse(new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its models'))
+      else if ((await work.run(peer.toString(), () => respond(init, stream, signal).catch(refuse))) === undefined)
+        await refuse(new CodedError('E_MODEL_BUSY', 'the member has too many requests at once'))
+      await stream.close({ signal })
+    } catch (error) {
+      stream.abort(error instanceof Error ? error : new Error(String(error)))
+    }
+  }
+  await init.libp2p.handle(MODELS_PROTOCOL, (stream, { remotePeer }) => onStream(stream, remotePeer), {
+    maxInboundStreams: MAX_STREAMS,
+    maxOutboundStreams: MAX_STREAMS,
+    runOnLimitedConnection: true,
+  })
+}
+
+async function respond(init: ServeInit, stream: Stream, signal: AbortSignal): Promise<void> {
+  const options = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_FRAME_MALFORMED', signal }
+  const { call } = await readRequest(stream, requestCodec, options)
+  // Loading a model or reading a long prompt can take minutes, and the asker must tell that from a member that hangs.
+  const alive = setInterval(() => {
+    const canWrite = stream.status === 'open' && stream.writeStatus === 'writable' && !stream.writableNeedsDrain
+    if (canWrite) sendFrame(stream, answerCodec.encode({ type: 'alive' }))
+  }, ALIVE_MS)
+  try {
+    for await (const message of init.answer(call, signal))
+      for (let at = 0; at < message.length; at += PART_BYTES) {
+        const [bytes, isLast] = [message.subarray(at, at + PART_BYTES), at + PART_BYTES >= message.length]
+        await writeFrame(stream, answerCodec.encode({ type: 'part', bytes, isLast }), signal)
+      }
+    await writeFrame(stream, answerCodec.encode({ type: 'end' }), signal)
+  } finally {
+    clearInterval(alive)
+  }
+}

@@ -1,0 +1,1 @@
+export { askModels, MODELS_PROTOCOL, modelsCodecs, serveModels } from './exchange.ts'
