@@ -27,9 +27,9 @@ async function accessTo(path: string): Promise<{ api: string; token: string }> {
 }
 
 /** @returns undefined while the node cannot answer */
-export async function documentAt<T>(path: string, route: string): Promise<T | undefined> {
+export async function documentAt<T>(path: string, route: string, body?: object): Promise<T | undefined> {
   try {
-    return JSON.parse(await ask(await accessTo(path), route)) as T
+    return JSON.parse(await ask(await accessTo(path), route, body && JSON.stringify(body))) as T
   } catch {
     return undefined
   }

@@ -7,6 +7,7 @@ import { exitCodeOf } from '../../node/host/errors.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { bundle } from '../bundle.js'
 import { buildPage } from '../page.js'
+import { raiseAlert } from './alert.ts'
 import { documentOf } from './document.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
@@ -84,9 +85,10 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const over = new AbortController()
       const either = AbortSignal.any([stop.signal, over.signal])
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
+      const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
       await watch(mesh, options.for, stop.signal)
       over.abort()
-      await pinned
+      await Promise.all([pinned, alerted])
     }
     return 0
   } catch (error) {

@@ -34,6 +34,8 @@ export function endOf({ child }: RunningNode): number | string | undefined {
 export class LocalMesh {
   readonly running: RunningNode[] = []
   shared: Shared | undefined
+  /** The latest news of the example alert. */
+  alertNews: string | undefined
   #sharedAt = -Infinity
   readonly #options: PrepareOptions
   readonly #nodes: PlacedNode[]

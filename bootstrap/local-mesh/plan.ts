@@ -64,6 +64,11 @@ export function plannedConfig(node: PlannedNode, recording: string, daysPerSecon
     ...signal,
     'emissary.tau_max': EMISSARY_TAU_DAYS * TAU_MAX_PER_TAU * DAY_S,
     'master.tau_max': MASTER_TAU_DAYS * TAU_MAX_PER_TAU * DAY_S,
+    // A visitor should see an alert and a forecast within a minute or two.
+    'watch.for_s': 20,
+    'watch.step_s': 5,
+    // A year of the recording passes in seconds, and its sites fall out of step each winter.
+    'watch.ignore': 'out-of-step/default,in-step/default,unusual,filling',
     'logging.level': 'warn',
   }
 }

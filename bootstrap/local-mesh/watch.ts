@@ -21,10 +21,15 @@ export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: 
     const lastWords = dead.stderr().trim().split('\n').at(-1) ?? ''
     say(`${dead.node.name} ended (${endOf(dead)}); the others go on${lastWords === '' ? '' : `\n  ${lastWords}`}`)
   })
+  let alertNews: string | undefined
   while (!end.aborted) {
     await mesh.refresh()
     const news = [...changes.since(mesh)]
-    if (screen !== undefined) screen.draw([table(mesh), ...LEGEND, whatToTry(mesh, page)].join('\n'))
+    if (mesh.alertNews !== alertNews) news.push((alertNews = mesh.alertNews!))
+    if (screen !== undefined)
+      screen.draw(
+        [table(mesh), ...LEGEND, ...(alertNews === undefined ? [] : [alertNews]), whatToTry(mesh, page)].join('\n'),
+      )
     else for (const line of news) process.stdout.write(`${line}\n`)
     await delay(REFRESH_MS, undefined, { signal: end }).catch(() => undefined)
   }

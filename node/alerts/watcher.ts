@@ -40,6 +40,8 @@ export class Watcher implements Alerts {
   readonly #signalFacts: SignalFacts
   /** The one that was judged longest ago comes first. */
   readonly #verdicts = new Map<string, Verdict>()
+  /** What the alerts from before the start are about, until that signal is heard. */
+  readonly #unheard = new Set<string>()
   #signals: Signals | undefined
   #findings: Condition[] | undefined
   #examining: Promise<void> | undefined
@@ -77,6 +79,7 @@ export class Watcher implements Alerts {
     const nowMs = this.#node.clock.now()
     // Nobody looked while the node was down, so that time counts neither for firing nor for resolving.
     for (const entry of state.entries) this.#book.entries.set(entry.id, { ...entry, exposedMs: nowMs, lastMs: nowMs })
+    for (const { id } of state.entries) this.#unheard.add(id.split('/')[1] ?? '')
     for (const [name, sites] of state.together) this.#signalFacts.together.set(name, sites)
     this.#silences = new Map(state.silences)
     this.#relearned = new Map(state.relearned)
@@ -199,7 +202,7 @@ export class Watcher implements Alerts {
   #isUnseen(id: string, nowMs: number): boolean {
     const [kind, subject = ''] = id.split('/')
     if (kind === 'stalled' || kind === 'different' || kind === 'lag')
-      return !this.#verdicts.has(subject) && nowMs - this.#startedMs < UNHEARD_MS
+      return this.#unheard.has(subject) && nowMs - this.#startedMs < UNHEARD_MS
     return (kind === 'filling' ? this.#filling : this.#findings) === undefined
   }
 
@@ -240,6 +243,7 @@ export class Watcher implements Alerts {
     const signals = this.#runningSignals()
     const names = new Set([...(signals?.names() ?? []), ...this.#signalFacts.together.keys()])
     for (const name of this.#verdicts.keys()) if (!names.has(name)) this.#verdicts.delete(name)
+    for (const name of signals?.names() ?? []) if (this.#verdicts.has(name)) this.#unheard.delete(name)
     const due = [...names.values().filter((name) => !this.#verdicts.has(name)), ...this.#verdicts.keys()]
     for (const name of isThorough ? due : due.slice(0, SIGNALS_PER_LOOK)) {
       this.#verdicts.delete(name)

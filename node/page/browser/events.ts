@@ -26,6 +26,7 @@ const TYPES = [
   'pin',
   'name',
   'node',
+  'alert',
   'gap',
 ] as const
 

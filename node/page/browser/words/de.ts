@@ -1,7 +1,9 @@
+import { deAlerts } from './de-alerts.ts'
 import { deTokens } from './de-tokens.ts'
 
 /** German. Its keys are the English texts of the page: whatever the page says must stand here. */
 export const de = {
+  ...deAlerts,
   ...deTokens,
   // The frame
   'The node does not answer, and this change cannot be queued.':

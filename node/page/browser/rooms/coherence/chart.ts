@@ -1,6 +1,8 @@
 import { html, LitElement, type PropertyValues, type TemplateResult } from 'lit'
 import uPlot, { type AlignedData, type Options, type Series } from 'uplot'
+import type { Forecast } from '../../../../forecast/routes.ts'
 import { chance, date, decimal, shortTime } from '../../format.ts'
+import { drawBand, endOf } from './band.ts'
 import { stretchesOf, type EpochMark, type Past, type Range, type Stretch } from './past.ts'
 import { t } from '../../words.ts'
 
@@ -13,11 +15,14 @@ class CoherenceChart extends LitElement {
     pasts: { attribute: false },
     range: { attribute: false },
     epochs: { attribute: false },
+    forecast: { attribute: false },
     at: { state: true },
   }
   declare pasts: readonly Past[]
   declare range: Range
   declare epochs: readonly EpochMark[]
+  /** That of the first node's line. The chart then reaches beyond its range, by at most a third. */
+  declare forecast: Forecast | undefined
   /** Of the column of times, which one somebody looks at. */
   declare at: number | undefined
   #plot: uPlot | undefined
@@ -132,7 +137,7 @@ class CoherenceChart extends LitElement {
     const axis = { stroke: color, font, grid: { stroke: line, width: 1 }, ticks: { stroke: line, width: 1 } }
     return {
       scales: {
-        x: { range: () => [this.range.from / 1000, this.range.to / 1000] },
+        x: { range: () => [this.range.from / 1000, this.#end() / 1000] },
         y: { range: [0, 1] },
       },
       axes: [
@@ -144,10 +149,16 @@ class CoherenceChart extends LitElement {
       cursor: { y: false, drag: { setScale: false, x: true, y: false } },
       hooks: {
         drawClear: [(plot) => this.#behind(plot)],
+        draw: [(plot) => this.forecast && drawBand(plot, this.forecast, colourOf(this, 0))],
         setCursor: [({ cursor }) => (this.at = cursor.idx ?? undefined)],
         setSelect: [(plot) => this.#selected(plot)],
       },
     }
+  }
+
+  #end(): number {
+    const { from, to } = this.range
+    return this.forecast === undefined ? to : Math.max(to, Math.min(endOf(this.forecast), to + (to - from) / 3))
   }
 
   #series(): Series[] {

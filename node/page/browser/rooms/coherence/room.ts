@@ -1,4 +1,5 @@
 import { html, type TemplateResult } from 'lit'
+import type { Forecast } from '../../../../forecast/routes.ts'
 import type { listPeers } from '../../../../network/routes.ts'
 import type { listSignals } from '../../../../signals/routes.ts'
 import type { showId } from '../../../../status/routes.ts'
@@ -6,7 +7,9 @@ import { get } from '../../api.ts'
 import { save } from '../../save.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
+import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
+import './forecast.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
 import { recordedPart } from './recorded.ts'
@@ -48,6 +51,7 @@ export default class CoherenceRoom extends Room {
     { kept: 'names' },
   )
   readonly #shown: Live<Shown> = new Live(this, (signal) => this.#load(signal), { kept: 'past', everyMs: 5000 })
+  readonly #forecast = new Live(this, (signal) => forecastOf('own-coherence', signal), { everyMs: 15_000 })
   readonly #signals = new Live(this, (signal) => get<typeof listSignals>('/api/v1/signals', {}, signal), {
     everyMs: 2000,
   })
@@ -82,7 +86,7 @@ export default class CoherenceRoom extends Room {
         </div>
       </header>
       ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
-      ${signalsView(this.#signals.value?.signals ?? [])}`
+      ${signalsView(this.#signals.value?.signals ?? [])} <forecast-chart></forecast-chart>`
   }
 
   #choices(): TemplateResult {
@@ -121,11 +125,20 @@ export default class CoherenceRoom extends Room {
 
   #chart({ range, pasts, epochs }: Shown): TemplateResult {
     const isEmpty = pasts.every(({ rows }) => rows.length === 0)
+    const isOwnUpToNow = this.#span !== undefined && pasts[0]?.name === this.#names.value?.[0]
+    const forecast: Forecast | undefined = isOwnUpToNow ? this.#forecast.value : undefined
     return html`<div class="chart">
-        <coherence-chart .pasts=${pasts} .range=${range} .epochs=${epochs ?? []} @range=${this.#zoom}></coherence-chart>
+        <coherence-chart
+          .pasts=${pasts}
+          .range=${range}
+          .epochs=${epochs ?? []}
+          .forecast=${forecast}
+          @range=${this.#zoom}
+        ></coherence-chart>
       </div>
       <p class="quiet">
         ${t('{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.', isEmpty ? t('Nothing was recorded in this range. ') : '', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${forecast === undefined ? '' : coverageText(forecast)}
       </p>`
   }
 

@@ -11,6 +11,7 @@ import { chance, count, decimal, milliseconds } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
+import './alerts.ts'
 import './invite.ts'
 import './node.ts'
 import './picture.ts'
@@ -81,7 +82,8 @@ export default class MeshRoom extends Room {
     }
     const nodes = nodesOf(known)
     const chosen = nodes.find(({ peerId }) => peerId === this.#chosen)
-    return html`<div class="glance">
+    return html`<alert-list .canChange=${this.canChange}></alert-list>
+      <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
         <mesh-picture .nodes=${nodes}></mesh-picture>
         <dl class="figures">
