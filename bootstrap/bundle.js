@@ -25,6 +25,7 @@ const ON_DEMAND = [
   '@cedar-policy/cedar-wasm',
   '@modelcontextprotocol/server',
   'ajv',
+  'croner',
   'graphql',
   'graphql-http',
   'graphql-ws',

@@ -1,5 +1,6 @@
 import { admin } from './admin/feature.ts'
 import { alerts } from './alerts/feature.ts'
+import { agents } from './agents/feature.ts'
 import { backup } from './backup/feature.ts'
 import { cell } from './cell/feature.ts'
 import { chain } from './chain/feature.ts'
@@ -72,6 +73,7 @@ export const FEATURES: readonly Feature[] = [
   models,
   glyphs,
   practice,
+  agents,
   chain,
   coherence,
   signals,

@@ -1,4 +1,5 @@
 import { admissionCodecs } from './admission/index.ts'
+import { agentsCodecs } from './agents/index.ts'
 import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
@@ -29,6 +30,7 @@ export interface Decoder {
 /** Every decoder of a peer's bytes: a new one is listed here, or the fuzz test says so. */
 export const DECODERS: readonly Decoder[] = [
   ...admissionCodecs,
+  ...agentsCodecs,
   ...auditCodecs,
   ...bftCodecs,
   ...blocksCodecs,

@@ -20,6 +20,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
+  agents: async () => (await import('./agents.ts')).benchAgents,
   registers: async () => (await import('./registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,

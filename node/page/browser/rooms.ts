@@ -13,6 +13,7 @@ export const ROOMS: readonly RoomEntry[] = [
   { path: 'mesh', title: t('Mesh'), load: () => import('./rooms/mesh/room.ts') },
   { path: 'coherence', title: t('Coherence'), load: () => import('./rooms/coherence/room.ts') },
   { path: 'content', title: t('Content'), load: () => import('./rooms/content/room.ts') },
+  { path: 'programs', title: t('Programs'), load: () => import('./rooms/programs/room.ts') },
   { path: 'chain', title: t('Chain'), load: () => import('./rooms/chain/room.ts') },
   { path: 'journal', title: t('Journal'), load: () => import('./rooms/journal/room.ts') },
   { path: 'practice', title: t('Practice'), load: () => import('./rooms/practice/room.ts') },

@@ -1,0 +1,137 @@
+import { featureMapKeys } from '../../consensus/cell-state/index.ts'
+import { messageOf } from '../../protocols/shared/errors.ts'
+import { Actor } from './actor.ts'
+import type { Ports } from './ports.ts'
+import { agentRecords, type AgentRecord } from './records.ts'
+import { moved } from './stepper.ts'
+
+const RECORDS = featureMapKeys('agents')
+const MAIL = featureMapKeys('agent-mail')
+const MAX_LOG_LINES = 200
+const MAX_LOG_CHARS = 16_384
+/** An agent that has done nothing and is younger than this has missed nothing. */
+const NEW_MS = 10_000
+
+export interface LogLine {
+  cursor: number
+  time: number
+  text: string
+}
+
+export interface Observed {
+  name: string
+  isAwake: boolean
+  problem: string | null
+}
+
+interface Resident {
+  actor: Actor
+  ready: Promise<void>
+  ended: AbortController
+  logs: LogLine[]
+}
+
+export interface HostInit {
+  self: string
+  ports: Omit<Ports, 'skills' | 'log'>
+  skillsOf(name: string, record: AgentRecord): Ports['skills']
+  /** Feeds an agent with its triggers, and resolves when they are subscribed. */
+  subscribe(name: string, actor: Actor, signal: AbortSignal, log: (line: string) => void): Promise<void>
+}
+
+/** Keeps an actor for every agent that the agreed state gives to this node. */
+export class Host {
+  readonly #init: HostInit
+  readonly #residents = new Map<string, Resident>()
+  readonly #broken = new Map<string, string>()
+  #cursor = 0
+  #isStopped = false
+
+  constructor(init: HostInit) {
+    this.#init = init
+  }
+
+  get size(): number {
+    return this.#residents.size
+  }
+
+  actors(): IteratorObject<Actor> {
+    return this.#residents.values().map(({ actor }) => actor)
+  }
+
+  /** @param keys - the keys of the agreed state that have changed; omit them after a snapshot */
+  update(keys?: readonly string[]): void {
+    const { tree } = this.#init.ports.cell
+    if (keys === undefined)
+      for (const name of new Set([...this.#residents.keys(), ...agentRecords.keys(tree)])) this.#sync(name)
+    for (const key of keys ?? []) {
+      if (key.startsWith(RECORDS)) this.#sync(key.slice(RECORDS.length))
+      else if (key.startsWith(MAIL)) this.#residents.get(key.slice(MAIL.length, key.lastIndexOf('/')))?.actor.wake()
+    }
+  }
+
+  /** Confirms with the cell that this node owns the agent. @throws {CodedError} E_AGENT_MOVED, E_NO_QUORUM */
+  async own(name: string): Promise<Pick<Resident, 'actor' | 'ready' | 'logs'>> {
+    await this.#init.ports.barrier()
+    const record = agentRecords.get(this.#init.ports.cell.tree, name)
+    if (record?.generation !== this.#residents.get(name)?.actor.record.generation) this.#sync(name)
+    const resident = this.#residents.get(name)
+    if (resident === undefined) throw moved(name)
+    return resident
+  }
+
+  /** The agents that are not simply asleep. */
+  observe(): Observed[] {
+    const running = [...this.#residents].map(([name, { actor }]) => ({
+      name,
+      isAwake: actor.isAwake,
+      problem: actor.problem?.slice(0, 200) ?? null,
+    }))
+    const broken = [...this.#broken].map(([name, problem]) => ({ name, isAwake: false, problem }))
+    return [...running.filter(({ isAwake, problem }) => isAwake || problem !== null), ...broken]
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const name of this.#residents.keys()) this.#evict(name)
+  }
+
+  #evict(name: string): void {
+    const resident = this.#residents.get(name)
+    this.#residents.delete(name)
+    this.#broken.delete(name)
+    resident?.ended.abort()
+    resident?.actor.close()
+  }
+
+  #sync(name: string): void {
+    const record = agentRecords.get(this.#init.ports.cell.tree, name)
+    const before = this.#residents.get(name)
+    if (before !== undefined && before.actor.record.generation === record?.generation) return before.actor.wake()
+    this.#evict(name)
+    if (record?.owner !== this.#init.self || this.#isStopped) return
+    try {
+      this.#admit(name, record, before?.actor.record.born === record.born ? before.logs : [])
+    } catch (error) {
+      this.#broken.set(name, `this node cannot run it: ${messageOf(error).slice(0, 160)}`)
+    }
+  }
+
+  #admit(name: string, record: AgentRecord, logs: LogLine[]): void {
+    const { ports, skillsOf, subscribe } = this.#init
+    let chars = logs.reduce((sum, { text }) => sum + text.length, 0)
+    const log = (text: string): void => {
+      const time = ports.clock.now()
+      // Cursors follow the clock, so that a reader can continue on the next owner.
+      this.#cursor = Math.max(this.#cursor + 1, Math.floor(time) * 1000)
+      logs.push({ cursor: this.#cursor, time, text: text.slice(0, 1000).toWellFormed() })
+      chars += logs.at(-1)!.text.length
+      while (logs.length > MAX_LOG_LINES || chars > MAX_LOG_CHARS) chars -= logs.shift()!.text.length
+    }
+    const actor = new Actor(name, record, { ...ports, skills: skillsOf(name, record), log })
+    const ended = new AbortController()
+    const isNew = record.generation === record.born && ports.clock.now() - record.time < NEW_MS
+    const ready = subscribe(name, actor, ended.signal, log).then(() => (isNew ? undefined : actor.gap('moved')))
+    this.#residents.set(name, { actor, ready, ended, logs })
+  }
+}

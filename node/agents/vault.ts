@@ -1,0 +1,40 @@
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+
+const SALT_BYTES = 16
+const TAG_BYTES = 16
+/** Every box has a key of its own, so the nonce can be constant. */
+const NONCE = new Uint8Array(12)
+
+/** Encrypts what agents keep in the agreed state, because the proof of a name discloses neighbouring entries. */
+export class Vault {
+  readonly #key: Uint8Array
+
+  constructor(key: Uint8Array) {
+    this.#key = key
+  }
+
+  /** A name for the agreed state that reveals nothing about the text. */
+  hash(text: string): string {
+    return this.#derive('name', JSON.stringify(text)).toString('base64url', 0, 16)
+  }
+
+  seal(content: string | Uint8Array): Uint8Array {
+    const salt = randomBytes(SALT_BYTES)
+    const cipher = createCipheriv('aes-256-gcm', this.#derive('seal', salt), NONCE)
+    return Buffer.concat([salt, cipher.update(content), cipher.final(), cipher.getAuthTag()])
+  }
+
+  open(box: Uint8Array): Buffer {
+    const decipher = createDecipheriv('aes-256-gcm', this.#derive('seal', box.subarray(0, SALT_BYTES)), NONCE)
+    decipher.setAuthTag(box.subarray(-TAG_BYTES))
+    return Buffer.concat([decipher.update(box.subarray(SALT_BYTES, -TAG_BYTES)), decipher.final()])
+  }
+
+  read<Value>(box: Uint8Array): Value {
+    return JSON.parse(this.open(box).toString()) as Value
+  }
+
+  #derive(purpose: 'name' | 'seal', input: string | Uint8Array): Buffer {
+    return createHmac('sha256', this.#key).update(purpose).update(input).digest()
+  }
+}

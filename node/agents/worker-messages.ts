@@ -1,0 +1,30 @@
+import type { Script } from '../sandbox/index.ts'
+
+/** What an instance needs to begin. The values of `state` are JSON texts. */
+export interface Opening {
+  name: string
+  index: number | null
+  args: Record<string, string>
+  state: [key: string, json: string][]
+}
+
+/** The worker handles orders one after the other, and sends one `Report` for each `Turn`. */
+export type Order = Turn | { type: 'discard'; instance: number } | { type: 'script'; code: string; script?: Script }
+
+/** Begins or continues a step. `input` is JSON for the guest. */
+export interface Turn {
+  type: 'turn'
+  instance: number
+  open?: { code: string; opening: Opening } | undefined
+  isFirst: boolean
+  input: string
+  now: number
+}
+
+/** It has the guest's JSON in `output`, or the reason in `failure` if the instance was stopped. */
+export interface Report {
+  output?: string
+  failure?: string
+  isAwake: boolean
+  logs: string[]
+}

@@ -1,0 +1,103 @@
+// A thread of the runner process that holds the QuickJS instances of agents.
+import { getRandomValues } from 'node:crypto'
+import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
+import { createEngine, link, loaderOf, type Script } from '../sandbox/index.ts'
+import { GUEST } from './guest.ts'
+import { STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
+import type { Order, Report, Turn } from './worker-messages.ts'
+
+const MAX_OUTPUT_CHARS = 262_144
+const MAX_LOG_LINES = 100
+/** While all instances together have more than the budget, one that is not small is discarded after its turn. */
+const BUDGET_BYTES = 536_870_912
+const SMALL_BYTES = 2_097_152
+
+interface Instance {
+  vm: QuickJS
+  drive: JSValueHandle
+  /** The processor time of the current step in its earlier turns. */
+  usedMs: number
+  bytes: number
+}
+
+const scripts = new Map<string, Script>()
+const instances = new Map<number, Instance>()
+let totalBytes = 0
+let turn = { now: 0, deadlineMs: Infinity, isOver: false, logs: [] as string[] }
+
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
+
+async function open({ instance: id, open: given }: Turn): Promise<Instance> {
+  const script = scripts.get(given!.code)!
+  const vm = await createEngine({
+    moduleLoader: loaderOf(script),
+    memoryBytes: STEP_MEMORY_BYTES,
+    shouldStop: () => (turn.isOver ||= cpuMs() > turn.deadlineMs),
+    nowMs: () => turn.now,
+  })
+  using log = vm.newFunction('log', (line) => {
+    if (turn.logs.length < MAX_LOG_LINES && line?.isString) turn.logs.push(line.toString().slice(0, 1000))
+    return vm.undefined
+  })
+  const seed = [...getRandomValues(new Int32Array(4))]
+  using opening = vm.newString(JSON.stringify({ ...given!.opening, main: script.main, seed }))
+  using guest = vm.evalCode(GUEST, '<agent>')
+  const instance = { vm, drive: vm.callFunction(guest, vm.undefined, log, opening), usedMs: 0, bytes: 0 }
+  instances.set(id, instance)
+  return instance
+}
+
+/** The garbage collector frees the instance's memory. Disposing of a damaged instance could hang. */
+function discard(id: number): void {
+  totalBytes -= instances.get(id)?.bytes ?? 0
+  instances.delete(id)
+}
+
+function drive({ vm, drive: guest }: Instance, input: string): string {
+  using argument = vm.newString(input)
+  using result = vm.callFunction(guest, vm.undefined, argument)
+  if (!result.isString) return ''
+  if (result.length > MAX_OUTPUT_CHARS) throw new RangeError('the step’s changes and reply are far over 48 KiB')
+  return result.toString()
+}
+
+async function run(order: Turn): Promise<string> {
+  const instance = order.open === undefined ? instances.get(order.instance)! : await open(order)
+  if (order.isFirst) instance.usedMs = 0
+  const began = cpuMs()
+  turn.deadlineMs = began + STEP_CPU_MS - instance.usedMs
+  drive(instance, order.input)
+  instance.vm.executePendingJobs()
+  const output = drive(instance, '{}')
+  instance.usedMs += cpuMs() - began
+  if (turn.isOver) throw new Error('interrupted')
+  const bytes = instance.vm._getMemory().buffer.byteLength
+  totalBytes += bytes - instance.bytes
+  instance.bytes = bytes
+  if (totalBytes > BUDGET_BYTES && bytes > SMALL_BYTES) discard(order.instance)
+  return output
+}
+
+async function handle(order: Order): Promise<void> {
+  if (order.type === 'discard') return discard(order.instance)
+  if (order.type === 'script')
+    return void (order.script ? scripts.set(order.code, order.script) : scripts.delete(order.code))
+  turn = { now: order.now, deadlineMs: Infinity, isOver: false, logs: [] }
+  const result = await run(order).then(
+    (output) => ({ output }),
+    (error: Error) => {
+      const failure = turn.isOver ? 'the step used more than 1 s of processor time' : String(error.message)
+      discard(order.instance)
+      return { failure: failure.slice(0, 1000) }
+    },
+  )
+  link.send({ ...result, isAwake: instances.has(order.instance), logs: turn.logs } satisfies Report)
+}
+
+let queue = Promise.resolve()
+link.onMessage((orders: Order[]) => {
+  for (const order of orders) queue = queue.then(() => handle(order))
+})

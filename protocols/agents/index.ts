@@ -1,0 +1,1 @@
+export { agentsCodecs, AGENTS_PROTOCOL, CallSender, serveCalls } from './exchange.ts'

@@ -1,0 +1,36 @@
+import { writeFile } from 'node:fs/promises'
+import { Stage } from '../helpers/processes.ts'
+import { Looking } from './browser.ts'
+
+describe('the programs on the page', () => {
+  let stage: Stage
+  let looking: Looking
+
+  before(async () => {
+    stage = await Stage.open()
+    await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
+    await stage.runApart('one')
+    const file = stage.path('note.js')
+    await writeFile(file, 'export default { note(text, me) { me.log("noted"); me.state.last = text } }')
+    await stage.did('one', ['agent', 'start', 'notes', file])
+    await stage.did('one', ['agent', 'ask', 'notes', 'note', '"<b>milk</b>"'])
+    await stage.did('one', ['collective', 'start', 'jury', file, '--count', '2'])
+    looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
+  })
+  after(async () => {
+    await looking?.close()
+    await stage?.close()
+  })
+
+  it('show an agent with its state and log, and the members of a collective', async () => {
+    const { page } = looking
+    const button = (name: string) => page.getByRole('button', { name, exact: true })
+    await page.getByRole('link', { name: 'Programs', exact: true }).click()
+    await button('notes').click()
+    await page.getByText('"<b>milk</b>"').waitFor()
+    await page.getByText('noted').waitFor()
+    await button('jury').click()
+    await button('jury.1').waitFor()
+    await looking.inspect('programs')
+  })
+})
