@@ -36,8 +36,8 @@ const ON_DEMAND = [
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g
 /** `require` is for the libraries that are CommonJS. */
-const BANNER = `import { createRequire } from 'node:module'
-const require = createRequire(import.meta.url), importUnbundled = (url) => import(url);`
+const BANNER = `import { createRequire as createBundleRequire } from 'node:module'
+const require = createBundleRequire(import.meta.url), importUnbundled = (url) => import(url);`
 
 /** Does nothing where esbuild is not installed: a node then starts from its sources. */
 export async function bundle() {
