@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { alerts } from '../alerts/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { stable } from '../stable/index.ts'
@@ -39,6 +40,7 @@ export class Experiment {
     const { kind, allowPause } = this.#params
     const peer = node.membership.self.peerId
     const signal = AbortSignal.any([stopped, this.#cancelled.signal])
+    const firedAlerts = await watchAlerts(node)
     const stability = await node.load(stable)
     const verdict = await stability.askToStop({ peer, allowPause, dryRun: false }, signal)
     if (!verdict.isStable)
@@ -50,7 +52,6 @@ export class Experiment {
         },
       )
     let recoverySeconds: number | null = null
-    const firedAlerts = await watchAlerts(node)
     try {
       await this.#hold(tell, verdict.notes, signal)
       recoverySeconds = await this.#recovery(stopped)
@@ -58,7 +59,7 @@ export class Experiment {
       // A lease that cannot be given back now expires by itself.
       if (verdict.leaseUntil !== null && !stopped.aborted) await stability.release(peer).catch(() => undefined)
     }
-    const report = { state: 'report' as const, recoverySeconds, alerts: await firedAlerts() }
+    const report = { state: 'report' as const, recoverySeconds, alerts: firedAlerts() }
     node.events.publish('chaos', { kind, ...report })
     tell(report)
   }
@@ -106,6 +107,8 @@ export class Experiment {
 }
 
 /** @returns a function that lists the alerts that have fired since this call */
-async function watchAlerts(_node: NodeContext): Promise<() => Promise<string[]>> {
-  return async () => []
+async function watchAlerts(node: NodeContext): Promise<() => string[]> {
+  const watch = await node.load(alerts)
+  const since = node.clock.now()
+  return () => watch.firedSince(since).map(({ id, text }) => `${id}: ${text}`)
 }

@@ -5,7 +5,7 @@ import type { Io } from '../cli/io.ts'
 import { listPeers } from '../network/index.ts'
 import { listPins, listPinStatuses } from '../pins/index.ts'
 import { queryMesh } from '../query/index.ts'
-import { showId } from '../status/index.ts'
+import { showId, showStatus } from '../status/index.ts'
 import { reportByStatus, reportOwnCell } from './cell-report.ts'
 import type { StableDocument } from './routes.ts'
 import type { Source } from './source.ts'
@@ -14,14 +14,17 @@ import { survey } from './survey.ts'
 /** Reads through the API of a released node, which has no routes for `kairos stable`. */
 export async function apiSource(io: Io): Promise<Source> {
   const client = createClient(io)
+  const self = await client.ask(showId)
   return {
-    self: await client.ask(showId),
+    self,
     signal: io.signal,
     now: () => Date.now(),
     members: async () => (await client.ask(listMembers)).members,
     validators: () => client.ask(showValidators),
     peers: async () => (await client.ask(listPeers)).peers,
     async status(peer) {
+      // The first release cannot query itself.
+      if (peer === self.peerId) return client.ask(showStatus)
       let data: unknown
       for await (const row of client.rows(queryMesh, { what: 'status', peer })) data = row.data
       return data

@@ -1,3 +1,3 @@
 // What other features may import from this one.
-export { showId, showVersion } from './routes.ts'
+export { showId, showStatus, showVersion } from './routes.ts'
 export type { StatusDocument } from './schemas.ts'

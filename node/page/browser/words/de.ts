@@ -189,7 +189,8 @@ export const de = {
   'Copies of pins': 'Kopien von Pins',
   ', draining': ', wird geräumt',
   'In quarantine': 'In Quarantäne',
-  'It keeps losing contact, so it gets no new copies and does not lead.': 'Er verliert immer wieder den Kontakt, erhält deshalb keine neuen Kopien und führt nicht.',
+  'It keeps losing contact, so it gets no new copies and does not lead.':
+    'Er verliert immer wieder den Kontakt, erhält deshalb keine neuen Kopien und führt nicht.',
   'Remove the label {0}': 'Das Label {0} entfernen',
   Drop: 'Entfernen',
   'Its copies are moving to other members, and it gets no new ones.':

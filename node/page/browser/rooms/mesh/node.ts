@@ -45,7 +45,8 @@ class NodeDialog extends Dialog {
     ]
     if (member !== undefined)
       rows.push([t('Copies of pins'), `${count(member.copies)}${member.draining ? t(', draining') : ''}`])
-    if (member?.quarantinedUntil !== undefined) rows.push([t('In quarantine'), t('It keeps losing contact, so it gets no new copies and does not lead.')])
+    if (member?.quarantinedUntil !== undefined)
+      rows.push([t('In quarantine'), t('It keeps losing contact, so it gets no new copies and does not lead.')])
     return html`<dl class="facts">
         ${rows.map(
           ([name, value]) =>
