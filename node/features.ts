@@ -16,6 +16,7 @@ import { glyphs } from './glyphs/feature.ts'
 import { addErrors } from './host/errors.ts'
 import type { Feature } from './host/feature.ts'
 import { ipfs } from './ipfs/feature.ts'
+import { jobs } from './jobs/feature.ts'
 import { journal } from './journal/feature.ts'
 import { kv } from './kv/feature.ts'
 import { kubo } from './kubo/feature.ts'
@@ -71,6 +72,7 @@ export const FEATURES: readonly Feature[] = [
   topics,
   kv,
   models,
+  jobs,
   glyphs,
   practice,
   agents,

@@ -4,6 +4,7 @@ import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
 import { journalCodecs } from './journal/index.ts'
+import { jobsCodecs } from './jobs/index.ts'
 import { kvCodecs } from './kv/index.ts'
 import { linksCodecs } from './links/index.ts'
 import { modelsCodecs } from './models/index.ts'
@@ -35,6 +36,7 @@ export const DECODERS: readonly Decoder[] = [
   ...bftCodecs,
   ...blocksCodecs,
   ...journalCodecs,
+  ...jobsCodecs,
   ...kvCodecs,
   ...linksCodecs,
   ...modelsCodecs,

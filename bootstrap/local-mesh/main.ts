@@ -9,6 +9,7 @@ import { bundle } from '../bundle.js'
 import { buildPage } from '../page.js'
 import { raiseAlert } from './alert.ts'
 import { documentOf } from './document.ts'
+import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
 import { LocalMesh } from './mesh.ts'
@@ -86,6 +87,9 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const either = AbortSignal.any([stop.signal, over.signal])
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
+      const pinned = pinGlyphs(nodes[0]!, either)
+        .then(() => publishExample(nodes[0]!, root, either))
+        .then(() => runExampleJob(nodes[0]!, either))
       await watch(mesh, options.for, stop.signal)
       over.abort()
       await Promise.all([pinned, alerted])

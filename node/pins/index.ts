@@ -64,5 +64,6 @@ export {
   type PinWait,
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
+export { claimUntil } from './timed-claims.ts'
 export { readsOf, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'

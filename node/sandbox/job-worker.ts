@@ -34,7 +34,7 @@ function load(task: Task): Program {
   return { script }
 }
 
-function createLog(files: Files): { write(bytes: Uint8Array): void; flush(): void } {
+function createLog(files: Files): { write(bytes: Uint8Array): void; flush(stdout?: Uint8Array): void } {
   let total = 0
   let tail: Uint8Array = new Uint8Array()
   return {
@@ -47,10 +47,11 @@ function createLog(files: Files): { write(bytes: Uint8Array): void; flush(): voi
       const rest = bytes.subarray(head.length).subarray(-LOG_TAIL_BYTES)
       if (rest.length > 0) tail = Buffer.concat([tail, rest]).subarray(-LOG_TAIL_BYTES)
     },
-    flush() {
+    flush(stdout = new Uint8Array()) {
       const omitted = total - LOG_HEAD_BYTES - tail.length
       const gap = Buffer.from(omitted > 0 ? `\n[${omitted} bytes omitted]\n` : '')
       if (tail.length > 0) report({ type: 'log', bytes: Uint8Array.from([...gap, ...tail]) })
+      if (stdout.length > 0) report({ type: 'log', bytes: stdout.slice(-LOG_TAIL_BYTES) })
     },
   }
 }
@@ -77,6 +78,9 @@ link.onMessage(async (task: Task) => {
   const log = createLog(files)
   const world: World = { task, files, stdin, log: log.write, usedBytes: 0 }
   const outcome = await run(world)
-  log.flush()
+  // A program that was stopped has no result, so the end of its stdout would otherwise be lost.
+  log.flush(
+    'cause' in outcome && outcome.cause !== 'output' ? files.stdout.bytes.subarray(0, files.stdout.size) : undefined,
+  )
   report({ type: 'ended', outcome, isLarge: world.usedBytes > LARGE_BYTES })
 })

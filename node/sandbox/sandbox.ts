@@ -13,7 +13,7 @@ export interface RunOptions {
   timeLimitMs: number
   signal: AbortSignal
   onStart?(): void
-  /** Receives the program's stderr, at most about 40 KiB in all. */
+  /** Receives the program's stderr, at most about 48 KiB in all. */
   onLog?(bytes: Uint8Array): void
 }
 

@@ -28,6 +28,7 @@ import {
   requestCodec as journalRequestCodec,
 } from '../../../protocols/journal/codec.ts'
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
+import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { kvCodecs } from '../../../protocols/kv/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
@@ -107,6 +108,8 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   'models answer': modelsCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(7), isLast: true }),
   'agents request': agentsCodecs[0].encode({ calls: ['{"op":"ping"}'] }),
   'agents answer': agentsCodecs[1].encode({ at: 0, result: 'true' }),
+  'jobs request': jobsCodecs[0].encode({ type: 'commit', spec: new Uint8Array(20).fill(5), timeLimitSeconds: 60 }),
+  'jobs answer': jobsCodecs[1].encode({ type: 'commitment', hash: new Uint8Array(32).fill(6) }),
   'kv request': kvCodecs[0].encode({ body: new Uint8Array(20).fill(5), subject: 'shop' }),
   'kv answer': kvCodecs[1].encode({ type: 'part', bytes: new Uint8Array(20).fill(6), isLast: true }),
   'audit request': auditRequestCodec.encode({

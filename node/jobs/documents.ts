@@ -1,0 +1,46 @@
+import type { Book, Entry } from './book.ts'
+import { heldBy, obstacle, type Candidate, type Need } from './placement.ts'
+import { needOf, type Roster } from './roster.ts'
+import type { JobDocument, NodeVerdict } from './routes.ts'
+
+export const stateOf = ({ end, isAssigned }: Entry): JobDocument['state'] =>
+  end?.state ?? (isAssigned ? 'assigned' : 'waiting')
+
+export function verdictsOf(roster: Roster, need: Need, nodes: readonly Candidate[]): NodeVerdict[] {
+  const verdicts = nodes.map((node) => ({
+    node: roster.nameOf(node.peerId),
+    peerId: node.peerId,
+    inputsHeld: heldBy(need, node.peerId),
+    obstacle: obstacle(need, node) ?? null,
+  }))
+  return verdicts.sort((a, b) => (a.node < b.node ? -1 : 1))
+}
+
+function whyWaiting(book: Book, { parsed: { after } }: Entry, nodes: readonly NodeVerdict[]): string {
+  if (after !== undefined && book.get(after)?.end?.state !== 'done') return `it follows the job ${after}`
+  if (nodes.some(({ obstacle }) => obstacle === null)) return 'it is about to be assigned'
+  const groups = [...Map.groupBy(nodes, ({ obstacle }) => obstacle)]
+  return groups.map(([obstacle, group]) => `${group.map(({ node }) => node).join(', ')}: ${obstacle}`).join('; ')
+}
+
+export function documentOf(book: Book, roster: Roster, job: Entry, candidates = roster.candidates()): JobDocument {
+  const { end } = job
+  const state = stateOf(job)
+  const nodes = state === 'waiting' ? verdictsOf(roster, needOf(job), candidates) : undefined
+  return {
+    id: job.id,
+    name: job.terms.name,
+    program: job.parsed.program,
+    state,
+    node: job.node === undefined || state === 'waiting' ? null : roster.nameOf(job.node),
+    reason: nodes === undefined ? (end?.message ?? null) : whyWaiting(book, job, nodes),
+    cause: end?.cause ?? null,
+    result: end?.result ?? null,
+    exitCode: end?.exitCode ?? null,
+    log: end?.log ?? null,
+    votes: end?.votes ?? null,
+    retries: job.retries,
+    changed: new Date(job.changedMs).toISOString(),
+    ...(nodes && { nodes }),
+  }
+}

@@ -1,0 +1,89 @@
+import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { z } from 'zod'
+import { ask } from '../shared/ask.ts'
+import { defineCodec } from '../shared/codec.ts'
+import { CodedError } from '../shared/errors.ts'
+import { bytes, failed, failureOf } from '../shared/fields.ts'
+import { writeFrame } from '../shared/frames.ts'
+import { readRequest } from '../shared/read-request.ts'
+import { WorkCount } from '../shared/work-count.ts'
+import { SALT_BYTES } from './votes.ts'
+
+export const JOBS_PROTOCOL = '/kairos/jobs/1.0.0'
+const TIMEOUT_MS = 15_000
+const MAX_STREAMS = 32
+
+const cid = z.string().regex(/^[a-z2-7]{1,100}$/)
+
+const request = z.discriminatedUnion('type', [
+  z.strictObject({ type: z.literal('progress'), job: cid }),
+  z.strictObject({
+    type: z.literal('commit'),
+    spec: bytes(1, 2048),
+    timeLimitSeconds: z.number().min(0.001).max(86_400),
+  }),
+  z.strictObject({ type: z.literal('reveal'), job: cid }),
+])
+const answer = z.discriminatedUnion('type', [
+  z.strictObject({
+    type: z.literal('progress'),
+    phase: z.enum(['queued', 'fetching', 'running', 'checking']),
+    log: bytes(0, 65_536),
+  }),
+  z.strictObject({ type: z.literal('pending') }),
+  z.strictObject({ type: z.literal('commitment'), hash: bytes(32) }),
+  z.strictObject({ type: z.literal('vote'), result: cid, salt: bytes(SALT_BYTES), signature: bytes(64) }),
+  failed,
+])
+export type JobsRequest = z.infer<typeof request>
+export type JobsAnswer = Exclude<z.infer<typeof answer>, { type: 'error' }>
+
+const requestCodec = defineCodec('jobs request', 4096, request)
+const answerCodec = defineCodec('jobs answer', 66_560, answer)
+export const jobsCodecs = [requestCodec, answerCodec] as const
+
+/** @throws {CodedError} the peer's error; E_PEER_UNREACHABLE, E_JOB_EXCHANGE, E_TIMEOUT, E_ABORTED */
+export async function askJobs(
+  open: (signal: AbortSignal) => Promise<Stream>,
+  question: JobsRequest,
+  signal: AbortSignal,
+): Promise<JobsAnswer> {
+  const options = { signal, maxFrameBytes: answerCodec.maxBytes, timeoutMs: TIMEOUT_MS, brokenCode: 'E_JOB_EXCHANGE' }
+  for await (const frame of ask(open, requestCodec.encode(question), options)) {
+    const given = answerCodec.decode(frame)
+    if (given.type === 'error') throw new CodedError(given.code, given.message, { hint: given.hint })
+    return given
+  }
+  throw new CodedError('E_JOB_EXCHANGE', 'the peer gave no answer')
+}
+
+/** Registers the protocol. The caller removes it with `libp2p.unhandle`. */
+export async function serveJobs(
+  libp2p: Libp2p,
+  respond: (request: JobsRequest, peer: PeerId) => Promise<JobsAnswer>,
+): Promise<void> {
+  const work = new WorkCount(MAX_STREAMS, 256)
+  async function exchange(stream: Stream, peer: PeerId): Promise<void> {
+    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const asked = await readRequest(stream, requestCodec, {
+      timeoutMs: TIMEOUT_MS,
+      faultCode: 'E_JOB_EXCHANGE',
+      signal,
+    })
+    await writeFrame(stream, answerCodec.encode(await respond(asked, peer).catch(failureOf)), signal)
+    await stream.close({ signal })
+  }
+  async function onStream(stream: Stream, peer: PeerId): Promise<void> {
+    try {
+      if ((await work.run(peer.toString(), () => exchange(stream, peer))) === undefined)
+        throw new CodedError('E_CELL_BUSY', 'too many requests at once')
+    } catch (error) {
+      stream.abort(error instanceof Error ? error : new Error(String(error)))
+    }
+  }
+  await libp2p.handle(JOBS_PROTOCOL, (stream, { remotePeer }) => onStream(stream, remotePeer), {
+    maxInboundStreams: MAX_STREAMS,
+    maxOutboundStreams: MAX_STREAMS,
+    runOnLimitedConnection: true,
+  })
+}

@@ -1,0 +1,27 @@
+import { createHash } from 'node:crypto'
+import * as dagCbor from '@ipld/dag-cbor'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { sign, verify } from '../shared/signature.ts'
+
+export const SALT_BYTES = 16
+const VOTE_DOMAIN = 'kairos/job-vote/1'
+
+/** A cell's statement that a job has this result. */
+export interface Vote {
+  mesh: string
+  job: string
+  cell: string
+  result: string
+}
+
+const bodyOf = ({ mesh, job, cell, result }: Vote): Uint8Array => dagCbor.encode([mesh, job, cell, result])
+
+/** The hash covers the cell's name, so that one cell cannot repeat the commitment of another. */
+export const commitmentOf = (vote: Vote, salt: Uint8Array): Uint8Array =>
+  createHash('sha256').update(salt).update(bodyOf(vote)).digest()
+
+export const signVote = (key: Ed25519PrivateKey, vote: Vote): Promise<Uint8Array> =>
+  sign(key, VOTE_DOMAIN, bodyOf(vote))
+
+export const isSigned = (publicKey: Uint8Array, vote: Vote, signature: Uint8Array): boolean =>
+  verify(publicKey, VOTE_DOMAIN, bodyOf(vote), signature)
