@@ -89,7 +89,7 @@ export class Runner {
       this.#lose(child, `the runner process ended with ${signal ?? `exit code ${code}`}${detail ? `: ${detail}` : ''}`)
     })
     try {
-      if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+      if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
     } catch {
       // Some containers forbid this. The runner then competes with the node on equal terms.
     }
