@@ -87,12 +87,10 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const either = AbortSignal.any([stop.signal, over.signal])
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
-      const pinned = pinGlyphs(nodes[0]!, either)
-        .then(() => publishExample(nodes[0]!, root, either))
-        .then(() => runExampleJob(nodes[0]!, either))
+      const submitted = pinned.then(() => runExampleJob(nodes[0]!, either))
       await watch(mesh, options.for, stop.signal)
       over.abort()
-      await Promise.all([pinned, alerted])
+      await Promise.all([submitted, alerted])
     }
     return 0
   } catch (error) {

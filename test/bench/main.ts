@@ -18,6 +18,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   cell: async () => (await import('./cell.ts')).benchCell,
   state: async () => (await import('./state.ts')).benchState,
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
+  jobs: async () => (await import('./jobs.ts')).benchJobs,
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
   agents: async () => (await import('./agents.ts')).benchAgents,
