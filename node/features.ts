@@ -10,6 +10,7 @@ import { clock, clockApi } from './clock/feature.ts'
 import { cluster } from './cluster/feature.ts'
 import { coherence } from './coherence/feature.ts'
 import { content } from './content/feature.ts'
+import { etcd } from './etcd/feature.ts'
 import { forecast } from './forecast/feature.ts'
 import { gateway } from './gateway/feature.ts'
 import { glyphs } from './glyphs/feature.ts'
@@ -71,6 +72,7 @@ export const FEATURES: readonly Feature[] = [
   registers,
   topics,
   kv,
+  etcd,
   models,
   jobs,
   glyphs,

@@ -108,6 +108,8 @@ function perform(writer: KeyWriter, request: Request, subject: string | undefine
       for (const name of abandoned(before, draft.time).take(SWEPT_AT_ONCE)) draft.delete(name)
       return void writer.trimHistory(meta.compacted, SWEPT_AT_ONCE)
     default:
+      // etcd checks the lease of a single put before its key, and in a transaction after it.
+      if (request.type === 'put' && request.lease) ownLease(before, request.lease, subject)
       return new Transaction(before, writer, subject).run(request)
   }
 }

@@ -44,15 +44,16 @@ export class Transaction {
   }
 
   /** @throws {Refusal} */
-  run(operation: Operation): Step {
+  run(operation: Operation, isInner = false): Step {
     const { type } = operation
     if (type === 'range') {
-      checkRevision(this.#before, operation.revision ?? 0)
+      // etcd takes a negative revision for the present one, but not in a transaction.
+      checkRevision(this.#before, Math.max(operation.revision ?? 0, isInner ? -Infinity : 0))
       return { type, request: operation, view: this.#view }
     }
     if (type === 'txn') {
       const succeeded = operation.compare.every((compare) => this.#holds(compare))
-      const steps = (succeeded ? operation.success : operation.failure).map((inner) => this.run(inner))
+      const steps = (succeeded ? operation.success : operation.failure).map((inner) => this.run(inner, true))
       return { type, succeeded, steps, view: this.#view }
     }
     const previous = type === 'put' ? this.#put(operation) : this.#delete(operation)
@@ -113,7 +114,7 @@ function signed(lease: LeaseId): bigint {
 
 function checkRevision({ meta }: KeyView, revision: number): void {
   if (revision > meta.revision) throw new Refusal('E_KV_FUTURE_REVISION')
-  if (revision > 0 && revision < meta.compacted) throw new Refusal('E_KV_COMPACTED')
+  if (revision !== 0 && revision < meta.compacted) throw new Refusal('E_KV_COMPACTED')
 }
 
 /**

@@ -73,10 +73,11 @@ function checkOperation(operation: kv.Operation, allowed: number): void {
     return
   }
   if (operation.type === 'put') checkPut(operation)
-  checkRange(operation)
+  else checkRange(operation)
 }
 
 function checkPut({ key, value, lease, ignoreValue, ignoreLease }: kv.PutRequest): void {
+  if (key.length === 0) throw kvError('E_KV_EMPTY_KEY')
   checkSize('key', key, kv.MAX_KEY_BYTES)
   checkSize('value', value, kv.MAX_VALUE_BYTES)
   if (ignoreValue && value?.length) throw kvError('E_KV_VALUE_PROVIDED')
@@ -94,18 +95,24 @@ function checkSize(what: string, bytes: Uint8Array | undefined, limit: number, s
   throw kvError('E_KV_TOO_LARGE', `the ${what} has ${bytes.length} bytes, and the limit is ${limit}`, hint)
 }
 
-/** Refuses operations of which two could change the same key. Deletions may overlap, and so may the two branches. */
+/**
+ * Refuses operations of which two could change the same key. Deletions may overlap, and so may the two branches. We accept
+ * the two cases that etcd accepts: a deletion without an end, and one in a nested transaction after another's put.
+ */
 function changesOf(operations: readonly kv.Operation[]): { puts: Set<string>; deletions: kv.Span[] } {
-  const [puts, deletions] = [new Set<string>(), [] as kv.Span[]]
-  for (const operation of operations) {
-    const branches = operation.type === 'txn' ? [changesOf(operation.success), changesOf(operation.failure)] : []
-    const newPuts = operation.type === 'put' ? [keyOf(operation.key)] : branches.flatMap((one) => [...one.puts])
-    const spans = operation.type === 'deleteRange' ? [kv.spanOf(operation)] : branches.flatMap((one) => one.deletions)
-    const isRepeated = newPuts.some((key) => puts.has(key) || deletions.some((span) => kv.isWithin(span, key)))
-    if (isRepeated || spans.some((span) => puts.values().some((key) => kv.isWithin(span, key))))
-      throw kvError('E_KV_DUPLICATE_KEY')
-    for (const key of newPuts) puts.add(key)
-    deletions.push(...spans)
+  const puts = new Set<string>()
+  const spans = operations.filter((operation) => operation.type === 'deleteRange').map(kv.spanOf)
+  const deletions = spans.filter(({ to }) => to !== undefined)
+  const addPut = (key: string): void => {
+    if (puts.has(key) || deletions.some((span) => kv.isWithin(span, key))) throw kvError('E_KV_DUPLICATE_KEY')
+    puts.add(key)
   }
+  for (const operation of operations) {
+    if (operation.type !== 'txn') continue
+    const [success, failure] = [changesOf(operation.success), changesOf(operation.failure)]
+    success.puts.union(failure.puts).forEach(addPut)
+    deletions.push(...success.deletions, ...failure.deletions)
+  }
+  for (const operation of operations) if (operation.type === 'put') addPut(keyOf(operation.key))
   return { puts, deletions }
 }

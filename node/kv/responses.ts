@@ -37,12 +37,13 @@ export class Responder {
     if (request.countOnly) return { revision, kvs: [], more: false, count }
     const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity
     const order = orderOf(view, request)
+    const endsAtLimit = order === undefined || isLimitedBeforeSorting(request)
     let found: Found[] = []
     for (const one of past.size === 0 ? view.records(span) : withPast(view.records(span), past)) {
       if (this.#isPauseDue()) await nextTurn()
       if (!passes(one[1], request)) continue
       found.push(one)
-      if (order === undefined && found.length > limit) break
+      if (endsAtLimit && found.length > limit) break
       if (order !== undefined && found.length > 2 * limit + KEYS_PER_TURN) found = found.sort(order).slice(0, limit + 1)
     }
     if (order !== undefined) found.sort(order)
@@ -98,6 +99,12 @@ function passes([create, mod]: kv.KeyRecord, request: kv.RangeRequest): boolean 
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
   const isBetween = (revision: number, min = 0, max = 0): boolean => revision >= min && (max === 0 || revision <= max)
   return isBetween(mod, minModRevision, maxModRevision) && isBetween(create, minCreateRevision, maxCreateRevision)
+}
+
+/** With a sort target but the order `none`, etcd sorts only the first keys, unless the request has a filter. */
+function isLimitedBeforeSorting(request: kv.RangeRequest): boolean {
+  const { sortOrder, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
+  return sortOrder === 'none' && !(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision)
 }
 
 /** @returns undefined for the order in which keys are stored. Sorting is stable, so ties stay in that order. */

@@ -62,10 +62,15 @@ export class ThreeEtcds {
 
   /** To the leader, as ours: over its HTTP gateway, and over gRPC. */
   async leaderWriters(): Promise<Record<string, Write>> {
+    const url = await this.leaderUrl()
+    return { etcd: this.writer(url), 'etcd over gRPC': grpcWriter(url) }
+  }
+
+  async leaderUrl(): Promise<string> {
     for (const url of this.#urls) {
       const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
       const { header, leader } = (await answer.json()) as { header: { member_id: string }; leader: string }
-      if (header.member_id === leader) return { etcd: this.writer(url), 'etcd over gRPC': grpcWriter(url) }
+      if (header.member_id === leader) return url
     }
     throw new Error('etcd has no leader')
   }

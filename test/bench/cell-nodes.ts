@@ -48,6 +48,10 @@ export class ThreeNodes {
     this.#running.set(name, await this.#stage.runApart(name))
   }
 
+  path(name: Name): string {
+    return this.#stage.path(name)
+  }
+
   others(name: Name): Name[] {
     return NAMES.filter((other) => other !== name)
   }

@@ -22,6 +22,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
   agents: async () => (await import('./agents.ts')).benchAgents,
+  kv: async () => (await import('./kv.ts')).benchKv,
   registers: async () => (await import('./registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
   content: async () => (await import('./content.ts')).benchContent,

@@ -14,6 +14,7 @@ export const ROOMS: readonly RoomEntry[] = [
   { path: 'coherence', title: t('Coherence'), load: () => import('./rooms/coherence/room.ts') },
   { path: 'content', title: t('Content'), load: () => import('./rooms/content/room.ts') },
   { path: 'programs', title: t('Programs'), load: () => import('./rooms/programs/room.ts') },
+  { path: 'data', title: t('Data'), load: () => import('./rooms/state/room.ts') },
   { path: 'chain', title: t('Chain'), load: () => import('./rooms/chain/room.ts') },
   { path: 'journal', title: t('Journal'), load: () => import('./rooms/journal/room.ts') },
   { path: 'practice', title: t('Practice'), load: () => import('./rooms/practice/room.ts') },

@@ -76,7 +76,7 @@ describe('the store of keys', () => {
       [txn(many(129)), 'E_KV_TOO_MANY_OPERATIONS'],
       [nested(8), 'E_KV_TOO_MANY_OPERATIONS'],
       [txn([putting('a'), txn([], [putting('a')])]), 'E_KV_DUPLICATE_KEY'],
-      [txn([putting('a'), { type: 'deleteRange', ...kv.prefixRange(b('')) }]), 'E_KV_DUPLICATE_KEY'],
+      [txn([putting('a'), { type: 'deleteRange', ...kv.prefixRange(b('a')) }]), 'E_KV_DUPLICATE_KEY'],
       [putting('a', 'v', { ignoreValue: true }), 'E_KV_VALUE_PROVIDED'],
     ]
     for (const [request, code] of refused) expect(await codeOf(call(request))).to.equal(code)

@@ -1,9 +1,13 @@
 import { deAlerts } from './de-alerts.ts'
+import { deClock } from './de-clock.ts'
+import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
 
 /** German. Its keys are the English texts of the page: whatever the page says must stand here. */
 export const de = {
   ...deAlerts,
+  ...deClock,
+  ...deState,
   ...deTokens,
   // The frame
   'The node does not answer, and this change cannot be queued.':
@@ -72,18 +76,6 @@ export const de = {
   nodes: 'Knoten',
   operator: 'Betreiber',
   operators: 'Betreibern',
-
-  // The mesh clock
-  'Mesh time': 'Zeit des Netzes',
-  'in step': 'im Takt',
-  'not in step yet': 'noch nicht im Takt',
-  'without a quorum': 'ohne Quorum',
-  'needs an upgrade': 'braucht eine neuere Version',
-  'Nobody vouches for its distance from UTC.': 'Niemand bürgt für ihren Abstand zu UTC.',
-  'It is within {0} of UTC.': 'Sie weicht höchstens {0} von UTC ab.',
-  'The node’s machine is {0}.': 'Der Rechner des Knotens geht {0}.',
-  '{0} slow': '{0} nach',
-  '{0} fast': '{0} vor',
 
   // This browser as a light node
   'This browser': 'Dieser Browser',

@@ -1,0 +1,169 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listKeys } from '../../../../kv/routes.ts'
+import type { Entry, WatchRow } from '../../../../kv/schemas.ts'
+import { ApiError, get, queryOf, rowsIn, send } from '../../api.ts'
+import { count, date } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { missing, problem, Room } from '../../room.ts'
+import { t } from '../../words.ts'
+import { valueText } from './value.ts'
+
+const PAGE = 50
+const SHOWN_CHANGES = 20
+const RETRY_MS = 2000
+
+/** The keys under a prefix, a page at a time, and their changes as they happen. */
+class KeyList extends Room {
+  #prefix = ''
+  /** For each page before the shown one, its last key in base64. */
+  #cursors: string[] = []
+  #changes: WatchRow[] = []
+  #watching = new AbortController()
+  readonly #page = new Live(this, (signal) => {
+    const after = this.#cursors.at(-1)
+    const params = { prefix: base64Of(this.#prefix), limit: PAGE, stale: true, ...(after && { after }) }
+    return get<typeof listKeys>('/api/v1/kv/list', { ...params, encoding: 'base64' }, signal)
+  })
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    this.#watch()
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    this.#watching.abort()
+  }
+
+  override render(): TemplateResult {
+    const { value, error } = this.#page
+    return html`<h2>${t('Keys')}</h2>
+      <input
+        type="search"
+        class="search"
+        aria-label=${t('Prefix of the keys')}
+        placeholder=${t('Prefix of the keys')}
+        @input=${this.#searched}
+      />
+      ${value === undefined ? missing(error) : html`${problem(error)} ${this.#table(value.entries)}`}
+      ${
+        value === undefined
+          ? nothing
+          : html`<p class="line">
+              <span class="quiet">${t('Keys: {0}. Revision: {1}.', count(value.count), value.revision)}</span>
+              ${this.#pager(value.more ? value.entries.at(-1)!.key : undefined)}
+            </p>`
+      }
+      <h3>${t('Changes since you opened this view')}</h3>
+      ${this.#changes.length === 0 ? html`<p class="quiet">${t('No key has changed yet.')}</p>` : this.#log()}`
+  }
+
+  #table(entries: readonly Entry[]): TemplateResult {
+    if (entries.length === 0) return html`<p class="empty">${t('There are no keys here.')}</p>`
+    return html`<table>
+      <thead>
+        <tr>
+          <th>${t('Key')}</th>
+          <th>${t('Value')}</th>
+          <th class="wide">${t('Revision')}</th>
+          <th class="wide">${t('Lifetime')}</th>
+        </tr>
+      </thead>
+      <tbody>
+        ${entries.map(
+          ({ key, value, modRevision, lease, expires }) =>
+            html`<tr>
+              <th scope="row">${textOf(key)}</th>
+              <td>${valueText(textOf(value))}</td>
+              <td class="wide">${modRevision}</td>
+              <td class="wide">
+                ${lease ? t('lease {0}', lease) : ''} ${expires ? t('expires {0}', date(expires)) : ''}
+              </td>
+            </tr>`,
+        )}
+      </tbody>
+    </table>`
+  }
+
+  #pager(last: string | undefined): TemplateResult {
+    const turn = (cursors: string[]) => (): void => {
+      this.#cursors = cursors
+      this.#page.refresh()
+    }
+    const back = html`<button @click=${turn(this.#cursors.slice(0, -1))}>${t('Previous page')}</button>`
+    const next = html`<button @click=${turn([...this.#cursors, last!])}>${t('Next page')}</button>`
+    return html`${this.#cursors.length > 0 ? back : nothing} ${last === undefined ? nothing : next}`
+  }
+
+  #log(): TemplateResult {
+    return html`<ol class="changes">
+      ${this.#changes.map(
+        ({ revision, key, value }) =>
+          html`<li value=${revision}>
+            <b>${textOf(key!)}</b> ${value === undefined ? t('was deleted') : html`= ${valueText(textOf(value))}`}
+          </li>`,
+      )}
+    </ol>`
+  }
+
+  #searched(event: InputEvent): void {
+    this.#prefix = (event.target as HTMLInputElement).value
+    this.#cursors = []
+    this.#page.refresh()
+    this.#watch()
+  }
+
+  #watch(): void {
+    this.#watching.abort()
+    this.#watching = new AbortController()
+    this.#changes = []
+    const prefix = base64Of(this.#prefix)
+    void follow(prefix, this.#watching.signal, (rows) => {
+      const changes = rows.filter(({ type }) => type !== 'progress')
+      this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, SHOWN_CHANGES)
+      this.#page.refresh()
+      this.requestUpdate()
+    })
+  }
+}
+
+/** Watches a prefix until the signal aborts. After a failure it resumes, unless the history that it needs is gone. */
+async function follow(prefix: string, signal: AbortSignal, onRows: (rows: WatchRow[]) => void): Promise<void> {
+  let from: number | undefined
+  while (!signal.aborted) {
+    try {
+      const response = await send(`/api/v1/kv/watch${queryOf({ prefix, from, encoding: 'base64' })}`, { signal })
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
+      let rest = ''
+      for (let read = await reader.read(); !read.done && !signal.aborted; read = await reader.read()) {
+        rest += read.value
+        const end = rest.lastIndexOf('\n') + 1
+        const rows = rowsIn<WatchRow>(rest.slice(0, end))
+        rest = rest.slice(end)
+        const complete = rows.findLast(({ more }) => !more)
+        if (complete !== undefined) from = complete.revision + 1
+        if (rows.length > 0) onRows(rows)
+      }
+    } catch (error) {
+      if (error instanceof ApiError && ['E_KV_COMPACTED', 'E_KV_SLOW'].includes(error.code)) from = undefined
+    }
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
+  }
+}
+
+function base64Of(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''))
+}
+
+/** Bytes that are not UTF-8 stay in base64. */
+function textOf(base64: string): string {
+  const binary = atob(base64)
+  const bytes = new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at))
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    return `base64:${base64}`
+  }
+}
+
+customElements.define('key-list', KeyList)

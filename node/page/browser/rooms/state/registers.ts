@@ -1,0 +1,104 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listRegisters, listSpaces, observeRegister, RegisterDocument } from '../../../../registers/routes.ts'
+import { get, list, post } from '../../api.ts'
+import { date } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, Room } from '../../room.ts'
+import { t } from '../../words.ts'
+import { valueText } from './value.ts'
+
+const PAGE = 50
+
+/** The registers of one space. A person resolves concurrent values by choosing the one to keep. */
+class RegisterList extends Room {
+  #chosen = ''
+  #onlyConflicts = false
+  /** For each page before the shown one, its last key. */
+  #cursors: string[] = []
+  readonly #resolving = new Action(this)
+  readonly #found = new Live(this, (signal) => this.#find(signal), { everyMs: 2000 })
+
+  async #find(signal: AbortSignal) {
+    const { spaces } = await get<typeof listSpaces>('/api/v1/spaces', {}, signal)
+    const space = spaces.find(({ name }) => name === this.#chosen) ?? spaces[0]
+    if (space === undefined) return { spaces, space, registers: [] }
+    const after = this.#cursors.at(-1)
+    const params = { prefix: space.name, conflicts: this.#onlyConflicts, limit: PAGE + 1, ...(after && { after }) }
+    return { spaces, space, registers: await list<typeof listRegisters>('/api/v1/registers/list', params, signal) }
+  }
+
+  override render(): TemplateResult {
+    const { value, error } = this.#found
+    const heading = html`<h2>${t('Registers')}</h2>`
+    if (value === undefined) return html`${heading} ${missing(error)}`
+    const { spaces, space, registers } = value
+    if (space === undefined)
+      return html`${heading}
+        <p class="quiet">${t('There is no space of registers yet.')} <code>kairos space create NAME</code></p>`
+    const shown = registers.slice(0, PAGE)
+    return html`${heading}
+      <p class="line">
+        <select aria-label=${t('Space')} @change=${this.#choose}>
+          ${spaces.map(({ name }) => html`<option .selected=${name === space.name}>${name}</option>`)}
+        </select>
+        <label><input type="checkbox" @change=${this.#filter} /> ${t('Only registers with several values')}</label>
+      </p>
+      ${problem(this.#resolving.error ?? error)}
+      ${shown.length === 0 ? html`<p class="empty">${t('There are no registers here.')}</p>` : nothing}
+      ${shown.map((register) => this.#register(register, this.canChange && space.isWritable))}
+      ${this.#pager(registers.length > PAGE ? shown.at(-1)!.key : undefined)}`
+  }
+
+  #register(register: RegisterDocument, mayResolve: boolean): TemplateResult {
+    const { key, values, entangled } = register
+    const keep = (id: string) =>
+      html`<button ?disabled=${this.#resolving.isBusy} @click=${() => this.#keep(register, id)}>
+        ${t('Keep this value')}
+      </button>`
+    return html`<article>
+      <h3>
+        ${key}
+        ${values.length > 1 ? html`<small class="watch">${t('{0} concurrent values', values.length)}</small>` : ''}
+      </h3>
+      ${entangled.length > 0 ? html`<p class="quiet">${t('Resolved together with {0}', entangled.join(', '))}</p>` : nothing}
+      ${values.map(
+        ({ id, value, writer, time }) =>
+          html`<div class="line">
+            ${value === null ? t('was deleted') : valueText(value)}
+            <span class="quiet">${writer}, ${date(time)}</span>
+            ${mayResolve && values.length > 1 ? keep(id) : nothing}
+          </div>`,
+      )}
+    </article>`
+  }
+
+  #pager(last: string | undefined): TemplateResult {
+    const back = html`<button @click=${() => this.#show(this.#cursors.slice(0, -1))}>${t('Previous page')}</button>`
+    const next = html`<button @click=${() => this.#show([...this.#cursors, last!])}>${t('Next page')}</button>`
+    return html`<p class="line">${this.#cursors.length > 0 ? back : nothing} ${last === undefined ? nothing : next}</p>`
+  }
+
+  /** The node refuses the choice if a value has arrived that the person has not seen. */
+  #keep({ key, version }: RegisterDocument, pick: string): void {
+    void this.#resolving
+      .run(() => post<typeof observeRegister>('/api/v1/registers/observe', { key, rule: 'pick', pick, was: version }))
+      .then(() => this.#found.refresh())
+  }
+
+  #choose(event: Event): void {
+    this.#chosen = (event.target as HTMLSelectElement).value
+    this.#show([])
+  }
+
+  #filter(event: Event): void {
+    this.#onlyConflicts = (event.target as HTMLInputElement).checked
+    this.#show([])
+  }
+
+  #show(cursors: string[]): void {
+    this.#cursors = cursors
+    this.#found.refresh()
+  }
+}
+
+customElements.define('register-list', RegisterList)
