@@ -45,7 +45,7 @@ export class Uploads {
   async program(given: string): Promise<string> {
     if (!(await isLocal(given))) return given
     const bytes = await readProgram(given)
-    return this.#add(BYTES_TYPE, ReadableStream.from([bytes]))
+    return this.#add(BYTES_TYPE, new Blob([new Uint8Array(bytes)]).stream())
   }
 
   async input(given: string): Promise<string> {
