@@ -21,6 +21,7 @@ import { jobs } from './jobs/feature.ts'
 import { journal } from './journal/feature.ts'
 import { kv } from './kv/feature.ts'
 import { kubo } from './kubo/feature.ts'
+import { learn } from './learn/feature.ts'
 import { membership } from './membership/feature.ts'
 import { models } from './models/feature.ts'
 import { monitoring } from './monitoring/feature.ts'
@@ -41,6 +42,7 @@ import { signals } from './signals/feature.ts'
 import { stable } from './stable/feature.ts'
 import { status } from './status/feature.ts'
 import { tasks } from './tasks/feature.ts'
+import { tally } from './tally/feature.ts'
 import { tokens } from './tokens/feature.ts'
 import { transports } from './transports/feature.ts'
 import { topics } from './topics/feature.ts'
@@ -74,6 +76,8 @@ export const FEATURES: readonly Feature[] = [
   kv,
   etcd,
   models,
+  learn,
+  tally,
   jobs,
   glyphs,
   practice,

@@ -6,6 +6,7 @@ import { blocksCodecs } from './blocks/index.ts'
 import { journalCodecs } from './journal/index.ts'
 import { jobsCodecs } from './jobs/index.ts'
 import { kvCodecs } from './kv/index.ts'
+import { learnCodecs } from './learn/index.ts'
 import { linksCodecs } from './links/index.ts'
 import { modelsCodecs } from './models/index.ts'
 import { phaseCodecs } from './phase/index.ts'
@@ -38,6 +39,7 @@ export const DECODERS: readonly Decoder[] = [
   ...journalCodecs,
   ...jobsCodecs,
   ...kvCodecs,
+  ...learnCodecs,
   ...linksCodecs,
   ...modelsCodecs,
   ...phaseCodecs,

@@ -6,6 +6,7 @@ import { countArgument, examples, type Register } from '../cli/program.ts'
 import { readBytes } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable } from '../cli/text.ts'
+import { addPredict } from '../learn/index.ts'
 import { registerWriting } from './cli-registry.ts'
 import * as route from './routes.ts'
 import { historyText, modelsText, modelText, psText } from './text.ts'
@@ -26,6 +27,7 @@ export const register: Register = (program, io) => {
   registerReading(model, io)
   registerRun(model, io)
   registerEmbed(model, io)
+  addPredict(model, io)
 }
 
 function registerReading(model: Command, io: Io): void {

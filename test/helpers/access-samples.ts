@@ -3,6 +3,7 @@ import type { Route } from '../../node/http/route.ts'
 
 /** Valid parameters, by `METHOD path`, for the routes whose schema is too particular for `sampleOf` to satisfy. */
 const SAMPLES: Record<string, object> = {
+  'POST /api/v1/tally/open': { name: 'a', counters: ['a'], trustees: ['a'] },
   // The node refuses this token before it contacts any hub.
   'POST /api/v1/models/pull': { source: 'a', token: 'not a token' },
   'POST /api/v1/models/quantize': { model: 'a', type: 'Q8_0' },

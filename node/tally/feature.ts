@@ -1,0 +1,14 @@
+import { defineFeature } from '../host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+/** Sums of counters whose single contributions nobody can read. */
+export const tally = defineFeature({
+  name: 'tally',
+  roles: ['full', 'light'],
+  verbs: { tally: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  queries: { tally: { columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/tally/'] },
+})

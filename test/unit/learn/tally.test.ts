@@ -1,0 +1,94 @@
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { expect } from 'chai'
+import { Slices } from '../../../node/learn/slices.ts'
+import { checkPart, checkShare, encrypt, totalsOf } from '../../../node/tally/elgamal.ts'
+import { idOf, signAs } from '../../../node/tally/signatures.ts'
+import { digestOf, Trustee } from '../../../node/tally/trustee.ts'
+import { decryptionCodec, shareCodec } from '../../../protocols/learn/index.ts'
+import { CELLS, keyOf } from '../../helpers/learning.ts'
+import { MemorySublevel } from '../../helpers/memory-sublevel.ts'
+
+const slices = new Slices()
+const failure = (promise) =>
+  promise.then(
+    () => 'accepted',
+    ({ message }) => message,
+  )
+
+describe('a trustee of a tally', () => {
+  const draft = {
+    mesh: 'm',
+    name: 't',
+    nonce: new Uint8Array(16),
+    counters: ['a', 'b', 'c'],
+    trustees: ['alpha', 'beta'],
+    expiresMs: 9,
+  }
+  const id = idOf(draft)
+  let keys, trustees, shares, generation
+  const ask = (to, from, request) =>
+    trustees[to].answer(request, peerIdFromPrivateKey(keys[from]), new AbortController().signal)
+  const sum = () => trustees[0].all.get(id).sum
+  const decrypt = (to) => ask(to, 0, { type: 'decrypt', id, sum: digestOf(sum()) })
+
+  async function signed(n, { a, b, proof }) {
+    return { a, b, proof, signer: keys[n].publicKey.raw, signature: await signAs('contribution', keys[n], [id, a, b]) }
+  }
+  const sealed = (n, values) =>
+    encrypt(
+      values,
+      shares.map(({ key }) => key),
+      { id, signer: keys[n].publicKey.raw },
+      slices,
+    )
+  async function contribute(n, values) {
+    const contribution = await signed(n, await sealed(n, values))
+    const receipt = await ask(0, n, { type: 'add', id, contribution, receipt: null })
+    await ask(1, n, { type: 'add', id, contribution, receipt })
+  }
+
+  beforeEach(async () => {
+    generation = ''
+    keys = await Promise.all([0, 1, 2, 3].map(keyOf))
+    const cellOf = (peer) => CELLS[keys.findIndex((key) => key.publicKey.equals(peer.publicKey))]
+    const shared = { mesh: 'm', now: () => 0, generation: () => generation, cellOf }
+    trustees = [0, 1].map(
+      (n) => new Trustee({ ...shared, store: new MemorySublevel(), privateKey: keys[n], cell: CELLS[n] }),
+    )
+    shares = await Promise.all([0, 1].map(async (n) => shareCodec.decode(await ask(n, 0, { type: 'share', draft }))))
+    for (const n of [0, 1]) await ask(n, 0, { type: 'seal', tally: { draft, shares } })
+  })
+
+  it('decrypts one sum of at least three contributions, checkably', async () => {
+    await contribute(0, [0, 70_000, 1])
+    await contribute(1, [0, 2 ** 24 - 70_001, 2 ** 24 - 1])
+    expect(await failure(decrypt(1))).to.include('fewer than 3')
+    await contribute(2, [0, 0, 0])
+    expect(await failure(ask(1, 0, { type: 'decrypt', id, sum: new Uint8Array(32) }))).to.include('other contributions')
+    expect(await failure(ask(1, 2, { type: 'decrypt', id, sum: digestOf(sum()) }))).to.include(
+      'only the node that opened',
+    )
+    const parts = [await decrypt(0), await decrypt(1)].map((bytes) => decryptionCodec.decode(bytes))
+    await checkPart(parts[1], sum(), { id, ...shares[1] }, slices)
+    const wrong = { ...parts[1], parts: parts[0].parts }
+    expect(await failure(checkPart(wrong, sum(), { id, ...shares[1] }, slices))).to.include('not valid')
+    expect(await totalsOf(sum(), parts, slices)).to.eql([0, 2 ** 24 - 1, null])
+    expect(await failure(contribute(3, [1, 1, 1]))).to.include('closed')
+  })
+
+  it('refuses a copied key or ciphertext, a second contribution, and one without a receipt', async () => {
+    expect(await failure(checkShare(shares[0], { id, signer: shares[1].signer }, slices))).to.include('not valid')
+    const first = await sealed(2, [1, 2, 3])
+    const add = async (to, n) =>
+      failure(ask(to, n, { type: 'add', id, contribution: await signed(n, first), receipt: null }))
+    expect(await add(0, 3)).to.include('proof of a contribution is not valid')
+    expect(await add(1, 2)).to.include('signature of a receipt')
+    expect(await add(0, 2)).to.equal('accepted')
+    expect(await failure(contribute(2, [1, 2, 3]))).to.include('already contributed')
+  })
+
+  it('gives up a tally after a restore', async () => {
+    generation = 'next'
+    expect(await failure(decrypt(1))).to.include('restored or recovered')
+  })
+})
