@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process'
 import { cp, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { FEATURES } from '../../node/features.ts'
 import { createWholeProgram } from '../helpers/whole-program.ts'
 import { kairosHere } from '../helpers/here.ts'
 import { BIN, cleanEnv, ROOT } from '../helpers/kairos.ts'
@@ -33,8 +34,18 @@ const ELSEWHERE = [
   'kairos mcp',
   'kairos memory',
   'kairos name verify',
+  'kairos time',
+  'kairos validators remove-site',
   'kairos witness ls',
 ]
+/** The fake node has none of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
+const ON_DEMAND_VERBS = FEATURES.flatMap(({ onDemand, verbs = {} }) => (onDemand ? Object.keys(verbs) : []))
+const ON_DEMAND_FLAGS = / --(public|outside|stolen)\b/
+
+const needsRealNode = ({ verb, line }: Example): boolean =>
+  ELSEWHERE.some((start) => line.startsWith(start)) ||
+  ON_DEMAND_VERBS.includes(verb.split(' ')[1]!) ||
+  ON_DEMAND_FLAGS.test(line)
 
 /** The words of a line that is one command, as a shell would give them. */
 const wordsOf = (line: string): string[] =>
@@ -104,7 +115,21 @@ describe('examples in the help', () => {
     expect(pathsOf(program, 'kairos').filter((path) => !explained.has(path))).to.deep.equal([])
   })
 
-  for (const { verb, line } of examples.filter(({ line }) => !ELSEWHERE.some((start) => line.startsWith(start))))
+  it('use only flags that their verb has', () => {
+    const flagsOf = (command: Command): string[] => [
+      ...command.options.map(({ long }) => long!),
+      ...command.commands.flatMap(flagsOf),
+    ]
+    const unknown = examples.filter(needsRealNode).flatMap(({ line }) =>
+      [...line.matchAll(/kairos (\w+)(.*?)(?= -- |[|&)]|$)/g)].flatMap(([, verb, rest]) => {
+        const known = [...program.options.map(({ long }) => long), ...flagsOf(program.commands.find((command) => command.name() === verb)!)]
+        return (rest!.match(/(?<= )--[\w-]+/g) ?? []).filter((flag) => !known.includes(flag)).map((flag) => `${line}: ${flag}`)
+      }),
+    )
+    expect(unknown).to.deep.equal([])
+  })
+
+  for (const { verb, line } of examples.filter((example) => !needsRealNode(example)))
     it(`${verb}: ${line}`, async () => {
       const node = await fakeNode({ stop: () => void node.api.stop() })
       try {

@@ -37,6 +37,7 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/epochs': { from: 7, limit: 2 },
   '/api/v1/motions/move': { change: { type: 'operator-remove', cell: 'delta' } },
   '/api/v1/motions/vote': { motion: '7f3a' },
+  '/api/v1/validators/remove-site': { peer: 'alpha-2' },
   '/api/v1/members/rm': { peer: 'alpha-2' },
   '/api/v1/peers/rm': { peer: FAKE_PEER, reason: 'stolen' },
   '/api/v1/members/label': { peer: 'alpha-2', key: 'rack', value: null },
@@ -134,8 +135,8 @@ describe('API authorisation: every route of the table', () => {
     const { path, ...asked } = good(route)
     const name = `${route.method} ${route.path}`
 
-    // A backup reads real stores, so test/integration/backup.test.ts tests its answer.
-    const answers = route.path !== '/api/v1/backup'
+    // These need real stores, so backup.test.ts and mesh-sites.test.ts in test/integration/ test their answers.
+    const answers = !['/api/v1/backup', '/api/v1/validators/remove-site'].includes(route.path)
 
     if (answers)
       it(`${name} answers the right token`, async () => {
