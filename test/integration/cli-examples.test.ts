@@ -122,8 +122,13 @@ describe('examples in the help', () => {
     ]
     const unknown = examples.filter(needsRealNode).flatMap(({ line }) =>
       [...line.matchAll(/kairos (\w+)(.*?)(?= -- |[|&)]|$)/g)].flatMap(([, verb, rest]) => {
-        const known = [...program.options.map(({ long }) => long), ...flagsOf(program.commands.find((command) => command.name() === verb)!)]
-        return (rest!.match(/(?<= )--[\w-]+/g) ?? []).filter((flag) => !known.includes(flag)).map((flag) => `${line}: ${flag}`)
+        const known = [
+          ...program.options.map(({ long }) => long),
+          ...flagsOf(program.commands.find((command) => command.name() === verb)!),
+        ]
+        return (rest!.match(/(?<= )--[\w-]+/g) ?? [])
+          .filter((flag) => !known.includes(flag))
+          .map((flag) => `${line}: ${flag}`)
       }),
     )
     expect(unknown).to.deep.equal([])

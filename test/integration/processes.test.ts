@@ -71,7 +71,7 @@ describe('nodes that a person runs', () => {
         ['one', undefined],
         ['two', undefined],
       ])
-      expect((await left('two')).sort()).to.deep.equal(['api', 'api.token', 'lock'])
+      expect((await left('two')).sort()).to.deep.equal(['api', 'api.sock', 'api.token', 'lock'])
       expect((await two.stop('SIGTERM')).code).to.equal(0)
       expect(await left('two')).to.deep.equal([])
       const without = await stage.kairos('one', ['query', 'status', '--all', '--json'])

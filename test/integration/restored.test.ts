@@ -11,7 +11,7 @@ async function putBack(stage: Stage, name: string): Promise<void> {
 }
 
 const copy = (stage: Stage, name: string): Promise<void> =>
-  cp(stage.path(name), stage.path(`${name}-copy`), { recursive: true })
+  cp(stage.path(name), stage.path(`${name}-copy`), { recursive: true, filter: (path) => !path.endsWith('api.sock') })
 
 describe('a node whose directory was put back from an older copy', () => {
   describe('that decides epochs', () => {

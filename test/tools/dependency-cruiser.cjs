@@ -10,7 +10,7 @@ const never = (name, from, to, comment) => ({
 /** Folders of node/ that serve every feature. */
 const TOOLKITS = 'config|storage|telemetry|http|cli|host'
 /** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
-const CONTRACT = '^node/host/(feature|feature-host|node-context|feature-host|rewind)\\.ts$'
+const CONTRACT = '^node/host/(feature|feature-host|node-context|on-demand|feature-host|rewind)\\.ts$'
 /**
  * The only exceptions to the rule on index.ts. Like the files directly in node/, these folders assemble a program from the
  * parts of features, and no feature imports them. If the indexes exported those parts, each would load its whole feature.
