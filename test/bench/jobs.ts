@@ -4,8 +4,9 @@ import { Sandbox } from '../../node/sandbox/index.ts'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { command } from '../helpers/wasm-text.ts'
+import { benchAgents } from './agents.ts'
 import { load, VALUE } from './cell-load.ts'
-import { quantile, type Figure } from './figure.ts'
+import { quantile, type Figure, type Report } from './figure.ts'
 
 const SMALL_JOBS = 100
 const LOAD_MS = 4000
@@ -97,7 +98,7 @@ async function inCell(mesh: Operators): Promise<Figure[]> {
   ]
 }
 
-export async function benchJobs(): Promise<Figure[]> {
+async function jobFigures(): Promise<Figure[]> {
   const figures = await againstNodeWasi()
   const mesh = await Operators.open()
   try {
@@ -114,4 +115,10 @@ export async function benchJobs(): Promise<Figure[]> {
   } finally {
     await mesh.close()
   }
+}
+
+export async function benchJobs(): Promise<Report> {
+  const figures = await jobFigures()
+  const agents = await benchAgents()
+  return { ...agents, figures: [...figures, ...agents.figures] }
 }

@@ -21,7 +21,6 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   jobs: async () => (await import('./jobs.ts')).benchJobs,
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
-  agents: async () => (await import('./agents.ts')).benchAgents,
   kv: async () => (await import('./kv.ts')).benchKv,
   registers: async () => (await import('./registers.ts')).benchRegisters,
   gossip: async () => (await import('./network.ts')).benchGossip,
