@@ -128,6 +128,7 @@ export const cancelJob = defineRoute({
   action: 'job.run',
   resources: all,
   summary: 'Cancels a job that waits or runs.',
+  subject: ['id'],
   params: z.strictObject({ id }),
   answers: { document: job },
 })
