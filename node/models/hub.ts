@@ -141,6 +141,8 @@ export class Hub {
         throw error instanceof CodedError ? error : this.#failed(`cannot be reached (${reasonOf(error)})`)
       })
       linked ??= response.headers.get('x-linked-etag')
+      // A mirror states the hash as its ETag. That of a storage service to which the hub redirects means something else.
+      if (response.ok && url.origin === this.#endpoint.origin) linked ??= response.headers.get('etag')
       if (response.ok) return { response, linked }
       await response.body?.cancel()
       const location = response.headers.get('location')

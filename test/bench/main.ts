@@ -32,6 +32,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   internet: async () => (await import('./internet.ts')).benchInternet,
   signals: async () => (await import('./signals.ts')).benchSignals,
   upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
+  models: async () => (await import('./models.ts')).benchModels,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */

@@ -42,7 +42,8 @@ export async function mockHub() {
     const range = from > 0 && { 'content-range': `bytes ${from}-${bytes.length - 1}/${bytes.length}` }
     response.writeHead(range ? 206 : 200, { 'content-length': bytes.length - from, ...range })
     const { stop } = repository
-    if (stop === undefined || stop.at >= bytes.length || (stop.cuts && from > 0)) response.end(bytes.subarray(from))
+    if (method === 'HEAD' || stop === undefined || stop.at >= bytes.length || (stop.cuts && from > 0))
+      response.end(bytes.subarray(from))
     else response.write(bytes.subarray(from, stop.at), () => stop.cuts && response.socket.end())
   })
   return { ...server, repositories, requests }

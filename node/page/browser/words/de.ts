@@ -1,6 +1,7 @@
 import { deAlerts } from './de-alerts.ts'
 import { deClock } from './de-clock.ts'
 import { deState } from './de-state.ts'
+import { deModels } from './de-models.ts'
 import { deTokens } from './de-tokens.ts'
 
 /** German. Its keys are the English texts of the page: whatever the page says must stand here. */
@@ -8,6 +9,7 @@ export const de = {
   ...deAlerts,
   ...deClock,
   ...deState,
+  ...deModels,
   ...deTokens,
   // The frame
   'The node does not answer, and this change cannot be queued.':

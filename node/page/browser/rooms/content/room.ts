@@ -6,6 +6,7 @@ import { get, list } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
+import './models.ts'
 import './pin.ts'
 import type { PinDialog } from './pin.ts'
 import { chosenIn, droppedIn, type Dropped } from './upload.ts'
@@ -60,6 +61,7 @@ export default class ContentRoom extends Room {
         @input=${this.#searched}
       />
       ${found === undefined ? missing(this.#found.error) : html`${problem(this.#found.error)} ${this.#pins(found)}`}
+      <kairos-models .canChange=${this.canChange}></kairos-models>
       <pin-dialog
         .pin=${found?.pins.find(({ cid }) => cid === this.#chosen)}
         .canChange=${this.canChange}
