@@ -9,10 +9,11 @@ import { quantile, type Figure, type Report } from './figure.ts'
 const NAMES = ['alpha', 'beta', 'gamma', 'delta']
 const SETTLE_MS = 12_000
 const MEASURE_MS = 10_000
-const SAMPLE_EVERY_MS = 100
+const SAMPLE_EVERY_MS = 200
 const IDLE_EPOCH_MS = 5000
 
 interface Time {
+  state: string
   boundMs: number | null
   hostAheadMs: number
 }
@@ -25,50 +26,41 @@ export async function benchClock(): Promise<Report> {
       'errors. Nothing drifts here; the property tests cover drift, asymmetric delay and liars.',
   ]
   const port = await freePort()
-  const stream = await withMesh({}, async (mesh) => [
-    ...(await spread(mesh, 'over the stream', 1000)),
-    await newcomer(mesh),
-  ])
-  const env = { KAIROS_TIME_UDP_LISTEN: '127.0.0.1:0', KAIROS_TIME_HOST_ERROR_MS: '1' }
-  const udp = await withMesh(
-    env,
-    async (mesh) => {
-      const figures = await spread(mesh, 'with UDP', 26)
-      const offsetMs = await chronyOffsetMs(port, mesh.stage.path()).catch(
+  const [stream, udp] = [await Operators.open(), await Operators.open()]
+  try {
+    // Both meshes settle at the same time, because most of this benchmark is waiting.
+    const overUdp = { KAIROS_TIME_UDP_LISTEN: '127.0.0.1:0', KAIROS_TIME_HOST_ERROR_MS: '1' }
+    await Promise.all([stream.found(NAMES, IDLE_EPOCH_MS), udp.found(NAMES, IDLE_EPOCH_MS)])
+    await Promise.all([start(stream, {}), start(udp, overUdp, { KAIROS_TIME_SNTP_LISTEN: `127.0.0.1:${port}` })])
+    await delay(SETTLE_MS)
+    const spreads = await Promise.all([spread(stream, 'over the stream', 1000), spread(udp, 'with UDP', 26)])
+    const [late, offsetMs] = await Promise.all([
+      newcomer(stream),
+      chronyOffsetMs(port, udp.stage.path()).catch(
         (error: Error) => void remarks.push(`chronyd was not measured: ${error.message}`),
-      )
-      if (offsetMs === undefined) return figures
-      return [
-        ...figures,
-        { name: 'error of `chronyd -Q` reading our SNTP', value: Math.abs(offsetMs), unit: 'ms', target: '≤ 1' },
-      ]
-    },
-    { KAIROS_TIME_SNTP_LISTEN: `127.0.0.1:${port}` },
-  )
-  return { figures: [...stream, ...udp], remarks }
+      ),
+    ])
+    const figures = [...spreads.flat(), ...late]
+    if (offsetMs !== undefined)
+      figures.push({
+        name: 'error of `chronyd -Q` reading our SNTP',
+        value: Math.abs(offsetMs),
+        unit: 'ms',
+        target: '≤ 1',
+      })
+    return { figures, remarks }
+  } finally {
+    await Promise.all([stream.close(), udp.close()])
+  }
 }
 
-/** Four operators with one process each, and no signal. @param first - further settings of the first node */
-async function withMesh(
-  env: NodeJS.ProcessEnv,
-  measure: (mesh: Operators) => Promise<Figure[]>,
-  first: NodeJS.ProcessEnv = {},
-): Promise<Figure[]> {
-  const mesh = await Operators.open()
-  try {
-    await mesh.found(NAMES, IDLE_EPOCH_MS)
-    await Promise.all(
-      NAMES.map((name, at) =>
-        mesh.runApart(name, { KAIROS_SIGNAL_SOURCE: 'none', ...env, ...(at === 0 ? first : {}) }),
-      ),
-    )
-    for (const name of NAMES)
-      await eventually(`${name} is in step`, async () => typeof (await timeOf(mesh, name))?.boundMs === 'number')
-    await delay(SETTLE_MS)
-    return await measure(mesh)
-  } finally {
-    await mesh.close()
-  }
+/** Runs one process for each operator, without a signal. @param first - further settings of the first node */
+async function start(mesh: Operators, env: NodeJS.ProcessEnv, first: NodeJS.ProcessEnv = {}): Promise<void> {
+  await Promise.all(
+    NAMES.map((name, at) => mesh.runApart(name, { KAIROS_SIGNAL_SOURCE: 'none', ...env, ...(at === 0 ? first : {}) })),
+  )
+  for (const name of NAMES)
+    await eventually(`${name} is in step`, async () => (await timeOf(mesh, name))?.state === 'in step')
 }
 
 async function spread(mesh: Operators, how: string, targetUs: number): Promise<Figure[]> {
@@ -90,18 +82,24 @@ async function spread(mesh: Operators, how: string, targetUs: number): Promise<F
   ]
 }
 
-async function newcomer(mesh: Operators): Promise<Figure> {
+/** The newcomer counts as in step when it says so, and its true error is small. Its stated bound is a figure of its own. */
+async function newcomer(mesh: Operators): Promise<Figure[]> {
   await mesh.join('late', NAMES[0]!, 'light')
   const started = performance.now()
-  await mesh.runApart('late', clockOff(500 / 60_000))
-  await eventually('the newcomer is in step', async () => {
-    const time = await timeOf(mesh, 'late')
-    return time !== undefined && (time.boundMs ?? Infinity) < 25 && Math.abs(time.hostAheadMs - 500) < 2
+  await mesh.runApart('late', { KAIROS_SIGNAL_SOURCE: 'none', ...clockOff(500 / 60_000) })
+  const { boundMs } = await eventually('the newcomer is in step', async () => {
+    const [time, leader] = await Promise.all([timeOf(mesh, 'late'), timeOf(mesh, NAMES[0]!)])
+    if (time?.state !== 'in step' || leader === undefined) return false
+    // Mesh time may itself be milliseconds away from the machine's clock, so the error is the distance to a validator.
+    return Math.abs(time.hostAheadMs - 500 - leader.hostAheadMs) < 2 && time.boundMs! < 100 && time
   })
-  return {
-    name: 'a node whose clock is 500 ms off is in step after',
-    value: (performance.now() - started) / 1000,
-    unit: 's',
-    target: '≤ 10',
-  }
+  return [
+    {
+      name: 'a node whose clock is 500 ms off is in step, within 2 ms, after',
+      value: (performance.now() - started) / 1000,
+      unit: 's',
+      target: '≤ 10',
+    },
+    { name: 'stated bound of that node at that moment', value: boundMs!, unit: 'ms' },
+  ]
 }
