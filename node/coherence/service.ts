@@ -7,6 +7,7 @@ import type { MeshTime } from '../host/mesh-time.ts'
 import type { SignalDocument } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
+import { DroppedReadings } from './dropped-readings.ts'
 import { createEngine, SILENT, type Engine } from './engine.ts'
 import { createIngest, signalStep, type IngestDeps, type IngestEvent, type SignalConfig } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
@@ -26,6 +27,7 @@ export interface CoherenceService extends Service {
   readonly isLive: boolean
   /** The source is open, but its samples are overdue. */
   readonly isStalled: boolean
+  readonly dropped: DroppedReadings
   /** Makes the signal seem stalled, for `kairos chaos`. The transducers still get every sample. */
   mute(isMuted: boolean): void
   /** Calls `listener` with each batch of samples that the transducers get. */
@@ -71,10 +73,12 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   let [lastSampleAt, isMuted] = [-Infinity, false]
   const listeners: ((samples: readonly Sample[]) => void)[] = []
   let done: Promise<void> = Promise.resolve()
+  const dropped = new DroppedReadings()
 
   function onEvent(event: IngestEvent): void {
     if (event.type === 'bad-sample') return noteBadSample(init, signal, event)
-    if (event.type === 'input' || event.type === 'warning') return noteText(log, told, event)
+    if (event.type === 'dropped') dropped.note(event.text)
+    if ('text' in event) return noteText(log, told, event)
     if (event.type === 'loop') signal.passes = event.pass
     init.onEvent(event)
   }
@@ -91,10 +95,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
       }
       signal.state = 'ended'
     } catch (error) {
-      signal.state = 'failed'
-      signal.error = errorBody(error).error
-      log.error('the signal failed; the node keeps running', { ...signal.error })
-      init.onEvent({ type: 'failed', error: signal.error })
+      noteFailure(init, signal, error)
     }
   }
 
@@ -110,6 +111,7 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
     get isStalled() {
       return signal.state === 'running' && !isLive() && performance.now() - startedAt > patienceMs
     },
+    dropped,
     mute: (isOn) => void (isMuted = isOn),
     onSamples: (listener) => void listeners.push(listener),
     document: () => (isLive() ? engine : SILENT).document(),
@@ -138,11 +140,18 @@ function kernelsOf({ log, onKernelFault }: CoherenceInit): ReturnType<typeof ker
 }
 
 /** A recording that starts over says the same each time. */
-function noteText(log: Log, told: Set<string>, { type, text }: { type: 'input' | 'warning'; text: string }): void {
+function noteText(log: Log, told: Set<string>, { type, text }: Extract<IngestEvent, { text: string }>): void {
   if (told.has(text) || told.size >= MAX_TOLD_TEXTS) return
   told.add(text)
   if (type === 'input') log.info('reads the signal', { input: text })
   else log.warn('the signal may mislead', { reason: text })
+}
+
+function noteFailure(init: CoherenceInit, signal: SignalDocument, error: unknown): void {
+  signal.state = 'failed'
+  signal.error = errorBody(error).error
+  init.log.error('the signal failed; the node keeps running', { ...signal.error })
+  init.onEvent({ type: 'failed', error: signal.error })
 }
 
 /** A stream of nothing but garbage may fill neither the log nor the events. */

@@ -34,8 +34,9 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
     get input() {
       const { samples, badSamples, error, state } = coherence.signal
       const times = isLive ? (config.times ?? (config.time_column === undefined ? 'count' : 'host')) : 'recorded'
-      const problem = error?.message ?? (state === 'ended' ? 'the signal has ended' : null)
-      return { source: config.source, times, readings: samples, dropped: 0, bad: badSamples, problem } as const
+      const { count: dropped, reason = null } = coherence.dropped
+      const problem = error?.message ?? (state === 'ended' ? 'the signal has ended' : reason)
+      return { source: config.source, times, readings: samples, dropped, bad: badSamples, problem } as const
     },
   }
   const maker = new SlotMaker(series, true, (number, measured) => {

@@ -93,6 +93,9 @@ async function quota({ content }: Parts): Promise<Finding> {
 
 function signal({ coherence }: Parts): Finding {
   const { state, error, badSamples } = coherence.signal
+  const { reason } = coherence.dropped
+  if (state === 'running' && reason !== undefined)
+    return warning('signal', reason, "set the sensor's clock, or run `kairos config set signal.times count`")
   if (coherence.isStalled)
     return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
   const texts = {

@@ -10,6 +10,8 @@ export type IngestEvent =
   | { readonly type: 'input'; readonly text: string }
   /** what people should know of the input */
   | { readonly type: 'warning'; readonly text: string }
+  /** A reading of a live stream was dropped because of its time. */
+  | { readonly type: 'dropped'; readonly text: string }
   | { readonly type: 'end'; readonly readings: number }
 
 export type OnIngestEvent = (event: IngestEvent) => void

@@ -5,7 +5,7 @@ import type { Sample } from '../transducer.ts'
 import type { SignalConfig } from './config.ts'
 import { checkSignal } from './config.ts'
 import type { Clock, IngestDeps } from './events.ts'
-import { liveTimes } from './live-times.ts'
+import { liveTimes, wrongTimes } from './live-times.ts'
 import { readSource } from './sources.ts'
 import { disturb, pace, phasors, tap, until } from './transforms.ts'
 
@@ -33,9 +33,11 @@ export function createIngest(config: SignalConfig, deps: IngestDeps): AsyncItera
   const { kernels = kernelSource() } = deps
   let count = 0
   const counted = tap((length) => void (count += length))
-  const { ahead, onElapsed, meshTime } = deps
-  const read = until(readSource(config, { onEvent, clock, stdin, ahead, onElapsed }), signal)
-  const source = config.source === 'stdin' && meshTime !== undefined ? liveTimes(config, meshTime, clock)(read) : read
+  const { ahead, onElapsed } = deps
+  const meshTime = config.source === 'stdin' ? deps.meshTime : undefined
+  const drops = meshTime && wrongTimes(config, meshTime, (text) => onEvent({ type: 'dropped', text }))
+  const read = until(readSource(config, { onEvent, clock, stdin, ahead, onElapsed, drops }), signal)
+  const source = meshTime === undefined ? read : liveTimes(config, meshTime, clock)(read)
   const speed = config.source === 'stdin' ? 'max' : (config.speed ?? 1)
   const paced = speed === 'max' ? source : pace(speed, clock, signal)(source)
   const disturbed = (config.noise ?? 0) > 0 || (config.gap_rate ?? 0) > 0 ? disturb(config)(paced) : paced

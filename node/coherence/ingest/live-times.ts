@@ -8,6 +8,31 @@ import type { Clock } from './events.ts'
 const LEAST_DATE_S = 1e8
 /** A stamp that is further than this from now belongs to a recording. */
 const LIVE_WITHIN_S = 3600
+/** A reading may be stamped this far ahead of mesh time. */
+const MAX_AHEAD_S = 2
+
+/**
+ * Picks out the readings of a live stream whose dates lie in the future or go backwards. The table reader must not see
+ * them, because it would take a few in a row for a new clock, and shift all later times.
+ */
+export function wrongTimes(
+  { times }: SignalConfig,
+  meshTime: MeshTime,
+  onDropped: (reason: string) => void,
+): (time: number, last: number) => boolean {
+  let horizon = -Infinity
+  return (time, last) => {
+    if (times === 'count' || (time >= last && time <= horizon)) return false
+    const mesh = meshTime.now()
+    const now = (times === 'utc' ? mesh : 2 * mesh - meshTime.fromHost(mesh)) / 1000
+    const [isLive, wasLive] = [time, last].map((one) => Math.abs(one - now) <= LIVE_WITHIN_S)
+    horizon = now + MAX_AHEAD_S
+    if (time > horizon && (isLive || wasLive)) onDropped('readings with times in the future were dropped')
+    else if (time < last && isLive && wasLive) onDropped('readings with backward times were dropped')
+    else return false
+    return true
+  }
+}
 
 /** Moves the readings of a live stream to mesh time (docs/signals.md, "Times"). Recordings keep their times. */
 export function liveTimes(

@@ -16,6 +16,7 @@ export interface ReadingsOptions {
   /** characters, as of {@link TableOptions} */
   readonly ahead?: number | undefined
   readonly onElapsed?: ((elapsed: number) => void) | undefined
+  readonly drops?: TableOptions['drops']
 }
 
 /**
@@ -54,7 +55,7 @@ export function readings(options: ReadingsOptions): (source: AsyncIterable<LineB
   }
 }
 
-function tableOptions({ config, clock, ahead = 0, onElapsed }: ReadingsOptions): TableOptions {
+function tableOptions({ config, clock, ahead = 0, onElapsed, drops }: ReadingsOptions): TableOptions {
   const { block, reference_column: reference, rate_hz: rateHz } = config
   const value = block === undefined ? (config.phase_column ?? 'phase') : (config.column ?? 'value')
   const started = clock.now()
@@ -74,5 +75,6 @@ function tableOptions({ config, clock, ahead = 0, onElapsed }: ReadingsOptions):
     isRaw: block !== undefined,
     ahead,
     onElapsed,
+    drops,
   }
 }

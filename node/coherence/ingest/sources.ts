@@ -7,14 +7,15 @@ import { signalOmega } from './config.ts'
 import type { IngestDeps } from './events.ts'
 import { lineBytes } from './lines.ts'
 import { gaussian, mulberry32 } from './random.ts'
-import { readings } from './readings.ts'
+import { readings, type ReadingsOptions } from './readings.ts'
 
 const SYNTHETIC_BATCH = 256
 const CYCLE_TOLERANCE = 1e-9
 /** Of a file, which is there at once. */
 export const FILE_AHEAD = 2 ** 22
 
-type Deps = Required<Pick<IngestDeps, 'clock' | 'onEvent' | 'stdin'>> & Pick<IngestDeps, 'ahead' | 'onElapsed'>
+type Deps = Required<Pick<IngestDeps, 'clock' | 'onEvent' | 'stdin'>> &
+  Pick<ReadingsOptions, 'ahead' | 'onElapsed' | 'drops'>
 
 /** Readings of the configured source, in batches. */
 export function readSource(config: SignalConfig, deps: Deps): AsyncIterable<Reading[]> {

@@ -27,6 +27,8 @@ export interface TableOptions extends Wanted {
   readonly ahead?: number
   /** told how long after the one before a row is, seconds; Infinity of the first */
   readonly onElapsed?: ((elapsed: number) => void) | undefined
+  /** Decides whether a row is left out because of its time. `last` is the time of the last row that was kept. */
+  readonly drops?: ((time: number, last: number) => boolean) | undefined
 }
 
 /** Who takes the rows, one by one: nothing is kept of them here. */
@@ -259,12 +261,14 @@ export class TableReader {
     this.#sink.row(time, values)
   }
 
-  #time({ cells, time: column, names }: Format): number {
+  /** @returns undefined if the row is dropped */
+  #time({ cells, time: column, names }: Format): number | undefined {
     if (column < 0) return this.#options.arrival?.() ?? this.#regular()
     const { scale } = this.#times
     const time =
       scale === undefined ? this.#times.read(cells.text(column), names[column]!) : cells.number(column) / scale
     if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${names[column]} is empty`)
+    if (this.#options.drops?.(time, this.#last - this.#shift) === true) return undefined
     if (time + this.#shift >= this.#last) {
       this.#repeats.check(time + this.#shift)
       if (this.#late.rows > 0) this.#late = { time: Infinity, rows: 0 }
