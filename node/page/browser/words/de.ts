@@ -1,3 +1,4 @@
+import { programs } from './de-programs.ts'
 import { deAlerts } from './de-alerts.ts'
 import { deClock } from './de-clock.ts'
 import { deState } from './de-state.ts'
@@ -55,24 +56,9 @@ export const de = {
   Journal: 'Journal',
   Practice: 'Übung',
   Node: 'Knoten',
-  Programs: 'Programme',
-  Agents: 'Agenten',
-  Collectives: 'Kollektive',
-  'None yet.': 'Noch keine.',
-  awake: 'wach',
-  asleep: 'schläft',
-  failing: 'gestört',
+  ...programs,
   'not reachable': 'nicht erreichbar',
-  Condition: 'Zustand',
-  Steps: 'Schritte',
-  Mailbox: 'Postfach',
-  'Set aside': 'Zurückgestellt',
   Members: 'Mitglieder',
-  Methods: 'Methoden',
-  'Try the failed messages again': 'Gescheiterte Nachrichten erneut versuchen',
-  'Move to another node': 'Auf einen anderen Knoten verlegen',
-  'Grants: {0}': 'Rechte: {0}',
-  'Key of the state': 'Schlüssel des Zustands',
   Reason: 'Grund',
   node: 'Knoten',
   nodes: 'Knoten',

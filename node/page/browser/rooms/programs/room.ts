@@ -5,6 +5,7 @@ import { Live } from '../../live.ts'
 import { missing, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import './agent.ts'
+import './jobs.ts'
 import { tableOf } from './table.ts'
 
 const STATES: Record<AgentRow['state'], string> = {
@@ -39,6 +40,10 @@ export default class ProgramsRoom extends Room {
         ${missing(error)}`
     const { agents, members, collectives } = value
     return html`<h1>${t('Programs')}</h1>
+      <section>
+        <h2>${t('Jobs')}</h2>
+        <job-list></job-list>
+      </section>
       <section>
         <h2>${t('Agents')}</h2>
         ${agents.length === 0 ? html`<p class="quiet">${t('None yet.')} <code>kairos agent new</code></p>` : this.#agents(agents)}
