@@ -86,6 +86,7 @@ describe('the page, on a mesh of two nodes', function () {
         body: lines.join('\n'),
       })
     }
+    await enter('Coherence')
     await sees('Signal swell')
     await sees(/36\.0° ± 0\.0°, 100\.0 ms/)
     await looking.inspect('signals')
