@@ -2,6 +2,9 @@
 import json
 import sys
 
+# This folder has a numpy.py, which would hide the library.
+del sys.path[0]
+
 if sys.argv[1] == "digits":
     from sklearn.datasets import load_digits
 
