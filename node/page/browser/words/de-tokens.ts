@@ -1,5 +1,8 @@
-/** The German texts of the list of tokens. */
+import { deLearn } from './de-learn.ts'
+
+/** The German texts of the lists of tokens and of learning plans. */
 export const deTokens = {
+  ...deLearn,
   Tokens: 'Tokens',
   valid: 'gültig',
   expired: 'abgelaufen',

@@ -1,0 +1,59 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listPlans, PlanDocument } from '../../../../learn/routes.ts'
+import { get } from '../../api.ts'
+import { Live } from '../../live.ts'
+import { Room, sentence } from '../../room.ts'
+import { t } from '../../words.ts'
+
+const STATES: Record<PlanDocument['state'], string> = {
+  offered: t('offered'),
+  joined: t('waiting for others to join'),
+  running: t('training'),
+  done: t('trained'),
+  ended: t('ended early'),
+}
+
+function itemOf({
+  cid,
+  name,
+  state,
+  round,
+  rounds,
+  participants,
+  privacy,
+  awaited,
+  reason,
+}: PlanDocument): TemplateResult {
+  const progress = t('Round {0} of {1}', round, rounds)
+  return html`<li>
+    <b>${name}</b> ${STATES[state]}
+    ${state === 'running' ? html`<progress aria-label=${progress} max=${rounds} value=${round}></progress>` : nothing}
+    <p class="quiet">
+      ${participants.join(', ')} · ${progress} ·
+      ${privacy === null ? t('no differential privacy') : `ε = ${privacy.epsilon}, δ = ${privacy.delta}`}
+    </p>
+    ${awaited.length === 0 ? nothing : html`<p>${t('Waiting for {0}', awaited.join(', '))}</p>`}
+    ${reason === null || state === 'done' ? nothing : html`<p>${sentence(reason)}</p>`}
+    ${state === 'offered' ? html`<p><code>kairos learn join ${cid.slice(-12)} --data NAME</code></p>` : nothing}
+  </li>`
+}
+
+/** The plans of federated learning. It shows nothing on a node that knows none. */
+class LearningPlans extends Room {
+  readonly #plans = new Live(
+    this,
+    async (signal) => (await get<typeof listPlans>('/api/v1/learn/plans', {}, signal)).plans,
+    { everyMs: 2000 },
+  )
+
+  override render(): TemplateResult | typeof nothing {
+    const plans = this.#plans.value ?? []
+    if (plans.length === 0) return nothing
+    return html`<h2>${t('Learning plans')}</h2>
+      <ul class="findings">
+        ${plans.map(itemOf)}
+      </ul>`
+  }
+}
+
+customElements.define('learning-plans', LearningPlans)
