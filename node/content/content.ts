@@ -203,6 +203,7 @@ class ContentService implements Content {
     this.#running()
     await lease.add(cid)
     await this.#store.put(cid, bytes, options)
+    this.#fetcher?.stored(cid)
   }
 
   yieldRoom(content: YieldingContent): void {

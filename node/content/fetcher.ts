@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events'
 import type { Helia } from 'helia'
 import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
@@ -54,6 +55,8 @@ export class Fetcher {
   readonly #fetches = new SharedTasks<Uint8Array>()
   /** Large blocks that came over our protocol, each in a buffer of its own, and that only one caller has. */
   readonly #unshared = new WeakSet<Uint8Array>()
+  /** Emits the multihash of each block that this node has stored by itself. */
+  readonly #stored = new EventEmitter().setMaxListeners(0)
   readonly #facts: HolderFacts = {
     pending: (peer) => this.#init.client.pending(peer),
     roundTripMs: (peer) => Math.min(...this.#init.libp2p.getConnections(peer).map(({ rtt }) => rtt ?? Infinity)),
@@ -67,6 +70,11 @@ export class Fetcher {
 
   stop(): void {
     this.#fetches.end(new CodedError('E_STOPPING', 'the node is stopping'))
+  }
+
+  /** Ends the search for a block that has come in another way. Bitswap would notice it only seconds later. */
+  stored(cid: CID): void {
+    this.#stored.emit(keyOf(cid.multihash.bytes))
   }
 
   /** A way to get blocks that remembers, for one operation, who holds them. What it gives is stored. */
@@ -129,7 +137,11 @@ export class Fetcher {
 
   async #search(cid: CID, operation: Operation, signal: AbortSignal): Promise<Uint8Array> {
     const timeout = AbortSignal.timeout(this.#timeoutMs)
-    const either = AbortSignal.any([signal, timeout])
+    const arrived = new AbortController()
+    const onStored = (): void => arrived.abort()
+    const key = keyOf(cid.multihash.bytes)
+    this.#stored.on(key, onStored)
+    const either = AbortSignal.any([signal, timeout, arrived.signal])
     const { helia } = this.#init
     const slow = setTimeout(() => operation.problem(cid, 'no_providers', `${this.#asked()} for ${cid}`), REASK_MS)
     try {
@@ -141,8 +153,11 @@ export class Fetcher {
       return bytes
     } catch (error) {
       signal.throwIfAborted()
-      throw timeout.aborted ? this.#notFound(cid, operation) : error
+      const local = arrived.signal.aborted ? await this.#local(cid) : undefined
+      if (local !== undefined) return local
+      throw either.aborted ? this.#notFound(cid, operation) : error
     } finally {
+      this.#stored.off(key, onStored)
       clearTimeout(slow)
     }
   }

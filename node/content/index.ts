@@ -20,7 +20,7 @@ export { collectGarbage, getContent, listDirectory, readContent, showRepo } from
 export { addRow, verifyRow, type AddRow, type GcRow, type VerifyRow } from './schemas.ts'
 export { readTar } from './tar/read.ts'
 export { writeTar } from './tar/write.ts'
-export { resolvePath, walkTree } from './tree.ts'
+export { joinWithin, resolvePath, walkTree } from './tree.ts'
 export type {
   AddEntry,
   AddOptions,

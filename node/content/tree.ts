@@ -38,15 +38,16 @@ export async function resolvePath(path: ContentPath, options: TreeOptions): Prom
 /**
  * Every file and directory, parents before children, in the order of the directories.
  *
+ * @param join - makes the path of an entry, and refuses unsafe names
  * @throws {CodedError} E_PATH_UNSAFE for a name that would lead out of the tree
  */
-export async function* walkTree(root: CID, options: TreeOptions): AsyncGenerator<WalkEntry> {
+export async function* walkTree(root: CID, options: TreeOptions, join = joinName): AsyncGenerator<WalkEntry> {
   const visit: Visitor<Place, WalkEntry> = (bytes, { cid, context }) => {
     const node = decodeNode(cid, bytes)
     if (isLeaf(node))
       return { output: [{ ...leafEntry(cid, node, context, options), ...node.attributes }], children: [] }
     const entry: WalkEntry = { path: context.path, cid: cid.toString(), type: 'directory', size: 0, ...node.attributes }
-    return { output: context.isShardPart ? [] : [entry], children: children(node, context.path) }
+    return { output: context.isShardPart ? [] : [entry], children: children(node, context.path, join) }
   }
   yield* traverse({ cid: root, context: { path: '', isShardPart: false } }, { ...options, visit })
 }
@@ -72,14 +73,27 @@ function isLeaf(node: UnixFsNode): node is Leaf {
   return node.type === 'raw' || node.type === 'file' || node.type === 'symlink'
 }
 
+function joinName(parent: string, name: string): string {
+  return parent === '' ? checkName(name) : `${parent}/${checkName(name)}`
+}
+
+/** As the default of `walkTree`, but a name may begin with `../` if it stays within the tree. */
+export function joinWithin(parent: string, name: string): string {
+  let [directory, rest] = [parent, name]
+  while (directory !== '' && rest.startsWith('../')) {
+    directory = directory.slice(0, Math.max(0, directory.lastIndexOf('/')))
+    rest = rest.slice('../'.length)
+  }
+  return joinName(directory, rest)
+}
+
 /** In a shard a link named by its place alone is a part of the table, else the name follows the place. */
-function children(node: Exclude<UnixFsNode, Leaf>, path: string): Visit<Place>[] {
+function children(node: Exclude<UnixFsNode, Leaf>, path: string, join = joinName): Visit<Place>[] {
   const prefixLength = node.type === 'shard' ? node.prefixLength : 0
   return node.links.map((link) => {
     const isShardPart = node.type === 'shard' && link.name.length === prefixLength
     if (isShardPart) return { cid: link.cid, context: { path, isShardPart } }
-    const name = checkName(link.name.slice(prefixLength))
-    return { cid: link.cid, context: { path: path === '' ? name : `${path}/${name}`, isShardPart } }
+    return { cid: link.cid, context: { path: join(path, link.name.slice(prefixLength)), isShardPart } }
   })
 }
 

@@ -73,7 +73,7 @@ export async function* waitForMarked(
     markedStatus(node, await node.operations.pins.status(cid, { local: false }, signal))
   const deadline = performance.now() + (wait.timeoutMs ?? Infinity)
   let last: PinStatusDocument | undefined
-  for await (last of untilPinned(look, wait, signal)) yield last
+  for await (last of untilPinned(look, wait, signal, node.pins?.doneSignal?.(cid))) yield last
   while (last?.outside?.state === 'fetching' && performance.now() < deadline) {
     await pause(LOOK_MS, signal)
     const { outside: _before, ...rest } = last

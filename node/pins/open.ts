@@ -62,6 +62,8 @@ export interface PinService extends Service {
   health(): Promise<PinHealth>
   /** Peer ids of who is likely to be given a copy of something new. */
   placement(options: PinOptions): readonly string[]
+  /** Of a full node: aborts when its own copy is complete. @returns undefined if no copy is under way */
+  doneSignal?(cid: string): AbortSignal | undefined
   /** Of a full node: has its copies moved elsewhere, then leaves. @see drainAndLeave */
   drain?(how: Drain, signal: AbortSignal): AsyncIterable<number>
   /** Collects garbage, but nothing that is to be pinned here. @throws {CodedError} E_NO_QUORUM */
@@ -137,6 +139,7 @@ function cellPinService({ content, membership }: PinsInit, { pins, audit, handle
   return {
     name: 'pins',
     operations: pins,
+    doneSignal: (cid) => pins.doneSignal(cid),
     get counts() {
       return pins.counts
     },

@@ -200,7 +200,11 @@ export class NodePins implements PinOperations, Service {
   async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
     const { cid } = await this.#agreed.add(path, options, signal)
     const look = async (): Promise<PinStatusDocument> => this.#statusOf(await this.#agreed.pin(cid, signal), signal)
-    yield* untilPinned(look, wait, signal, this.#tracker.doneSignal(cid))
+    yield* untilPinned(look, wait, signal, this.doneSignal(cid))
+  }
+
+  doneSignal(cid: string): AbortSignal | undefined {
+    return this.#tracker.doneSignal(cid)
   }
 
   remove(path: string, signal: AbortSignal, which?: PinRemoval) {
