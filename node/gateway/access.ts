@@ -63,7 +63,7 @@ export class Access {
     const { names, servesAll } = this.#init
     const known = names.known(address)
     if (!servesAll && (known === undefined || !(await this.isPublic(parsePath(known).root)))) throw notPublic()
-    const path = known ?? (await names.path(`/ipns/${address}`, signal).catch(hideUnknown))
+    const path = known ?? (await names.path(`/ipns/${address}`, signal).catch(refuseUnknown))
     const record = await names.record(address, signal)
     return { ...parsePath(path), record, ttlS: record?.ttlS ?? DEFAULT_TTL_S }
   }
@@ -78,6 +78,6 @@ export class Access {
   }
 }
 
-function hideUnknown(error: unknown): never {
-  throw codeOf(error) === 'E_IPNS_UNKNOWN' ? notPublic() : error
+function refuseUnknown(error: unknown): never {
+  throw codeOf(error) === 'E_IPNS_UNKNOWN' ? new HttpError(502, 'the mesh has no valid record of that name') : error
 }

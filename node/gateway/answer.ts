@@ -22,6 +22,8 @@ export interface Request {
 export interface Answer {
   status: number
   headers: Headers
+  /** The gateway has written this page itself, so a later version may write it differently. */
+  isGenerated?: true
   /** A function is not called for a HEAD request. */
   body?: string | Uint8Array | (() => AsyncIterable<Uint8Array>)
 }

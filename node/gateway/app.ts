@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
 import { parseCid } from '../../protocols/shared/content-path.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import { addressOf, keyIn } from '../names/index.ts'
@@ -16,6 +16,8 @@ import { answerProviders } from './routing.ts'
 const MAX_PATH_BYTES = 4096
 const MAX_SEGMENTS = 64
 const IMMUTABLE = 'max-age=29030400, immutable'
+const GENERATED = 'max-age=604800, stale-while-revalidate=2678400'
+const LIBP2P_KEY = 0x72
 const METHODS = 'GET, HEAD, OPTIONS'
 const CORS: Headers = {
   'access-control-allow-origin': '*',
@@ -116,28 +118,31 @@ export class GatewayApp {
     if (segments.length > MAX_SEGMENTS) throw new HttpError(400, `the path has more than ${MAX_SEGMENTS} segments`)
     if (asked.format === 'car') selectionOf(request, asked)
     const cid = namespace === 'ipfs' ? cidIn(id) : undefined
-    const label = cid === undefined ? addressOf(keyIn(id)) : labelOf(cid)
+    const label = cid === undefined ? nameIn(id) : labelOf(cid)
     // Programs that verify what they get need no origin, and may not follow redirects.
     if (place.base !== undefined && place.site?.label !== (label ?? '') && (place.site || !isVerifiable(asked))) {
-      if (label === undefined) throw new HttpError(400, 'the CID is too long for a host name of 63 characters')
-      const moved = redirect(`${place.scheme}://${label}.${namespace}.${place.base}${rest || '/'}${request.search}`)
-      return { ...moved, headers: { ...moved.headers, ...CORS } }
+      if (label === undefined) throw new HttpError(400, 'CID incompatible with DNS label length limit of 63 characters')
+      return moved(`${place.scheme}://${label}.${namespace}.${place.base}${rest || '/'}${request.search}`, 301)
     }
     if (asked.format === 'ipns-record') {
       if (cid !== undefined || segments.length > 0) throw new HttpError(400, 'only /ipns/NAME has a record')
       return this.#record(request, label!)
     }
+    // A name that is spelled as a peer id has capitals, so it could not be used as a host name.
+    if (cid === undefined && /^[1Q]/.test(id) && !isVerifiable(asked))
+      return moved(`/ipns/${label}${rest}${request.search}`, 302)
     if (place.site === undefined && rest === '' && headerOf(request, 'service-worker') === 'script')
       throw new HttpError(400, 'a service worker at this path would control all content')
     const name = cid === undefined ? await this.#access.resolveName(label!, request.signal) : undefined
     const root = cid ?? name!.root
     const blocks = await this.#access.open(root, request)
-    const title = `/${namespace}/${id}${segments.map((one) => `/${one}`).join('')}`
-    const lookup = { request, asked, root, title, blocks, isSite: place.site !== undefined }
+    const shown = { namespace, id, segments, pathHost: place.site && place.base }
+    const lookup = { request, asked, root, shown, blocks, isSite: place.site !== undefined }
     const answer = await answerContent({ ...lookup, segments: [...(name?.segments ?? []), ...segments] })
+    const lifetime = answer.isGenerated ? GENERATED : IMMUTABLE
     const headers = {
       ...answer.headers,
-      ...caching(blocks.isPublic, name === undefined ? IMMUTABLE : `max-age=${name.ttlS}`),
+      ...caching(blocks.isPublic, name === undefined ? lifetime : `max-age=${name.ttlS}`),
       ...locationOf(request, asked),
       'x-ipfs-path': `/${namespace}/${id}${pathOf(segments)}${segments.length > 0 && rest.endsWith('/') ? '/' : ''}`,
     }
@@ -166,8 +171,22 @@ function cidIn(text: string): CID {
   try {
     return parseCid(text)
   } catch {
-    throw new HttpError(400, `invalid CID: ${JSON.stringify(text.slice(0, 128))}`)
+    throw new HttpError(400, `invalid path ${JSON.stringify(`/ipfs/${text.slice(0, 128)}`)}: it has no valid CID`)
   }
+}
+
+/** Old links spell an IPNS name as a CID with the codec dag-pb, so only the hash counts. */
+function nameIn(text: string): string {
+  try {
+    return addressOf(keyIn(String(CID.createV1(LIBP2P_KEY, parseCid(text).multihash))))
+  } catch {
+    return addressOf(keyIn(text))
+  }
+}
+
+/** The new address follows from the old one alone, so any website may read it. */
+function moved(location: string, status: number): Answer {
+  return { status, headers: { location, ...CORS }, body: '' }
 }
 
 function caching(isPublic: boolean, lifetime: string): Headers {

@@ -3,11 +3,11 @@ import * as dagCbor from '@ipld/dag-cbor'
 import * as dagJson from '@ipld/dag-json'
 import type { CID } from 'multiformats/cid'
 import { isAccepted } from '../http/media-type.ts'
-import { decodeNode, readFile, walkTree, writeTar, type UnixFsNode } from '../content/index.ts'
+import { decodeNode, joinWithin, readFile, walkTree, writeTar, type UnixFsNode } from '../content/index.ts'
 import { headerOf, HttpError, redirect, type Answer, type Blocks, type Request, type Target } from './answer.ts'
 import { answerCar, selectionOf } from './car.ts'
 import { dispositionOf, FORMATS, type Asked, type Format } from './formats.ts'
-import { listDirectory, showDocument } from './listing.ts'
+import { listDirectory, showDocument, type Shown } from './listing.ts'
 import { BYTES, SNIFFED_BYTES, typeByContent, typeByName } from './media-types.ts'
 import { ranged, rangedBytes, rangeOf } from './ranges.ts'
 import { locationOf, malformedRedirects, matchRedirect, MAX_REDIRECTS_BYTES, parseRedirects } from './redirects.ts'
@@ -27,8 +27,7 @@ export interface Lookup {
   asked: Asked
   root: CID
   segments: readonly string[]
-  /** The path as people read it, such as `/ipfs/CID/docs`. */
-  title: string
+  shown: Shown
   /** Whether the request came to the site's own origin. Only there do the rules of `_redirects` apply. */
   isSite: boolean
   blocks: Blocks
@@ -89,7 +88,7 @@ function answerDocument({ request, asked }: Lookup, cid: CID, bytes: Uint8Array)
 
 function answerTar({ request, blocks }: Lookup, cid: CID): Answer {
   async function* entries() {
-    for await (const entry of walkTree(cid, blocks))
+    for await (const entry of walkTree(cid, blocks, joinWithin))
       yield { ...entry, path: entry.path === '' ? String(cid) : `${cid}/${entry.path}` }
   }
   const disposition = dispositionOf(request, { name: `${cid}.tar`, isAttachment: true })
@@ -99,8 +98,7 @@ function answerTar({ request, blocks }: Lookup, cid: CID): Answer {
 
 type FileNode = Exclude<UnixFsNode, { type: 'directory' | 'shard' }>
 
-async function answerFile({ request, blocks }: Lookup, cid: CID, node: FileNode, name: string): Promise<Answer> {
-  const etag = `"${cid}"`
+async function answerFile({ request, blocks }: Lookup, cid: CID, node: FileNode, name: string, etag = `"${cid}"`): Promise<Answer> {
   if (node.type === 'symlink')
     return { status: 200, headers: { 'content-type': 'inode/symlink', etag }, body: node.target }
   const isInBlock = node.data.length === node.size
@@ -117,12 +115,12 @@ async function answerFile({ request, blocks }: Lookup, cid: CID, node: FileNode,
 }
 
 async function answerDirectory(lookup: Lookup, cid: CID): Promise<Answer> {
-  const { request, segments, title, blocks } = lookup
+  const { request, shown, blocks } = lookup
   // Without the slash, relative links would begin at the parent. Two slashes at the start would name another host.
   if (!request.path.endsWith('/')) return redirect(`${request.path.replace(/^[/\\]+/, '/')}/${request.search}`)
   const index = await findFile(cid, ['index.html'], blocks)
-  if (index === undefined) return listDirectory(cid, title, segments.length > 0, blocks)
-  return answerFile(lookup, index.cid, index.node, 'index.html')
+  if (index === undefined) return listDirectory(cid, shown, blocks)
+  return answerFile(lookup, index.cid, index.node, 'index.html', `"${cid}"`)
 }
 
 async function findFile(root: CID, segments: readonly string[], blocks: Blocks) {

@@ -1,14 +1,24 @@
 import type { CID } from 'multiformats/cid'
 import { decodeNode, traverse } from '../content/index.ts'
-import type { Answer, Blocks } from './answer.ts'
+import { pathOf, type Answer, type Blocks } from './answer.ts'
 import { HTML } from './media-types.ts'
 
 const MAX_ENTRIES = 10_000
 /** The parts of a sharded directory may hold no entries at all, so they are limited too. */
 const MAX_PARTS = 20_000
+const MAX_BASE_CHARS = 256
 const STYLE =
   ':root{color-scheme:light dark}body{font:16px/1.6 system-ui;margin:2rem auto;max-width:64rem;padding:0 1rem}' +
   'h1{font-size:1.1rem}h1,td,pre{overflow-wrap:anywhere}td{padding-right:2rem}pre{white-space:pre-wrap}'
+
+/** The path of a request as people read it. */
+export interface Shown {
+  namespace: string
+  id: string
+  segments: readonly string[]
+  /** At a site's own origin, the host that serves `/ipfs/CID`. */
+  pathHost: string | undefined
+}
 
 function escaped(text: string): string {
   return text.toWellFormed().replace(/[&<>"']/g, (one) => `&#${one.charCodeAt(0)};`)
@@ -17,11 +27,32 @@ function escaped(text: string): string {
 function page(etag: string, title: string, content: string): Answer {
   const head = `<meta charset="utf-8"><meta name="viewport" content="width=device-width"><style>${STYLE}</style>`
   const body = `<!DOCTYPE html>\n<html lang="en">${head}<title>${escaped(title)}</title>\n${content}</html>\n`
-  return { status: 200, headers: { 'content-type': HTML, etag }, body }
+  return { status: 200, headers: { 'content-type': HTML, etag }, body, isGenerated: true }
+}
+
+function anchor(href: string, text: string): string {
+  return `<a href="${escaped(href)}">${escaped(text)}</a>`
+}
+
+/** The links have the same form as Kubo's, because the conformance suite and other programs read them. */
+function listingOf(entries: readonly { name: string; cid: CID }[], { namespace, id, segments, pathHost }: Shown): string {
+  const root = `/${namespace}/${id}`
+  const origin = pathHost === undefined ? '' : `//${pathHost}`
+  const here = `${pathHost === undefined ? root : ''}${pathOf(segments)}`
+  // Every row repeats this, so a long path would multiply the size of the page.
+  const base = here.length > MAX_BASE_CHARS ? '.' : here
+  const steps = [id, ...segments].map((name, at) => anchor(origin + root + pathOf(segments.slice(0, at)), name))
+  const rows = entries.map(({ name, cid }) => {
+    const byCid = `${origin}/ipfs/${cid}?filename=${encodeURIComponent(encodeURI(name.toWellFormed()))}`
+    const hash = `<a class="ipfs-hash" translate="no" href="${escaped(byCid)}"><code>${cid}</code></a>`
+    return `<tr><td>${anchor(base + pathOf([name]), name)}<td>${hash}\n`
+  })
+  const parent = segments.length > 0 ? `<tr><td>${anchor(`${here}/..`, '..')}<td>\n` : ''
+  return `<h1>Index of /${namespace}/${steps.join('/')}</h1>\n<table>${parent}${rows.join('')}</table>`
 }
 
 /** Lists a directory from its own blocks alone, so that the listing says nothing about which entries the node holds. */
-export async function listDirectory(directory: CID, title: string, hasParent: boolean, from: Blocks): Promise<Answer> {
+export async function listDirectory(directory: CID, shown: Shown, from: Blocks): Promise<Answer> {
   let parts = 0
   const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
     const node = decodeNode(cid, bytes)
@@ -37,17 +68,10 @@ export async function listDirectory(directory: CID, title: string, hasParent: bo
   for await (const entry of traverse({ cid: directory, context: undefined }, { ...from, visit }))
     if (entries.push(entry) > MAX_ENTRIES) break
   const isCut = entries.length > MAX_ENTRIES || parts > MAX_PARTS
-  const rows = entries
-    .slice(0, MAX_ENTRIES)
-    .sort((one, other) => (one.name < other.name ? -1 : 1))
-    .map(({ name, cid }) => {
-      const href = `./${escaped(encodeURIComponent(name.toWellFormed()))}`
-      return `<tr><td><a href="${href}">${escaped(name)}</a><td><code>${cid}</code>\n`
-    })
-  const parent = hasParent ? '<tr><td><a href="..">..</a><td>\n' : ''
+  const listed = entries.slice(0, MAX_ENTRIES).sort((one, other) => (one.name < other.name ? -1 : 1))
   const more = isCut ? `<p>The directory has further entries. A listing shows at most ${MAX_ENTRIES}.</p>` : ''
-  const content = `<h1>Index of ${escaped(title)}</h1>\n<table>${parent}${rows.join('')}</table>${more}`
-  return page(`"DirIndex-1_CID-${directory}"`, title, content)
+  const title = ['', shown.namespace, shown.id, ...shown.segments].join('/')
+  return page(`"DirIndex-1_CID-${directory}"`, title, listingOf(listed, shown) + more)
 }
 
 /** Shows a DAG-JSON or DAG-CBOR document to a browser. */

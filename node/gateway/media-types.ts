@@ -53,6 +53,7 @@ const BY_EXTENSION = new Map(
 const SIGNATURES: readonly (readonly [RegExp, string])[] = [
   [/^(\xef\xbb\xbf)?\s*<(!doctype html|html|head|body|script|h1|div|p|title)[\s>]/i, HTML],
   [/^\s*(<\?xml[^>]*>\s*)?<svg[\s>]/, 'image/svg+xml'],
+  [/^\s*(\[\s*)?\{\s*"[^"\n]*"\s*:/, 'application/json'],
   [/^\x89PNG/, 'image/png'],
   [/^\xff\xd8\xff/, 'image/jpeg'],
   [/^GIF8[79]a/, 'image/gif'],

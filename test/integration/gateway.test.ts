@@ -4,6 +4,7 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { createIPNSRecord, marshalIPNSRecord } from 'ipns'
 import { base36 } from 'multiformats/bases/base36'
+import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
 import { ask, block, carOf, cidsInCar, directory, startGateway, startSource, writeTree } from '../helpers/gateway.ts'
 import { freePort } from '../helpers/ports.ts'
@@ -88,7 +89,25 @@ describe('the gateway of a cell', () => {
     expect((await get(`/ipfs/${site}/docs?a=1`)).headers.location).to.equal(`/ipfs/${site}/docs/?a=1`)
     const { text } = await get(`/ipfs/${site}/docs/`)
     expect(text).to.include('&#60;b&#62; &#38; ü.txt').and.not.include('<b>')
-    expect((await get(`/ipfs/${site}/docs/${/href="\.\/(%3C[^"]+)"/.exec(text)[1]}`)).text).to.equal('odd name')
+    expect((await get(/href="([^"?]+%3C[^"]+)"/.exec(text)[1])).text).to.equal('odd name')
+    const own = await onSite('/docs/')
+    expect(own.text).to.include('<a href="/docs/plain">').and.include(`"//localhost:${port}/ipfs/${site}/docs"`)
+    expect(own.headers['cache-control']).not.to.include('immutable')
+    expect((await get(`/ipfs/${site}/`)).headers.etag).to.equal(`"${site}"`)
+  })
+
+  it('sends tar archives that stay within their root, and DAG-JSON as it is', async () => {
+    const file = await block('{"a": 1}')
+    const unsafe = await directory({ '../file': file })
+    const safe = await directory({ below: unsafe })
+    const document = await block(`{"safe":{"/":"${safe.cid}"}}`, 0x0129)
+    await add(carOf([document, safe, unsafe, file]), '--car', '--pin', '--public')
+    const json = await get(`/ipfs/${document.cid}?format=dag-json`)
+    expect([json.headers['content-type'], json.body]).to.deep.equal(['application/vnd.ipld.dag-json', document.bytes])
+    const tar = await get(`/ipfs/${document.cid}/safe?format=tar`)
+    expect(tar.text).to.include(`${safe.cid}/file\0`).and.include('{"a": 1}').and.not.include('..')
+    expect((await get(`/ipfs/${unsafe.cid}?format=tar`)).status).to.equal(502)
+    expect((await get(`/ipfs/${file.cid}`)).headers['content-type']).to.equal('application/json')
   })
 
   it('sends the blocks of the path and of the scope as a CAR', async () => {
@@ -189,6 +208,11 @@ describe('the gateway of a cell', () => {
     expect((await get(`/routing/v1/ipns/${address}`)).body).to.deep.equal(
       (await get(`/ipns/${address}?format=ipns-record`)).body,
     )
+    const { multihash } = CID.parse(address, base36)
+    const byPeerId = await get(`/ipns/${base58btc.baseEncode(multihash.bytes)}/a?b`)
+    expect([byPeerId.status, byPeerId.headers.location]).to.deep.equal([302, `/ipns/${address}/a?b`])
+    const byOldCodec = await onSite('/', `${CID.createV1(0x70, multihash).toString(base36)}.ipns`)
+    expect(byOldCodec.headers.location).to.equal(`http://${address}.ipns.localhost:${port}/`)
     await did('name', 'set', 'front', await add('second version'))
     await eventually('the new version is served', async () => (await get(`/ipns/${address}`)).text === 'second version')
   })
