@@ -98,7 +98,13 @@ function answerTar({ request, blocks }: Lookup, cid: CID): Answer {
 
 type FileNode = Exclude<UnixFsNode, { type: 'directory' | 'shard' }>
 
-async function answerFile({ request, blocks }: Lookup, cid: CID, node: FileNode, name: string, etag = `"${cid}"`): Promise<Answer> {
+async function answerFile(
+  { request, blocks }: Lookup,
+  cid: CID,
+  node: FileNode,
+  name: string,
+  etag = `"${cid}"`,
+): Promise<Answer> {
   if (node.type === 'symlink')
     return { status: 200, headers: { 'content-type': 'inode/symlink', etag }, body: node.target }
   const isInBlock = node.data.length === node.size

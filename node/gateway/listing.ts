@@ -35,7 +35,10 @@ function anchor(href: string, text: string): string {
 }
 
 /** The links have the same form as Kubo's, because the conformance suite and other programs read them. */
-function listingOf(entries: readonly { name: string; cid: CID }[], { namespace, id, segments, pathHost }: Shown): string {
+function listingOf(
+  entries: readonly { name: string; cid: CID }[],
+  { namespace, id, segments, pathHost }: Shown,
+): string {
   const root = `/${namespace}/${id}`
   const origin = pathHost === undefined ? '' : `//${pathHost}`
   const here = `${pathHost === undefined ? root : ''}${pathOf(segments)}`

@@ -134,6 +134,17 @@ export class DhtDatastore extends BaseDatastore {
     }
   }
 
+  /** Stores a value as kad-dht does. @throws as `put` */
+  async keepValue(key: Uint8Array, value: Uint8Array): Promise<void> {
+    await this.put(valueKey(key), new Libp2pRecord(key, value, new Date(machineTime())).serialize())
+  }
+
+  /** Returns the value that this node stores, without checking it. */
+  async keptValue(key: Uint8Array): Promise<Uint8Array | undefined> {
+    if (!(await this.has(valueKey(key)))) return undefined
+    return Libp2pRecord.deserialize(await this.get(valueKey(key))).value
+  }
+
   /** Notes that a root is to be told: a restart, too, leaves it so. */
   async tellLater(root: CID): Promise<void> {
     await this.#inner.put(this.#keyOf(root), UNTOLD)
@@ -220,6 +231,10 @@ export class DhtDatastore extends BaseDatastore {
     this.#providerCount -= 1
     if (roots.size === 0) this.#providers.delete(peerId)
   }
+}
+
+function valueKey(key: Uint8Array): Key {
+  return new Key(`${RECORD_PREFIX}${toString(key, 'base32')}`)
 }
 
 /** `/dht/provider/<root>/<peer id>` */

@@ -131,7 +131,7 @@ class MeshNetwork implements Network {
     const { logger, membership } = init
     this.libp2p = libp2p
     this.knowsPeers = memory.all().length > 0 || init.config.bootstrap.length > 0
-    this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers)
+    this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers, made.datastore)
     this.#init = init
     this.#made = made
     this.#now = init.now ?? machineTime

@@ -1,6 +1,8 @@
 import type { Libp2p } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import { codeOf } from '../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
+import type { DhtDatastore } from './dht-datastore.ts'
 
 const TIMEOUT_MS = 10_000
 /** How long a node that knows of peers waits for the first one, from its first lookup on: its start may take longer. */
@@ -10,10 +12,13 @@ const FIRST_PEER_MS = 5_000
 export class ValueRecords {
   readonly #libp2p: Libp2p
   readonly #dht: Pick<KadDHT, 'put' | 'get'>
+  /** A node without peers uses this itself, because the DHT would wait for a first peer. */
+  readonly #store: DhtDatastore
   /** Until then a peer is expected. */
   #aloneFrom: number | undefined
 
-  constructor(libp2p: Libp2p, dht: Pick<KadDHT, 'put' | 'get'>, knowsPeers: boolean) {
+  constructor(libp2p: Libp2p, dht: Pick<KadDHT, 'put' | 'get'>, knowsPeers: boolean, store: DhtDatastore) {
+    this.#store = store
     this.#aloneFrom = knowsPeers ? undefined : 0
     this.#libp2p = libp2p
     this.#dht = dht
@@ -21,6 +26,12 @@ export class ValueRecords {
 
   /** @returns how many other nodes took it; those of a release that does not know its kind refuse */
   async put(key: Uint8Array, value: Uint8Array, signal: AbortSignal): Promise<number> {
+    if (this.#isAlone) {
+      await this.#store.keepValue(key, value).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_DHT_STALE_RECORD') throw error
+      })
+      return 0
+    }
     const takers = new Set<string>()
     await this.#each(
       signal,
@@ -35,6 +46,7 @@ export class ValueRecords {
   /** @returns what was found, also what is damaged or old */
   async get(key: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
     await this.#firstPeer(signal)
+    if (this.#isAlone) return [await this.#store.keptValue(key)].filter((value) => value !== undefined)
     const found: Uint8Array[] = []
     await this.#each(
       signal,
@@ -45,6 +57,10 @@ export class ValueRecords {
       },
     )
     return found
+  }
+
+  get #isAlone(): boolean {
+    return this.#libp2p.getPeers().length === 0
   }
 
   async #firstPeer(signal: AbortSignal): Promise<void> {
@@ -68,8 +84,6 @@ export class ValueRecords {
     ask: (until: AbortSignal) => AsyncIterable<Event>,
     hear: (event: Event) => void,
   ): Promise<void> {
-    // The DHT would wait for a first peer.
-    if (this.#libp2p.getPeers().length === 0) return
     try {
       for await (const event of ask(AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]))) hear(event)
     } catch {
