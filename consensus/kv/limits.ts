@@ -9,6 +9,8 @@ export const MAX_NESTING = 7
 export const MAX_DELETED_KEYS = 16_384
 /** The keys that one request may change, and that its comparisons may visit. */
 export const MAX_TOUCHED_KEYS = 32_768
+/** The values that the puts of one request may keep. Each is copied, although the request does not contain it. */
+export const MAX_KEPT_BYTES = 4_194_304
 
 export const MAX_KEYS = 500_000
 /** The present keys and their values, without history. */

@@ -1,8 +1,8 @@
 import { keyOf } from '../../protocols/shared/key-of.ts'
 import { spanOf } from './keys.ts'
-import { MAX_DELETED_KEYS, MAX_TOUCHED_KEYS } from './limits.ts'
+import { MAX_DELETED_KEYS, MAX_KEPT_BYTES, MAX_TOUCHED_KEYS } from './limits.ts'
 import type { Compare, LeaseId, Operation, PutRequest, RangeRequest } from './types.ts'
-import type { KeyRecord, KeyView, LeaseRecord } from './view.ts'
+import { sizeOf, type KeyRecord, type KeyView, type LeaseRecord } from './view.ts'
 import { Refusal, type KeyWriter } from './writer.ts'
 
 /**
@@ -31,6 +31,7 @@ export class Transaction {
   readonly #subject: string | undefined
   #visited = 0
   #deleted = 0
+  #keptBytes = 0
 
   /** @param writer - may be omitted if no branch writes */
   constructor(before: KeyView, writer?: KeyWriter, subject?: string) {
@@ -66,6 +67,8 @@ export class Transaction {
     const old = ignoreValue || ignoreLease ? view.record(key) : ABSENT
     if (old === undefined) throw new Refusal('E_KV_KEY_NOT_FOUND')
     if (lease !== '') ownLease(view, lease, this.#subject)
+    if (ignoreValue) this.#keptBytes += sizeOf(old)
+    if (this.#keptBytes > MAX_KEPT_BYTES) throw new Refusal('E_KV_TOO_LARGE')
     const value = ignoreValue ? view.value(old) : (request.value ?? NO_VALUE)
     const keptExpiry = ignoreLease ? old[4] : 0
     const expires = ttl === undefined ? keptExpiry : writer.draft.time + ttl * 1000

@@ -109,9 +109,23 @@ export class KeyView {
     return [prefix + escapeKey(from), prefix + (to === undefined ? '\x7f' : escapeKey(to))]
   }
 
-  value([, , , , , stored]: KeyRecord): Uint8Array {
-    if (stored instanceof Uint8Array) return stored
-    return Buffer.concat(Array.from(this.rows('v', stored[0]), ([, chunk]) => chunk))
+  value(record: KeyRecord): Uint8Array {
+    return record[5] instanceof Uint8Array ? record[5] : Buffer.concat([...this.#chunks(record)])
+  }
+
+  /** Orders two values by their bytes. It copies nothing and stops at the first difference, since sorting calls it often. */
+  compareValues(a: KeyRecord, b: KeyRecord): number {
+    const others = this.#chunks(b)
+    for (const chunk of this.#chunks(a)) {
+      const order = Buffer.compare(chunk, others.next().value ?? NO_VALUE)
+      if (order !== 0) return order
+    }
+    return sizeOf(a) - sizeOf(b)
+  }
+
+  *#chunks([, , , , , stored]: KeyRecord): Generator<Uint8Array, undefined> {
+    if (stored instanceof Uint8Array) yield stored
+    else for (const [, chunk] of this.rows('v', stored[0])) yield chunk
   }
 
   keyValue(key: string, record: KeyRecord, keysOnly = false): KeyValue {

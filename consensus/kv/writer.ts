@@ -89,17 +89,24 @@ export class KeyWriter {
     }
   }
 
-  /** Removes at most `most` of the changes before a revision, and any that exceed the limits of history. */
-  trimHistory(before: number, most: number): void {
+  /**
+   * Removes the changes before a revision, and any that exceed the limits of history.
+   *
+   * @param rows - the work ends when this many rows have been deleted; a long value has a row for each chunk
+   */
+  trimHistory(before: number, rows: number): void {
     const { meta, view } = this
     const start = view.table('h').length
-    for (const [name, bytes] of view.rows('h').take(most)) {
+    for (const [name, bytes] of view.rows('h')) {
+      if (rows <= 0) return
       const revision = numberAt(name, start)
       if (revision >= meta.revision || (revision >= before && !isHistoryFull(meta))) return
       const [, , replaced] = decode<HistoryRecord>(bytes)
       const stored = replaced?.[5] ?? NOTHING
-      if (!(stored instanceof Uint8Array)) for (const [chunk] of view.rows('v', stored[0])) this.draft.delete(chunk)
+      const chunks = stored instanceof Uint8Array ? [] : [...view.rows('v', stored[0])]
+      for (const [chunk] of chunks) this.draft.delete(chunk)
       this.draft.delete(name)
+      rows -= 1 + chunks.length
       meta.events -= 1
       meta.eventBytes -= weightOf(bytes, replaced)
       meta.kept = Math.max(meta.kept, revision + 1)

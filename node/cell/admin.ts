@@ -1,7 +1,9 @@
 import type { PeerId } from '@libp2p/interface'
 import type { Cell } from '../../consensus/raft/index.ts'
 import {
+  DIVIDER,
   generationOf,
+  get,
   isGranted,
   isLeftBehind,
   isQuarantined,
@@ -136,11 +138,12 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
     if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
       this.#requireCurrent(peer.toString(), 'a member is in quarantine')
+    if (get(this.#tree, DIVIDER) !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys')
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }
 
-  /** Refuses earlier releases, which know neither generations nor quarantines and would act on another state. */
+  /** Refuses earlier releases, which know nothing of generations, quarantines and keys, and would act on another state. */
   #requireCurrent(peerId: string, reason: string): void {
     const heads = this.#init.headsOf(peerId)
     if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')

@@ -18,6 +18,7 @@ import {
   type Tree,
 } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { keyOf } from '../../protocols/shared/key-of.ts'
 import { isBroken, type SnapshotBlocks } from './block-store.ts'
 import { haltOf } from './divergence.ts'
 import { REJOIN_HINT } from './log-records.ts'
@@ -168,7 +169,12 @@ export class CellMachine implements StateMachine {
 
   async #install({ index, root: bytes }: SnapshotMeta): Promise<void> {
     const cid = CID.decode(bytes)
-    const tree = await load(cid, async (link) => (await this.#blocks.get(link)) ?? missing(link)).catch(unlessBroken)
+    // Both states are in memory until the new one is stored, so they share the blocks that have not changed.
+    const held = new Map(blocks(this.#state.tree).map((block) => [keyOf(block.cid.bytes), block.bytes]))
+    const tree = await load(cid, async (link) => {
+      const stored = (await this.#blocks.get(link)) ?? missing(link)
+      return held.get(keyOf(link.bytes)) ?? stored
+    }).catch(unlessBroken)
     const state = stateOf(tree)
     if (state.applied.index !== index) {
       throw new CodedError('E_STATE_DIVERGED', `the snapshot of index ${index} holds a state of ${state.applied.index}`)

@@ -84,7 +84,7 @@ export class LocalStore implements Store {
       const requests = Array.from(expired, (lease): kv.Request => ({ type: 'revoke', ...lease }))
       if (kv.needsSweep(this.view, this.#now())) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
-      await Promise.all(requests.map((request) => this.#proposer.propose(request)))
+      await Promise.all(requests.map((request) => this.#proposer.propose(request).catch(unlessRevoked)))
     }
   }
 
@@ -130,6 +130,11 @@ export class LocalStore implements Store {
       keys: keys ? view.keysOfLease(id).map(kv.bytesOfKey) : [],
     }
   }
+}
+
+/** A client may revoke a lease just as it expires. */
+function unlessRevoked(error: unknown): void {
+  if (codeOf(error) !== 'E_KV_LEASE_NOT_FOUND') throw error
 }
 
 function leaseState(view: kv.KeyView, id: kv.LeaseId): LeaseState {

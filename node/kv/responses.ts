@@ -112,7 +112,7 @@ function orderOf(view: kv.KeyView, request: kv.RangeRequest): ((a: Found, b: Fou
   const { sortTarget = 'key', sortOrder } = request
   const sign = sortOrder === 'descend' ? -1 : 1
   if (sortTarget === 'key') return sign === 1 ? undefined : ([a], [b]) => (a < b ? 1 : -1)
-  if (sortTarget === 'value') return ([, a], [, b]) => sign * Buffer.compare(view.value(a), view.value(b))
+  if (sortTarget === 'value') return ([, a], [, b]) => sign * view.compareValues(a, b)
   const field = ({ create: 0, mod: 1, version: 2 } as const)[sortTarget]
   return ([, a], [, b]) => sign * (a[field] - b[field])
 }

@@ -1,19 +1,15 @@
-import { MAX_KEYS, MAX_STORE_BYTES } from '../../consensus/kv/index.ts'
 import { KV_PROTOCOL } from '../../protocols/kv/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { humanSize } from '../cli/text.ts'
 import type { RunningFeature } from '../host/feature.ts'
-import { bad, good, warning, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { checkValues } from '../schemas/index.ts'
 import { guard } from './guard.ts'
 import { createHandlers } from './handlers.ts'
 import { LocalStore } from './local-store.ts'
 import { RemoteStore } from './remote-store.ts'
+import { checkRoom } from './room.ts'
 import { servePeers, usesKeys } from './serve-peers.ts'
-import type { KeyService, StoreStatus } from './types.ts'
-
-const NEARLY_FULL = 0.8
+import type { KeyService } from './types.ts'
 
 export function create(node: NodeContext): RunningFeature<KeyService> {
   const stopping = new AbortController()
@@ -63,12 +59,4 @@ function measure({ metrics }: NodeContext, store: LocalStore): void {
     for (const [name, gauge] of gauges) gauge.set(status[name])
     watches.set(store.hub.size)
   })
-}
-
-function checkRoom({ keys, bytes, isFull }: StoreStatus): Finding {
-  const use = `${keys} of ${MAX_KEYS} keys, ${humanSize(bytes)} of ${humanSize(MAX_STORE_BYTES)}`
-  const remedy = 'delete keys that are no longer needed: `kairos kv rm PREFIX --prefix`'
-  if (isFull) return bad('keys', `the store is full: ${use}`, remedy)
-  const isNearlyFull = keys > NEARLY_FULL * MAX_KEYS || bytes > NEARLY_FULL * MAX_STORE_BYTES
-  return isNearlyFull ? warning('keys', `the store is nearly full: ${use}`, remedy) : good('keys', use)
 }

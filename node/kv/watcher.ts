@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as kv from '../../consensus/kv/index.ts'
-import { ENTRY_BYTES } from './responses.ts'
+import { ENTRY_BYTES, MAX_ANSWER_BYTES } from './responses.ts'
 import type { WatchEvent, WatchRequest, WatchResponse } from './types.ts'
 
 /** A watcher is cut off when new events find this much unread. */
@@ -20,6 +20,11 @@ export function eventOf(view: kv.KeyView, { key, revision, after, before }: kv.C
 
 function weightOf({ kv: { key, value }, prevKv }: WatchEvent): number {
   return ENTRY_BYTES + key.length + value.length + (prevKv?.value.length ?? 0)
+}
+
+/** The weight of a change's event, without reading its values. */
+function weightOfChange({ key, after, before }: kv.Change, prevKv: boolean): number {
+  return ENTRY_BYTES + key.length + kv.sizeOf(after ?? DELETED) + kv.sizeOf((prevKv && before) || DELETED)
 }
 
 /** One watch. It reads history at its own pace until it has caught up. From then on, the hub hands it each change. */
@@ -49,8 +54,8 @@ export class Watcher {
 
   offer(view: kv.KeyView, change: kv.Change, event: (prevKv: boolean) => WatchEvent): void {
     if (!this.#isLive || !this.#wants(change)) return
-    // One burst may exceed the limit, because the reader has had no chance to take it.
-    if (this.#offered !== view.meta.revision && this.#queuedBytes > MAX_UNREAD_BYTES) {
+    // One burst may be as large as an answer, because the reader has had no chance to take it.
+    if (this.#queuedBytes > (this.#offered === view.meta.revision ? MAX_ANSWER_BYTES : MAX_UNREAD_BYTES)) {
       this.#resumeRevision = this.#queue[0]!.kv.modRevision
       this.#isLive = false
       this.#queue = []
@@ -94,6 +99,7 @@ export class Watcher {
       else if (!this.#isLive) {
         if (this.#next < view.meta.kept) return yield { ...quiet, compactRevision: view.meta.compacted }
         const response = this.#readHistory(view)
+        if (response.compactRevision !== undefined) return yield response
         if (response.events.length > 0) yield response
         else await nextTurn()
       } else if (this.#isProgressDue) {
@@ -121,21 +127,25 @@ export class Watcher {
   }
 
   #readHistory(view: kv.KeyView): WatchResponse {
-    const events: WatchEvent[] = []
+    const prevKv = this.request.prevKv === true
+    const wanted: kv.Change[] = []
+    const events = (): WatchEvent[] => wanted.map((change) => eventOf(view, change, prevKv))
     let [seen, bytes, revision] = [0, 0, 0]
     for (const change of view.changes(this.#next)) {
       if ((bytes >= RESPONSE_BYTES || seen >= CHANGES_PER_TURN) && change.revision > revision) {
         this.#next = change.revision
-        return { revision, events }
+        return { revision, events: events() }
       }
       revision = change.revision
       seen += 1
       if (!this.#wants(change)) continue
-      events.push(eventOf(view, change, this.request.prevKv === true))
-      bytes += weightOf(events.at(-1)!)
+      wanted.push(change)
+      bytes += weightOfChange(change, prevKv)
+      // Such a revision exceeds the limit of history too, so the next write compacts it anyway.
+      if (bytes > MAX_ANSWER_BYTES + RESPONSE_BYTES) return { revision, events: [], compactRevision: revision + 1 }
     }
     this.#next = Math.max(this.#next, view.meta.revision + 1)
     this.#isLive = true
-    return { revision: view.meta.revision, events }
+    return { revision: view.meta.revision, events: events() }
   }
 }

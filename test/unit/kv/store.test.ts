@@ -4,7 +4,9 @@ import { entries, get, nextGeneration, pathTo, root, set, size } from '../../../
 import * as kv from '../../../consensus/kv/index.ts'
 import { META_KEY } from '../../../consensus/kv/view.ts'
 import { resourceOf } from '../../../node/kv/rights.ts'
+import { checkRoom } from '../../../node/kv/room.ts'
 import { prove, verify } from '../../../node/kv/shared-keys.ts'
+import { KEY } from '../../../consensus/cell-state/records.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { KvCell } from '../../helpers/kv-cell.ts'
 
@@ -31,6 +33,13 @@ describe('the store of keys', () => {
   const setCounters = (counters) =>
     cell.install({ ...cell.state, tree: set(cell.tree, META_KEY, encode({ ...cell.store.view.meta, ...counters })) })
   beforeEach(() => (cell = new KvCell()))
+
+  it('keeps the state root of a cell in which keys are only read and watched', async () => {
+    const before = `${root(cell.tree)}`
+    await Promise.all([valueOf('a'), call(txn([])), call({ type: 'leases' }), call({ type: 'status' }), watch()])
+    await cell.maintain()
+    expect(`${root(cell.tree)}`).to.equal(before)
+  })
 
   it('leaves no trace in the state until a request changes something', async () => {
     await call({ type: 'deleteRange', key: b('a') })
@@ -91,6 +100,81 @@ describe('the store of keys', () => {
     expect(results).to.deep.equal(['E_KV_FULL', 'E_KV_FULL', 'ok'])
     await call({ type: 'deleteRange', key: b('a') })
     await put('b')
+  })
+
+  it('holds 16,384 keys in one lease or deletion, and compares at most 32,768', async function () {
+    this.timeout(120_000)
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    for (let high = 0; high < 128; high++)
+      await call(txn(Array.from({ length: 128 }, (_, low) => putting(`k${high}/${low}`, '', { lease: LEASE }))))
+    expect(await codeOf(put('k', '', { lease: LEASE }))).to.equal('E_KV_TOO_MANY_KEYS')
+    const { revision } = await put('k')
+    const all = kv.prefixRange(b('k'))
+    const compare = { ...all, target: 'version', result: 'equal', number: 1 }
+    for (const request of [
+      { type: 'deleteRange', ...all },
+      { ...txn([]), compare: [compare, compare] },
+    ])
+      expect(await codeOf(call(request))).to.equal('E_KV_TOO_MANY_KEYS')
+    await call({ type: 'revoke', id: LEASE })
+    expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
+  })
+
+  it('holds 10,000 shared keys and 100,000 leases', async () => {
+    await put('shared/a')
+    cell.install({ ...cell.state, tree: set(cell.tree, KEY.featureUse('kv-shared'), encode([9_999, 1000])) })
+    await put('shared/b')
+    expect([await codeOf(put('shared/c')), await valueOf('shared/c')]).to.deep.equal(['E_KV_SHARED_FULL', undefined])
+    await put('shared/b', 'changed')
+    setCounters({ leases: 99_999 })
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    expect(await codeOf(call({ type: 'grant', id: 'b'.repeat(16), ttl: 10 }))).to.equal('E_KV_FULL')
+  })
+
+  it('bounds what one command copies of long values, and what it frees of their history', async () => {
+    const keys = [...'abcdef']
+    for (const key of keys) await put(key, 'x'.repeat(kv.MAX_VALUE_BYTES))
+    const keeping = (count) => txn(keys.slice(0, count).map((key) => putting(key, '', { ignoreValue: true })))
+    expect([await codeOf(call(keeping(5))), await codeOf(call(keeping(4)))]).to.deep.equal(['E_KV_TOO_LARGE', 'ok'])
+    await call({ type: 'deleteRange', ...kv.prefixRange(b('')) })
+    await call({ type: 'compact', revision: (await put('a')).revision })
+    await call({ type: 'sweep' })
+    expect(cell.store.status().historyBytes).to.be.within(kv.MAX_VALUE_BYTES, 3 * kv.MAX_VALUE_BYTES)
+    await cell.maintain()
+    expect(cell.store.status().historyBytes).to.be.below(100)
+  })
+
+  it('compacts history that has 200,000 changes or 256 MiB', async () => {
+    for (const counters of [{ events: 200_000 }, { events: 1, eventBytes: 268_435_456 }]) {
+      const { revision } = await put('a')
+      setCounters(counters)
+      await put('a')
+      expect(await codeOf(valueOf('a', revision - 1))).to.equal('E_KV_COMPACTED')
+    }
+  })
+
+  it('sorts short and long values by their bytes', async () => {
+    const chunk = 'x'.repeat(4096)
+    const values = ['', 'x', chunk.slice(1), chunk, `${chunk}a`, `${chunk}b`, chunk + chunk, 'y']
+    for (const [at, value] of values.entries()) await put(`${(at * 3) % 8}`, value)
+    const { kvs } = await call({ type: 'range', ...kv.prefixRange(b('')), sortTarget: 'value', sortOrder: 'ascend' })
+    expect(kvs.map(({ value }) => `${Buffer.from(value)}`)).to.deep.equal(values)
+  })
+
+  it('tells a watcher to read again when the previous values of one revision exceed 256 MiB', async () => {
+    await put('a')
+    const claimed = encode([2, 2, 1, '', 0, ['none', 300_000_000]])
+    cell.install({ ...cell.state, tree: set(cell.tree, `${cell.store.view.table('k')}a`, claimed) })
+    await call({ type: 'deleteRange', key: b('a') })
+    expect(await (await watch({ startRevision: 3, prevKv: true }))()).to.include({ compactRevision: 4 })
+    expect((await (await watch({ startRevision: 3 }))()).events).to.have.length(1)
+  })
+
+  it('warns when the machine has too little memory for its keys', () => {
+    const status = { ...cell.store.status(), keys: 1000, bytes: 1_073_741_824 }
+    expect(checkRoom(status, 2e9).message).to.include('of memory')
+    expect(checkRoom(status, 4e9).message).not.to.include('of memory')
+    expect(checkRoom(cell.store.status(), 5e8).message).not.to.include('of memory')
   })
 
   it('compacts history that is 100,000 revisions old', async () => {

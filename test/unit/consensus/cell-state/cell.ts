@@ -25,6 +25,8 @@ export function commandOf(body: Body, head: Partial<Pick<Command, 'id' | 'sessio
 /** One replica, fed entry by entry. */
 export class Replica {
   state: State = initialState()
+  /** The default is the core's commands. */
+  table = undefined
   #sequence = 0
 
   get tree() {
@@ -36,7 +38,7 @@ export class Replica {
   }
 
   apply(data: Uint8Array): Outcome {
-    return this.#take(applyEntry(this.state, this.entry(data)))
+    return this.#take(applyEntry(this.state, this.entry(data), undefined, this.table))
   }
 
   command(body: Body, head: Parameters<typeof commandOf>[1] = {}): Outcome {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { expect } from 'chai'
 import { commandCodec, root } from '../../../../consensus/cell-state/index.ts'
+import { COMMANDS } from '../../../../node/commands.ts'
 import { bytes, commandOf, peer, Replica, type Body } from './cell.ts'
 import { cidOf } from './pins.ts'
 
@@ -46,6 +47,8 @@ const HISTORY: Body[] = [
 
 it('the commands of release 6a3f853 are the same bytes, and lead to the same state and results', () => {
   const replica = new Replica()
+  // The commands of features, such as keys and schemas, must not change the root of a cell that uses none of them.
+  replica.table = COMMANDS
   const sent = createHash('sha256')
   const results = createHash('sha256')
   for (const [at, body] of HISTORY.entries()) {
