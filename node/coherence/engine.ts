@@ -78,6 +78,26 @@ function singleEngine(name: 'emissary' | 'master', config: TransducerConfig): En
   }
 }
 
+/**
+ * Starts over when the samples go back by more than `toleranceS`, as they do when a wrong clock is corrected. Transducers
+ * refuse such samples, so the node would report a frozen T until the time had caught up.
+ */
+export function restarting(create: () => Engine, toleranceS: number): Engine {
+  let engine = create()
+  let newest = -Infinity
+  return {
+    advance(batch) {
+      if ((batch[0]?.time ?? Infinity) < newest - toleranceS) [engine, newest] = [create(), -Infinity]
+      newest = Math.max(newest, batch.at(-1)?.time ?? newest)
+      engine.advance(batch)
+    },
+    get own() {
+      return engine.own
+    },
+    document: () => engine.document(),
+  }
+}
+
 /** A node without a signal: nothing was heard, so nothing is coherent. */
 export const SILENT: Engine = {
   advance: () => undefined,

@@ -8,7 +8,7 @@ import type { SignalDocument } from './schemas.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import { DroppedReadings } from './dropped-readings.ts'
-import { createEngine, SILENT, type Engine } from './engine.ts'
+import { createEngine, restarting, SILENT, type Engine } from './engine.ts'
 import { createIngest, signalStep, type IngestDeps, type IngestEvent, type SignalConfig } from './ingest/index.ts'
 import { kernelSource } from './kernels.ts'
 import { keyedReference } from './keyed.ts'
@@ -65,11 +65,11 @@ export function createCoherence(init: CoherenceInit): CoherenceService {
   const source = signalConfig(config)
   const { emissary, master } = engineInit(config, role)
   const listens = source.source !== 'none' && (emissary ?? master) !== undefined
-  const engine = listens ? buildEngine(init, source) : SILENT
   const signal: SignalDocument = { state: 'none', samples: 0, badSamples: 0, passes: 0 }
   const told = new Set<string>()
   const abort = new AbortController()
   const [patienceMs, startedAt] = [silenceAfterMs(config, source), performance.now()]
+  const engine = listens ? restarting(() => buildEngine(init, source), patienceMs / 1000) : SILENT
   let [lastSampleAt, isMuted] = [-Infinity, false]
   const listeners: ((samples: readonly Sample[]) => void)[] = []
   let done: Promise<void> = Promise.resolve()

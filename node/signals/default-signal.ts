@@ -47,6 +47,7 @@ export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): 
   })
   const sign = signalOmega(config) < 0 ? -1 : 1
   coherence.onSamples((samples: readonly Sample[]) => {
+    if (samples[0] !== undefined) maker.startOverIfAfter(samples[0].time + step / 2)
     for (const { time, re, im, valid } of samples)
       if (Math.abs(time) < 1e12) maker.add(time, valid ? sign * Math.atan2(im, re) : NaN, time + step / 2)
   })

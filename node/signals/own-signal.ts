@@ -116,6 +116,7 @@ export class NamedSignal implements OwnSignal {
     const { rateHz, times: mode } = this.settings
     const isCounted = rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
     const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
+    this.#maker.startOverIfAfter(this.#init.meshTime.now() / 1000 + MAX_AHEAD_S)
     if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
     const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times)
     this.#counts.readings += present - dropped
@@ -152,6 +153,8 @@ export class NamedSignal implements OwnSignal {
     const now = meshTime.now() / 1000
     const delay = (this.settings.delayMs ?? 0) / 1000
     const offset = this.#times === 'utc' ? 0 : meshTime.fromHost(now * 1000) / 1000 - now
+    // If the last stamp now lies in the future, the machine's clock or mesh time has been set back since.
+    if (this.#lastStamp + offset > now + MAX_AHEAD_S) this.#lastStamp = -Infinity
     let [ahead, behind] = [0, 0]
     for (const [k, value] of values.entries()) {
       const stamp = times[k] ?? NaN

@@ -50,8 +50,12 @@ export function checkSettings(settings: SignalSettings): void {
 export function brokerOf(address: string): Broker {
   const [, authority = '', path = ''] = /^(mqtts?:\/\/[^/]+)\/(.+)$/.exec(address) ?? []
   const url = URL.parse(authority)
-  const hint = 'write it as mqtt://HOST/TOPIC or mqtts://USER:PASSWORD@HOST:PORT/TOPIC, with %2F for a / in a password'
-  need(url !== null && url.hostname !== '', 'the address of the broker is not valid', hint)
+  const hint =
+    'write it as mqtt://HOST/TOPIC or mqtts://USER:PASSWORD@HOST:PORT/TOPIC; in a password or a topic, write @ as %40, ' +
+    'and in a password also / as %2F, ? as %3F and # as %23'
+  // One of these characters in a password would turn a part of it into the host or the topic, which everybody can see.
+  const isAmbiguous = /[?#]/.test(authority) || path.includes('@')
+  need(url !== null && url.hostname !== '' && !isAmbiguous, 'the address of the broker is not valid', hint)
   const topic = unescaped(path)
   const levels = topic.split('/')
   const isFilter = levels.every((one, at) => /^([^#+\0]*|\+)$/.test(one) || (one === '#' && at === levels.length - 1))

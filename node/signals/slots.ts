@@ -94,6 +94,17 @@ export class SlotMaker {
     return true
   }
 
+  /**
+   * Discards the current slot if it lies well after `time`. Mesh time goes back when a wrong clock is corrected, and all
+   * readings would otherwise be refused until it had caught up.
+   */
+  startOverIfAfter(time: number): void {
+    if (this.#number <= Math.floor(time / this.#slotS) + 1) return
+    this.#number = -Infinity
+    this.#current = new Sums()
+    this.#next = new Sums()
+  }
+
   /** Completes the current slot. */
   flush(): void {
     const sums = this.#current

@@ -96,8 +96,14 @@ function phaseSample({ time, value, valid }: Reading): Sample {
   return { time, re: u.re, im: u.im, valid }
 }
 
+/** Small corrections of mesh time only make a block longer. */
+const MAX_STEP_BACK_S = 1
+
 function blockSamples(blocks: BlockState, batch: readonly Reading[], units: UnitPhasors | undefined): Sample[] {
   const samples: Sample[] = []
+  // When mesh time goes back, the open block would otherwise not be closed until the time had caught up.
+  const earliest = blocks.start - (blocks.params.step ?? 0) - MAX_STEP_BACK_S
+  if ((batch[0]?.time ?? Infinity) < earliest) Object.assign(blocks, createBlocks(blocks.params))
   for (const reading of batch) for (const sample of blockStep(blocks, reading, units)) samples.push(sample)
   return samples
 }

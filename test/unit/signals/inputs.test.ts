@@ -91,6 +91,9 @@ describe('the settings of a signal', () => {
       [{ push: true, rhythmHz: 0.1, slotS: 2 }, 'at least one cycle'],
       [{ push: true, level: true, times: 'count' }, 'need a rate'],
       [{ mqtt: 'mqtt://host', level: true }, 'address of the broker'],
+      [{ mqtt: 'mqtt://me:12/secret@host/a', level: true }, 'address of the broker'],
+      [{ mqtt: 'mqtt://me:p@ss/word@host/a', level: true }, 'address of the broker'],
+      [{ mqtt: 'mqtt://me:#secret@host/a', level: true }, 'address of the broker'],
       [{ mqtt: 'mqtt://host/a#', level: true }, 'topic'],
     ])
       expect(() => checkSettings({ name: 'x', ...settings })).to.throw(message)
