@@ -32,6 +32,9 @@ export interface CommandVersionsInit {
 export class CommandVersions {
   readonly #init: CommandVersionsInit
   readonly #known = new Map<string, number>()
+  /** What the store has for each peer. Every proposal asks for the versions, and must not wait for the database. */
+  readonly #stored = new Map<string, number | undefined>()
+  readonly #othersIn = new WeakMap<Tree, { id: number; peerId: string }[]>()
 
   constructor(init: CommandVersionsInit) {
     this.#init = init
@@ -49,11 +52,18 @@ export class CommandVersions {
     // Read before any `await`: the peer may disconnect meanwhile.
     const heads = headsOf(peerId)
     if (heads !== undefined) this.#known.set(peerId, versionOf(heads[HEAD]))
-    const kept = await store.get(key).then((bytes) => bytes && versionOf(Buffer.from(bytes).toString()))
+    if (!this.#stored.has(peerId)) {
+      const bytes = await store.get(key)
+      if (!this.#stored.has(peerId)) this.#stored.set(peerId, bytes && versionOf(Buffer.from(bytes).toString()))
+    }
+    const kept = this.#stored.get(peerId)
     const version = this.#known.get(peerId) ?? kept ?? this.#passedOn(peerId)
     if (version === undefined) return undefined
     this.#known.set(peerId, version)
-    if (version !== (kept ?? UNANNOUNCED)) await store.put(key, Buffer.from(String(version)))
+    if (version !== (kept ?? UNANNOUNCED)) {
+      await store.put(key, Buffer.from(String(version)))
+      this.#stored.set(peerId, version)
+    }
     return version
   }
 
@@ -87,7 +97,10 @@ export class CommandVersions {
   }
 
   #others(): { id: number; peerId: string }[] {
-    return standing(this.#init.tree()).filter(({ peerId }) => peerId !== this.#init.self)
+    const tree = this.#init.tree()
+    const others = this.#othersIn.get(tree) ?? standing(tree).filter(({ peerId }) => peerId !== this.#init.self)
+    this.#othersIn.set(tree, others)
+    return others
   }
 
   /** The lowest version that the connected members report for this one. */

@@ -42,10 +42,22 @@ function member(kept = new Map<string, Uint8Array>()) {
     },
   }
   const commands = new Commands(cell as never, () => undefined, table, versions)
-  return { commands, versions, other, proposed, kept }
+  return { commands, versions, other, proposed, kept, store }
 }
 
 describe('cell: commands of a later version', () => {
+  it('do not wait for the database once the versions are known, and still notice a downgrade', async () => {
+    const { commands, other, proposed, store } = member()
+    const greeting = requestOf(greet, { name: 'you' })
+    other.heads = announcedHeads(table)
+    await commands.submit(greeting)
+    store.get = () => Promise.reject(new Error('the database was read again'))
+    await commands.submit(greeting)
+    other.heads = {}
+    expect(await commands.submit(greeting).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
+    expect(proposed).to.have.lengthOf(2)
+  })
+
   it('are proposed to no member that has not announced that it knows them, and it is named', async () => {
     const { commands, other, proposed } = member()
     const greeting = requestOf(greet, { name: 'you' })
