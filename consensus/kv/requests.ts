@@ -1,14 +1,15 @@
 import { z } from 'zod'
 import { decodeBounded } from '../../protocols/shared/codec.ts'
 import { bytes } from '../../protocols/shared/fields.ts'
+import { parserOf } from '../../protocols/shared/schema-parser.ts'
 import { MAX_KEY_BYTES, MAX_OPERATIONS, MAX_TTL_SECONDS, MAX_VALUE_BYTES } from './limits.ts'
 import type { Request } from './types.ts'
 
-let schema: z.ZodType | undefined
+let parse: ((value: unknown) => z.ZodSafeParseResult<unknown>) | undefined
 
 /** Checks the shape and the sizes of a request. The schema is built on first use, because most nodes never need it. */
 export function parseRequest(value: unknown): z.ZodSafeParseResult<Request> {
-  return (schema ??= requestSchema()).safeParse(value) as z.ZodSafeParseResult<Request>
+  return (parse ??= requestParser())(value) as z.ZodSafeParseResult<Request>
 }
 
 /** @returns undefined for bytes that are no request */
@@ -20,7 +21,7 @@ export function decodeRequest(body: Uint8Array): Request | undefined {
   }
 }
 
-function requestSchema(): z.ZodType {
+function requestParser(): NonNullable<typeof parse> {
   const of = <Shape extends z.ZodRawShape>(type: string, shape: Shape) =>
     z.strictObject({ type: z.literal(type), ...shape })
   const [flag, number] = [z.boolean().optional(), z.int().optional()]
@@ -64,7 +65,7 @@ function requestSchema(): z.ZodType {
     of('deleteRange', { ...keys, prevKv: flag }),
     of('txn', { compare: z.array(compare).max(MAX_OPERATIONS), success: branch, failure: branch }),
   ] as const
-  return z.discriminatedUnion('type', [
+  const request = z.discriminatedUnion('type', [
     ...operations,
     of('compact', { revision: z.int() }),
     of('grant', { id, ttl }),
@@ -72,4 +73,11 @@ function requestSchema(): z.ZodType {
     of('revoke', { id, renewed: number }),
     of('sweep', {}),
   ])
+  // Every member checks every put. Zod cannot compile the whole schema, because transactions make it recursive.
+  const [parseRange, parsePut] = [parserOf(operations[0]), parserOf(operations[1])]
+  return (value) => {
+    const type = (value as { type?: unknown } | null | undefined)?.type
+    if (type === 'put') return parsePut(value)
+    return type === 'range' ? parseRange(value) : request.safeParse(value)
+  }
 }
