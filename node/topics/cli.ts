@@ -100,7 +100,7 @@ function registerSub(parent: Command, io: Io): void {
           await io.write(Buffer.concat([Buffer.from(row.data, row.encoding), Buffer.of(NEWLINE)]))
         else
           await io.row(row, () =>
-            printable(`${row.subject} ${row.encoding ? 'base64:' : ''}${row.data.replace(/\n$/, '')}`),
+            printable(`${row.subject} ${row.encoding ? 'base64:' : ''}${row.data.replace(/\r?\n?$/, '')}`),
           )
         if (++seen >= count) return
       }
