@@ -45,6 +45,7 @@ export const showTime = defineRoute({
   policy: 'read',
   action: 'time.read',
   resources: () => [],
+  takesNoPrefix: true,
   summary: 'Mesh time with its bounds, and how the clock of the machine compares.',
   params: nothing,
   answers: { document: timeDocument },
@@ -56,6 +57,7 @@ export const listTimeSources = defineRoute({
   policy: 'read',
   action: 'time.read',
   resources: () => [],
+  takesNoPrefix: true,
   summary: 'The validators whose clocks this node measures.',
   params: nothing,
   answers: { document: z.object({ sources: z.array(source) }) },
@@ -67,6 +69,7 @@ export const stampTime = defineRoute({
   policy: 'admin',
   action: 'time.stamp',
   resources: () => [],
+  takesNoPrefix: true,
   subject: ['sha256'],
   summary: 'Has the validators sign a hash with the time, and returns a proof for `kairos time verify`.',
   params: z.strictObject({

@@ -2,7 +2,7 @@ import { errorBody, kindOf } from '../host/errors.ts'
 import { dataHead, endFrame, FRAMES_HEADER } from './frames.ts'
 import { withKeepAlives } from './keep-alive.ts'
 import { Reply } from './reply.ts'
-import { untilTokenEnds } from './rights.ts'
+import { whileAllowed } from './rights.ts'
 import { JSON_TYPE, NDJSON_TYPE } from './route.ts'
 import type { Call } from './serve.ts'
 
@@ -33,7 +33,8 @@ export function failure(error: unknown): Reply {
   return new Reply(status, { ...DOCUMENT_HEADERS, ...challenge }, body)
 }
 
-type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'> & Partial<Pick<Call, 'caller'>>
+type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'> &
+  Partial<Pick<Call, 'caller' | 'recheck'>>
 
 /**
  * Streams bytes. An error before the first chunk is answered with its status. A later error is reported in the last frame
@@ -41,7 +42,7 @@ type StreamingCall = Pick<Call, 'header' | 'outgoing' | 'answered' | 'brokenOff'
  * cannot mistake a part for the whole.
  */
 export async function bytes(call: StreamingCall, chunks: AsyncIterable<Uint8Array>, type: string): Promise<Reply> {
-  const source = await afterFirstItem(untilTokenEnds(call.caller, chunks))
+  const source = await afterFirstItem(whileAllowed(call, chunks))
   if (wantsFrames(call)) return new Reply(200, { ...headers(type), [FRAMES_HEADER]: '1' }, inFrames(source, call))
   if (!/\btrailers\b/i.test(call.header('te') ?? '')) return new Reply(200, headers(type), endingInCut(source, call))
   // Trailers exist in the chunked coding only.
@@ -60,7 +61,7 @@ export async function ndjson(
   rows: AsyncIterable<unknown>,
   options: { live?: boolean } = {},
 ): Promise<Reply> {
-  const allowed = untilTokenEnds(call.caller, rows)
+  const allowed = whileAllowed(call, rows)
   const source = options.live === true ? allowed : await afterFirstItem(allowed)
   const lines = linesEndingInError(source, call)
   const plain = { ...headers(NDJSON_TYPE), ...UNBUFFERED }
@@ -77,7 +78,7 @@ export function ndjsonBatches(call: StreamingCall, batches: AsyncIterable<readon
   }
   async function* lines(): AsyncIterable<string> {
     try {
-      for await (const batch of untilTokenEnds(call.caller, batches))
+      for await (const batch of whileAllowed(call, batches))
         yield batch.map((row) => `${JSON.stringify(row)}\n`).join('')
     } catch (error) {
       call.brokenOff(error)

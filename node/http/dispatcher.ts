@@ -39,6 +39,11 @@ export abstract class Exchange<Response> {
     this.createdCid = cidIn(document) ?? this.createdCid
   }
 
+  readonly recheck = (): void => {
+    checkAction(this.caller, this.route)
+    checkResources(this.caller, this.route, this.params)
+  }
+
   /** Returns the parameters as the caller gave them. */
   abstract readInput(): unknown
   /** Converts the handler's answer for this transport. */

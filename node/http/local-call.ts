@@ -4,7 +4,7 @@ import { Exchange } from './dispatcher.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { Reply } from './reply.ts'
 import { checkContentType } from './request.ts'
-import { untilTokenEnds } from './rights.ts'
+import { whileAllowed } from './rights.ts'
 import { BYTES_TYPE, JSON_TYPE, NDJSON_TYPE, type Route } from './route.ts'
 import { contentOf, type Call, type Content, type TypedBytes } from './serve.ts'
 
@@ -82,7 +82,7 @@ export class LocalCall extends Exchange<Content> implements Call {
 
   /** This is not a generator, because `return` must also interrupt a source that is waiting for its next item. */
   #observed<T>(source: AsyncIterable<T>): AsyncIterable<T> {
-    const iterator = untilTokenEnds(this.caller, source)[Symbol.asyncIterator]()
+    const iterator = whileAllowed(this, source)[Symbol.asyncIterator]()
     const next = async (): Promise<IteratorResult<T>> => {
       try {
         const step = await iterator.next()

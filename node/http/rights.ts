@@ -52,8 +52,15 @@ export function withoutSuggestion(caller: Caller, error: unknown): unknown {
   return suggests ? new CodedError(error.code, error.message) : error
 }
 
-/** Makes a stream fail as soon as the caller's token ends, even while its source is waiting. */
-export function untilTokenEnds<T>(caller: Caller | undefined, source: AsyncIterable<T>): AsyncIterable<T> {
+/**
+ * Makes a stream fail as soon as the caller's token ends, even while its source is waiting. A stream that a new policy
+ * forbids fails in place of its next item.
+ */
+export function whileAllowed<T>(
+  call: { caller?: Caller; recheck?(): void },
+  source: AsyncIterable<T>,
+): AsyncIterable<T> {
+  const { caller } = call
   const ended = caller?.ended
   if (caller === undefined || ended === undefined) return source
   const iterator = source[Symbol.asyncIterator]()
@@ -63,6 +70,7 @@ export function untilTokenEnds<T>(caller: Caller | undefined, source: AsyncItera
       const step = await unlessAborted(iterator.next(), ended)
       const refusal = caller.refusal?.()
       if (refusal !== undefined) throw refusal
+      if (step.done !== true) call.recheck?.()
       return step
     } catch (error) {
       iterator.return?.().catch(() => undefined)

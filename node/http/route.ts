@@ -48,8 +48,10 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
    * resource of this action, the action for any resource is enough, and the handler must filter with `mayAccess`.
    */
   resources?(params: z.output<P>): readonly (Resource | OtherNeed)[]
-  /** The route needs its action for all resources, and has `resources` only to name other needs. */
+  /** The route has `resources`, but is no reason to grant its action with a prefix. */
   takesNoPrefix?: true
+  /** The only prefix that makes sense for this route, because `resources` always returns it. */
+  onlyPrefix?: string
   /** Every valid capability token may call the route, which then has no action. */
   isOpenToTokens?: true
   /** The journal records calls to `admin` routes unless this is set. */

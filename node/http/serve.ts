@@ -20,6 +20,8 @@ export interface Call<P = Record<string, unknown>> {
   answered(document: unknown): void
   /** Reports the error that ended an answer after its first byte. */
   brokenOff(error: unknown): void
+  /** Throws if the caller may no longer make this call, because the policy has changed. */
+  recheck?(): void
 }
 
 /** A route and the function that answers it on this node. */

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { ALL_RESOURCES } from '../http/rights.ts'
 import { defineRoute } from '../http/route.ts'
 import { lineOfText, stale } from '../http/shapes.ts'
 import { DEFAULTS, fields } from './spec.ts'
@@ -57,14 +56,11 @@ const request = z.strictObject({
 })
 export type JobRequest = z.output<typeof request>
 
-const all = () => [ALL_RESOURCES]
-
 export const runJob = defineRoute({
   method: 'POST',
   path: '/api/v1/jobs/run',
   policy: 'admin',
   action: 'job.run',
-  resources: all,
   summary:
     'Submits a job, or answers it from a remembered result. A token also needs content.read for what the job reads.',
   params: request.extend({
@@ -80,7 +76,6 @@ export const planJob = defineRoute({
   path: '/api/v1/jobs/plan',
   policy: 'read',
   action: 'job.read',
-  resources: all,
   summary: 'Says where a job would run now, and why not elsewhere. Nothing is submitted.',
   params: request,
   answers: {
@@ -93,7 +88,6 @@ export const listJobs = defineRoute({
   path: '/api/v1/jobs/ls',
   policy: 'read',
   action: 'job.read',
-  resources: all,
   summary: 'Lists the jobs of the cell, oldest first.',
   params: z.strictObject({ state: state.exactOptional().describe('Only jobs in this state'), stale }),
   answers: { rows: job },
@@ -104,7 +98,6 @@ export const showJob = defineRoute({
   path: '/api/v1/jobs/status',
   policy: 'read',
   action: 'job.read',
-  resources: all,
   summary: 'Shows a job, and why it waits or how it ended.',
   params: z.strictObject({ id, waitSeconds, stale }),
   answers: { document: job },
@@ -115,7 +108,6 @@ export const jobLogs = defineRoute({
   path: '/api/v1/jobs/logs',
   policy: 'read',
   action: 'job.read',
-  resources: all,
   summary: 'Returns what a job has written to stderr, also while it runs.',
   params: z.strictObject({ id }),
   answers: { document: z.object({ id: z.string(), state, stderr: z.string(), result: cid }) },
@@ -126,7 +118,6 @@ export const cancelJob = defineRoute({
   path: '/api/v1/jobs/cancel',
   policy: 'admin',
   action: 'job.run',
-  resources: all,
   summary: 'Cancels a job that waits or runs.',
   subject: ['id'],
   params: z.strictObject({ id }),

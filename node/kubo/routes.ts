@@ -20,7 +20,7 @@ function command<Shape extends z.ZodRawShape>(
     method: 'POST',
     path: `/api/v0/${name}`,
     policy: action?.endsWith('.read') ? 'read' : 'admin',
-    ...(action !== undefined && { action, resources: () => [] }),
+    ...(action !== undefined && { action, resources: () => [], takesNoPrefix: true as const }),
     isUnnoted: true,
     summary: `Kubo’s RPC: \`ipfs ${name.replace('/', ' ')}\`.`,
     params: z.looseObject(shape),

@@ -3,7 +3,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { errorBody, kindOf } from '../host/errors.ts'
 import { eventStream, failure, json } from '../http/answer.ts'
 import { Reply } from '../http/reply.ts'
-import { mayAccess, untilTokenEnds } from '../http/rights.ts'
+import { mayAccess, whileAllowed } from '../http/rights.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
 import type { Message } from './engines/engine.ts'
 import { embed, type Inference } from './inference.ts'
@@ -75,8 +75,7 @@ function from({ node, cid }: Origin, { status, headers, body }: Reply): Reply {
 /** A stream that fails ends with an error event and without `[DONE]`, and OpenAI's clients then throw. */
 async function* events(call: Call, model: string, messages: AsyncIterable<Message>): AsyncIterable<string> {
   try {
-    for await (const message of untilTokenEnds(call.caller, messages))
-      yield `data: ${JSON.stringify({ ...message, model })}\n\n`
+    for await (const message of whileAllowed(call, messages)) yield `data: ${JSON.stringify({ ...message, model })}\n\n`
     yield 'data: [DONE]\n\n'
   } catch (error) {
     if (call.outgoing === undefined) throw error

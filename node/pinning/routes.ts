@@ -23,9 +23,9 @@ const pinStatus = z
 export type PinningStatus = z.output<typeof pinStatus>
 
 /** Rights that are limited to this resource allow nothing but these routes. */
-const resources = (): string[] => ['requests']
-const reads = { method: 'GET', policy: 'read', action: 'pin.read', resources } as const
-const writes = { policy: 'admin', action: 'pin.write', resources } as const
+const REQUESTS = { resources: (): string[] => ['requests'], onlyPrefix: 'requests' }
+const reads = { method: 'GET', policy: 'read', action: 'pin.read', ...REQUESTS } as const
+const writes = { policy: 'admin', action: 'pin.write', ...REQUESTS } as const
 const answers = { document: pinStatus }
 
 export const listRequests = defineRoute({

@@ -42,7 +42,7 @@ export function tokenHandlers({ cell, ledger, verifier, actions, checkedRights }
       return { tokens: ledger.rows() }
     }),
     serve(route.listActions, async () => ({
-      actions: [...(await actions())].map(([action, takesPrefix]) => ({ action, takesPrefix })),
+      actions: [...(await actions())].map(([action, prefix]) => ({ action, takesPrefix: prefix !== false })),
     })),
     serve(route.revokeToken, ({ params }) => ledger.revoke(params.name)),
   ]

@@ -1,16 +1,31 @@
 import { randomBytes } from 'node:crypto'
 import { execute, requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { TokenBuckets } from '../../protocols/shared/token-bucket.ts'
 import type { CellState } from '../cell/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { Grant } from './blocks.ts'
-import { endOf, keys, records, tokenForget, tokenIssue, tokenRenew, tokenRevoke, tokenStolen } from './commands.ts'
+import {
+  endOf,
+  keys,
+  MAX_TOKENS,
+  records,
+  tokenForget,
+  tokenIssue,
+  tokenRenew,
+  tokenRevoke,
+  tokenStolen,
+} from './commands.ts'
 import { rightText, type Right } from './rights.ts'
 import type { IssuedToken, TokenRow } from './routes.ts'
 import { keyHash, recordName } from './standing.ts'
 import { mintToken } from './token.ts'
 
 const FORGET_BATCH = 256
+/** Each renewal is an agreed command. The burst lets many copies of a program share one token. */
+const RENEWAL_BURST = 32
+const RENEWALS_PER_LIFETIME = 32
+const MAX_RENEWALS_PER_SECOND = 4
 
 type Terms = Pick<Grant, 'id' | 'subject' | 'rights' | 'expires'>
 
@@ -18,6 +33,7 @@ type Terms = Pick<Grant, 'id' | 'subject' | 'rights' | 'expires'>
 export class Ledger {
   readonly #node: Pick<NodeContext, 'clock' | 'membership' | 'events'>
   readonly #cell: CellState
+  readonly #renewals = new TokenBuckets(MAX_TOKENS)
 
   constructor(node: Pick<NodeContext, 'clock' | 'membership' | 'events'>, cell: CellState) {
     this.#node = node
@@ -39,7 +55,7 @@ export class Ledger {
     return { ...documentOf(terms, renewUntil), token }
   }
 
-  /** @throws {CodedError} E_TOKEN_NOT_RENEWABLE */
+  /** @throws {CodedError} E_TOKEN_NOT_RENEWABLE, E_TOKEN_BUSY */
   async renew(grant: Grant): Promise<IssuedToken> {
     const name = recordName(grant)
     const { lifetimeMs = 0, renewUntil = null } = records.get(this.#cell.tree, name) ?? {}
@@ -48,9 +64,19 @@ export class Ledger {
       throw new CodedError('E_TOKEN_NOT_RENEWABLE', obstacle, {
         hint: 'ask the operator for a new token: `kairos token create NAME --renew-for 30d`',
       })
+    const ratePerSecond = Math.min(MAX_RENEWALS_PER_SECOND, (1000 * RENEWALS_PER_LIFETIME) / lifetimeMs)
+    if (!this.#renewals.take(name, { ratePerSecond, burst: RENEWAL_BURST }, performance.now()))
+      throw new CodedError(
+        'E_TOKEN_BUSY',
+        `a token can be renewed at most ${RENEWALS_PER_LIFETIME} times in its lifetime`,
+        {
+          hint: 'keep using the present token, and renew it when half of its lifetime has passed',
+        },
+      )
     const terms = { ...grant, expires: Math.min(this.#after(lifetimeMs), renewUntil!) }
     const { token, key } = this.#mint(terms)
     await this.#cell.submit(requestOf(tokenRenew, { name, key }))
+    this.#node.events.publish('token', { change: 'renewed', subject: grant.subject, id: grant.id })
     return { ...documentOf(terms, renewUntil), token }
   }
 

@@ -54,6 +54,8 @@ export const refreshToken = defineRoute({
   path: '/api/v1/tokens/refresh',
   policy: 'admin',
   isOpenToTokens: true,
+  // A token that may only read must not make the journal grow with refused calls. A renewal is recorded as an event.
+  isUnnoted: true,
   summary: 'Renews the token of the call. The old token stays valid until it expires.',
   params: nothing,
   answers: { document: issued },

@@ -3,6 +3,11 @@ import type { Route } from '../../node/http/route.ts'
 
 /** Valid parameters, by `METHOD path`, for the routes whose schema is too particular for `sampleOf` to satisfy. */
 const SAMPLES: Record<string, object> = {
+  'POST /api/v1/time/stamp': { sha256: 'a'.repeat(64) },
+  'GET /api/v1/kv/get': { key: 'a' },
+  'GET /api/v1/kv/watch': { key: 'a' },
+  'POST /api/v1/kv/put': { key: 'a', value: 'a' },
+  'POST /api/v1/kv/delete': { key: 'a' },
   'POST /api/v1/tally/open': { name: 'a', counters: ['a'], trustees: ['a'] },
   // The node refuses this token before it contacts any hub.
   'POST /api/v1/models/pull': { source: 'a', token: 'not a token' },

@@ -10,6 +10,7 @@ describe('capability tokens in a cell', () => {
   const create = (node: string, subject: string, ...flags: string[]) => did(node, 'token', 'create', subject, ...flags)
   const allow = (...rights: string[]) => rights.flatMap((right) => ['--allow', right])
   const urlOf = async (node: string) => (await readFile(cell.stage.path(node, 'api'), 'utf8')).trim()
+  const ownerOf = async (node: string) => (await readFile(cell.stage.path(node, 'api.token'), 'utf8')).trim()
   const open = async (node: string, path: string, authorization: string) =>
     fetch(`${await urlOf(node)}/api/v1/${path}`, { headers: { authorization } })
   const setPolicy = (input: string) => cell.stage.kairos('a', ['policy', 'set', '-'], { input })
@@ -119,9 +120,40 @@ describe('capability tokens in a cell', () => {
     for (const one of [token, renewed.token]) await refused(8, 'was revoked', 'a', '--token', one, 'pin', 'ls')
   })
 
+  it('cannot flood the cell with renewals', async () => {
+    let token = await create('a', 'eager', ...allow('pin.read'), '--for', '1d', '--renew-for', '9d')
+    const url = `${await urlOf('a')}/api/v1/tokens/refresh`
+    const renew = async () => {
+      const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
+      return (await fetch(url, { method: 'POST', headers, body: '{}' })).json()
+    }
+    for (let count = 0; count < 32; count++) token = (await renew()).token
+    expect((await renew()).error.code).to.equal('E_TOKEN_BUSY')
+    expect((await open('a', 'pins', `Bearer ${token}`)).status).to.equal(200)
+  })
+
+  it('lose an open stream that a new policy forbids', async () => {
+    const token = await create('a', 'auditor', ...allow('journal.read'))
+    const journal = await open('a', 'journal?follow=true', `Bearer ${token}`)
+    await setPolicy('forbid (principal == App::"auditor", action, resource);')
+    await did('a', 'name', 'set', 'unseen', cid)
+    const text = await journal.text()
+    expect(text).not.to.include('unseen')
+    expect(JSON.parse(text.trim().split('\n').at(-1)!).error.message).to.include('of the policy forbids')
+    await setPolicy('')
+  })
+
   it('are not issued for rights that could allow nothing', async () => {
     await refused(3, 'did you mean pin.read?', 'a', 'token', 'create', 'x', '--allow', 'pins.read')
     await refused(3, 'cannot be limited to a prefix', 'a', 'token', 'create', 'x', '--allow', 'pin.write:a')
+    const headers = { authorization: `Bearer ${await ownerOf('a')}`, 'content-type': 'application/json' }
+    const statusOf = async (right: string) => {
+      const body = JSON.stringify({ subject: 'x', allow: [right] })
+      return (await fetch(`${await urlOf('a')}/api/v1/tokens/create`, { method: 'POST', headers, body })).status
+    }
+    for (const action of ['job.run', 'time.stamp', 'status.read', 'content.add', 'pin.outside'])
+      expect(await statusOf(`${action}:a`), action).to.equal(400)
+    expect(await statusOf('pin.write:requests')).to.equal(200)
     await refused(3, 'empty prefix', 'a', 'token', 'create', 'x', '--allow', 'name.set:')
     await refused(4, 'no token with the subject or id', 'a', 'token', 'revoke', 'nobody')
     await refused(8, 'limit of 4096', 'a', '--token', 'A'.repeat(5000), 'pin', 'ls')

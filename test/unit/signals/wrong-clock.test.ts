@@ -41,7 +41,11 @@ describe('a signal whose clock was ahead and is corrected', () => {
     }
     const config = { source: 'stdin', period_s: 1, rate_hz: 10, block: 10, time_column: 'time', column: 'volts' }
     let newest
-    for await (const batch of createIngest(config, { stdin: stdin(), meshTime, signal: new AbortController().signal })) {
+    for await (const batch of createIngest(config, {
+      stdin: stdin(),
+      meshTime,
+      signal: new AbortController().signal,
+    })) {
       newest = batch.at(-1)
       backMs = 1000 * WRONG_S
       corrected.resolve()
@@ -52,7 +56,8 @@ describe('a signal whose clock was ahead and is corrected', () => {
   it('does not leave T frozen', () => {
     const init = { emissary: { omega: 0, step: 0.1, window: { tau: 2 } } }
     const engine = restarting(() => createEngine(init), 3)
-    const samples = (from, valid) => Array.from({ length: 50 }, (_, k) => ({ time: from + k / 10, re: 1, im: 0, valid }))
+    const samples = (from, valid) =>
+      Array.from({ length: 50 }, (_, k) => ({ time: from + k / 10, re: 1, im: 0, valid }))
     engine.advance(samples(WRONG_S, true))
     expect(engine.document().emissary.magnitudeSquared).to.be.above(0)
     engine.advance(samples(0, false))
