@@ -33,6 +33,8 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   signals: async () => (await import('./signals.ts')).benchSignals,
   upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
   models: async () => (await import('./models.ts')).benchModels,
+  watch: async () => (await import('./watch.ts')).benchWatch,
+  learn: async () => (await import('./learn.ts')).benchLearn,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** What is asked for by one name: blocks that move, and pins that hold them. */
