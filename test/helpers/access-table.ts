@@ -78,7 +78,8 @@ function http(url: string, options: object): Transport {
       if (response.statusCode < 400) return (response.socket.destroy(), 'ok')
       // Routes that imitate another program have their own error documents.
       const body = await json(response).catch(() => ({}))
-      return body.error?.code ?? { 401: 'E_UNAUTHORIZED', 403: 'E_FORBIDDEN' }[response.statusCode] ?? 'failed'
+      if (String(body.error?.code).startsWith('E_')) return body.error.code
+      return { 401: 'E_UNAUTHORIZED', 403: 'E_FORBIDDEN' }[response.statusCode] ?? 'failed'
     },
   }
 }
