@@ -4,7 +4,7 @@ import { kairos } from './cli.ts'
 import type { PlacedNode } from './prepare.ts'
 import { say } from './watch.ts'
 
-const PROGRAM = fileURLToPath(new URL('../../examples/jobs/summarise.ts', import.meta.url))
+const PROGRAM = fileURLToPath(new URL('../examples/jobs/summarise.ts', import.meta.url))
 const RECORDING = fileURLToPath(new URL('../recording/seattle-weather-hourly-normals.csv', import.meta.url))
 
 /** Has the node's cell summarise the recording. It never rejects, because the mesh works without the job. */

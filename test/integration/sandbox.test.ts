@@ -156,7 +156,7 @@ describe('kairos job run --local', () => {
 
   it('summarises the shipped recording with the shipped example', async () => {
     const input = 'recording=bootstrap/recording/seattle-weather-hourly-normals.csv'
-    const said = await stage.did('none', ['job', 'run', '--local', 'examples/jobs/summarise.ts', '-i', input])
+    const said = await stage.did('none', ['job', 'run', '--local', 'bootstrap/examples/jobs/summarise.ts', '-i', input])
     expect(said).to.match(/^temperature: .* repeats every 24 samples$/m)
   })
 })

@@ -1,6 +1,6 @@
 // Summarises a recording in CSV: the range, mean and spread of each numeric column, and the length of its cycle.
 //
-//   kairos job run examples/jobs/summarise.ts --input recording=./recording.csv
+//   kairos job run summarise.ts --input recording=./recording.csv
 
 interface Job {
   text(path: string): Promise<string>
