@@ -37,7 +37,8 @@ interface Instance {
 
 /** Runs the steps of agents in the runner process, and keeps the instances that were used last awake. */
 export class Engine {
-  readonly #runner = new Runner()
+  /** Callers wait for agents, so these must get the processor on a busy machine too. They use at most two threads. */
+  readonly #runner = new Runner('normal')
   readonly #now: () => number
   readonly #lanes: { usual?: Lane; apart?: Lane } = {}
   /** In the order of their last use. */

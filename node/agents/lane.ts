@@ -15,7 +15,7 @@ export interface Lost {
   cause?: { message: string; isCertain: boolean }
 }
 
-/** The runner has a low priority, so on a busy machine the time of day says little. Only Linux tells its processor time. */
+/** On a busy machine the time of day says little about a step. Only Linux tells the runner's processor time. */
 function usedMs(pid: number | undefined): number {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ').at(-1)!.split(' ')

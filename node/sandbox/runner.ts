@@ -36,11 +36,17 @@ function permissions(): string[] {
   return ['--permission', '--allow-worker', ...[...code, libraries].map((path) => `--allow-fs-read=${path}`)]
 }
 
-/** A child process of low priority that runs worker threads. It starts on first use, and again after a crash. */
+/** A child process that runs worker threads. It starts on first use, and again after a crash. */
 export class Runner {
   readonly #workers = new Map<number, WorkerOptions<never>>()
   #child: ChildProcess | undefined
   #lastId = 0
+  readonly #priority: 'low' | 'normal'
+
+  /** @param priority - a low one suits work that nobody waits for, because a busy machine gives it almost no time */
+  constructor(priority: 'low' | 'normal') {
+    this.#priority = priority
+  }
 
   get pid(): number | undefined {
     return this.#child?.pid
@@ -89,7 +95,8 @@ export class Runner {
       this.#lose(child, `the runner process ended with ${signal ?? `exit code ${code}`}${detail ? `: ${detail}` : ''}`)
     })
     try {
-      if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
+      if (this.#priority === 'low' && child.pid !== undefined)
+        setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
     } catch {
       // Some containers forbid this. The runner then competes with the node on equal terms.
     }

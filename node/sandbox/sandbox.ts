@@ -36,7 +36,7 @@ function answer(source: Source, question: Question): Promise<unknown> {
 
 /** Runs jobs in a runner process, each in a thread of its own. The caller limits how many run at once. */
 export class Sandbox {
-  readonly #runner = new Runner()
+  readonly #runner = new Runner('low')
   readonly #free = new Set<Slot>()
   #running = 0
   #linger: NodeJS.Timeout | undefined

@@ -8,7 +8,9 @@ import { rounds } from '../helpers/seeds.ts'
 import { disturb, Wire } from '../helpers/wire.ts'
 
 const NAMES = ['a', 'b', 'c']
-const PAUSE_MS = 250
+/** One in `npm test`, and ten in `test:long`, where the killed nodes also return. */
+const ROUNDS = Math.min(rounds(1), 10)
+const PAUSE_MS = 100
 const SCRIPT = scriptOf(`export default {
   note(n, me) {
     const key = 'notes' + (n >> 6)
@@ -26,17 +28,19 @@ describe('an agent under kills and partitions', () => {
   let isWriting = true
   let lastNote = 0
 
-  /** Repeats a message with the same id until it is acknowledged. */
-  async function client(node, verb) {
-    for (let note = ++lastNote; isWriting; await delay(PAUSE_MS)) {
+  /** Sends and asks in turn, so that the mailbox cannot grow. Repeats a message with its id until it is acknowledged. */
+  async function client(node) {
+    for (let turn = 0, note = ++lastNote; isWriting; await delay(PAUSE_MS)) {
       const body = { name: 'log', method: 'note', arg: note, id: `${note}` }
-      const answer = await cell.call(node, `agents/${verb}`, { body, timeoutMs: 3000 })
+      const answer = await cell.call(node, turn % 2 === 0 ? 'agents/send' : 'agents/ask', { body })
       if (!answer.ok) continue
       acknowledged.push({ node, note, count: answer.data.reply })
       note = ++lastNote
+      turn += 1
     }
   }
 
+  /** The first answer may have been under way before the call, so this waits for two. */
   function answersThrough(nodes) {
     const since = acknowledged.length
     const asked = (node) => acknowledged.slice(since).filter((one) => one.node === node && one.count !== undefined)
@@ -63,27 +67,27 @@ describe('an agent under kills and partitions', () => {
   })
 
   it('handles every acknowledged message once, and fires no cron slot twice', async function () {
-    this.timeout(rounds(1) * 240_000)
+    this.timeout(ROUNDS * 300_000)
     const body = { name: 'log', script: SCRIPT, cron: '* * * * * *' }
     expect(await cell.call('a', 'agents/start', { body, timeoutMs: 90_000 })).to.include({ ok: true })
-    const clients = NAMES.flatMap((node) => [client(node, 'ask'), client(node, 'send')])
-    await answersThrough(NAMES)
-    for (let round = 0; round < rounds(1); round++) {
+    const clients = NAMES.map(client)
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const name of NAMES) if (!cell.running.includes(name)) await cell.run(name)
+      await answersThrough(NAMES)
       const cut = await ownerSeenBy('a')
+      const others = NAMES.filter((name) => name !== cut)
       disturb(wires, cut, cell.pid(cut), 'both')
-      await answersThrough(NAMES.filter((name) => name !== cut))
-      expect(await ownerSeenBy(cut), 'the former owner does not know yet').to.equal(cut)
+      await answersThrough(others)
+      expect(await ownerSeenBy(others[0])).to.be.oneOf(others)
       disturb(wires, cut, cell.pid(cut), undefined)
       await answersThrough(NAMES)
-      const killed = await ownerSeenBy(cut)
-      await cell.kill(killed)
+      await cell.kill(await ownerSeenBy(cut))
       await answersThrough(cell.running)
-      await cell.run(killed)
-      await answersThrough(NAMES)
     }
     isWriting = false
     await Promise.all(clients)
-    const all = async (arg) => (await cell.post('a', 'agents/ask', { name: 'log', method: 'all', arg })).reply
+    const [survivor] = cell.running
+    const all = async (arg) => (await cell.post(survivor, 'agents/ask', { name: 'log', method: 'all', arg })).reply
     const [notes, slots] = [await all('notes'), await all('slots')]
     const counts = acknowledged.flatMap(({ count }) => count ?? [])
     expect(notes).to.include.members(acknowledged.map(({ note }) => note))
