@@ -43,7 +43,7 @@ export class Access {
   async open(root: CID, request: Request): Promise<Blocks & { isPublic: boolean }> {
     const { content, index, servesAll } = this.#init
     const isPublic = await this.isPublic(root)
-    if (!isPublic && !servesAll) throw notPublic()
+    if (!isPublic && (!servesAll || isFromOtherSite(request))) throw notPublic()
     let fetch: GetBlock | undefined
     const get: GetBlock = async (cid, signal) => {
       if (isInline(cid)) return cid.multihash.digest
@@ -76,6 +76,12 @@ export class Access {
     if (!isPublic && !this.#init.servesAll) throw notPublic()
     return { bytes: record.bytes, ttlS, isPublic }
   }
+}
+
+/** Another website cannot read a private answer, but could tell from its timing whether the mesh has the content. */
+function isFromOtherSite(request: Request): boolean {
+  const site = headerOf(request, 'sec-fetch-site')
+  return (site === 'cross-site' || site === 'same-site') && headerOf(request, 'sec-fetch-dest') !== 'document'
 }
 
 function refuseUnknown(error: unknown): never {

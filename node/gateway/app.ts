@@ -65,7 +65,8 @@ export class GatewayApp {
     const answer = await this.#route(request, place)
     // All paths of a host share one origin, so their content gets no origin at all.
     const isolation = place.site ? { 'origin-agent-cluster': '?1' } : { 'content-security-policy': 'sandbox' }
-    const vary = place.site ? 'Accept' : 'Accept, X-Forwarded-Host'
+    // The header can turn a path into a site, and a cache must not give that answer to those who did not send it.
+    const vary = 'Accept, X-Forwarded-Host'
     const headers = { ...answer.headers, ...isolation, vary, 'x-content-type-options': 'nosniff' }
     return isUnchanged(request, answer) ? { status: 304, headers } : { ...answer, headers }
   }

@@ -7,6 +7,13 @@ export const ipfs = defineFeature({
   roles: ['full'],
   errors: ERRORS,
   config: () => import('./config.ts'),
+  commands: () => import('./commands.ts'),
+  queries: {
+    outside: {
+      params: ['cid'],
+      columns: [['FROM OUTSIDE', 0, (row) => row.at('isFromOutside').flag('yes', 'no')]],
+    },
+  },
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['pin-outside', 'pin-public'] },
 })

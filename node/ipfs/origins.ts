@@ -5,6 +5,8 @@ import type { Content, Lease } from '../content/index.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { OutsideBlocks } from './dag-fetch.ts'
 
+const MAX_ABSENT = 1_000_000
+
 /** Remembers which blocks of the store came from outside, so that a fetch can resume without trusting any others. */
 export class Origins {
   readonly #content: Content
@@ -35,13 +37,14 @@ export class Origins {
     }
   }
 
-  /** Forgets the blocks that have left the store. */
+  /** Other members may still hold a block that has left this store, so it is forgotten only beyond a limit. */
   async sweep(signal: AbortSignal): Promise<void> {
+    let absent = 0
     for await (const key of this.#store.keys()) {
       signal.throwIfAborted()
       const cid = CID.createV1(raw.code, Digest.decode(key))
       const isGone = !(await this.#content.local.isHeld(cid)) && !(await this.#content.has(cid))
-      if (isGone) await this.#store.del(key, { sync: false })
+      if (isGone && ++absent > MAX_ABSENT) await this.#store.del(key, { sync: false })
     }
   }
 }

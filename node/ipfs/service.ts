@@ -8,6 +8,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { current, outsideMarks } from '../pins/index.ts'
 import type { IpfsConfig } from './config.ts'
 import { DagFetch } from './dag-fetch.ts'
+import { announceFetcher, answerOutside, refuseFromOutside } from './fetchers.ts'
 import { noSources, type JobParts } from './job.ts'
 import { Jobs } from './jobs.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
@@ -22,8 +23,8 @@ export interface Outside {
   requireSources(): void
   /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
-  /** Whether this node got the block from an outside source. It asks nobody. */
-  isFromOutside(cid: CID): Promise<boolean>
+  /** Throws if a member of the cell got one of these blocks from outside. It asks no source, and needs no right. */
+  refuseFromOutside(cids: readonly CID[], signal: AbortSignal): Promise<void>
   /** Asks every source for the record of an IPNS name. The caller must verify the records. */
   records(address: string, signal: AbortSignal): Promise<SourceRecord[]>
 }
@@ -45,9 +46,10 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
         if (sources.isEmpty) throw noSources()
       },
       resolve: (path, signal) => resolve(parts, path, signal),
-      isFromOutside: (cid) => origins.isFromOutside(cid),
+      refuseFromOutside: (cids, signal) => refuseFromOutside(node, cids, signal),
       records: (address, signal) => sources.records(address, signal),
     },
+    answers: { outside: answerOutside(node, origins) },
     tasks: [
       { name: 'outside pins', everyMs: 2000, run: () => jobs.reconcile() },
       { name: 'origins of blocks', everyMs: 24 * HOUR_MS, delayMs: HOUR_MS, run: (signal) => origins.sweep(signal) },
@@ -64,6 +66,7 @@ async function resolve({ node, sources, origins }: JobParts, text: string, signa
   const get: GetBlock = async (cid) => {
     const known = await fromMesh(node, cid, mesh)
     if (known !== undefined) return known
+    await announceFetcher(node)
     const limits = { isDirect: true, maxBytes: MAX_BLOCK_BYTES }
     const fetch = new DagFetch({ root: cid, provided: path.root, ...limits, sources, blocks, signal })
     await fetch.run()

@@ -1,4 +1,4 @@
-import { pinOf } from '../../consensus/cell-state/index.ts'
+import { pinOf, type Tree } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../cell/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
@@ -7,13 +7,28 @@ import { mayAccess } from '../http/rights.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { ipfs } from '../ipfs/index.ts'
-import { claimsOn, editClaims, claimDocumentOf, dropEndedMarks, follows, markedPin, setMarks } from '../pins/index.ts'
+import {
+  claimsOn,
+  editClaims,
+  claimDocumentOf,
+  dropEndedMarks,
+  follows,
+  markedPin,
+  publishesAll,
+  resolveOwn,
+  setMarks,
+} from '../pins/index.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import { imports } from './ipns/commands.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
+
+/** Whether the name belongs to another cell or to an IPNS key, whose owner could make it point to private content. */
+export function isForeignName(tree: Tree, name: string): boolean {
+  return name.includes('/') || imports.get(tree, name) !== undefined
+}
 
 /** Pins that follow names. */
 export function createFollowing(
@@ -33,7 +48,12 @@ export function createFollowing(
       cell: cellState,
       self: membership.self.peerId,
       pins,
-      newest: (name, signal) => resolver.newest(name, signal),
+      newest: async (name, signal) => {
+        const cid = await resolver.newest(name, signal)
+        if (cid !== undefined && publishesAll(cellState.tree, `@${name}`))
+          await refuseNewOutside(node, name, cid, signal)
+        return cid
+      },
       log: node.log.forComponent('kairos:names'),
     })
   return {
@@ -68,6 +88,12 @@ export function createFollowing(
   }
 }
 
+/** A pin that publishes all of each version stays where it is when its name moves to content from outside. */
+async function refuseNewOutside(node: NodeContext, name: string, cid: string, signal: AbortSignal): Promise<void> {
+  const { held, next } = follows.get(node.cellState!.tree, name) ?? {}
+  if (cid !== held && cid !== next) await resolveOwn(node, cid, signal)
+}
+
 async function follow(
   { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
   { params: { name: asked, pin: options, ...marks }, signal }: Call<ParamsOf<typeof route.followName>>,
@@ -81,10 +107,11 @@ async function follow(
   }
   const [[cid]] = await resolver.read(asked, signal)
   await dropEndedMarks(cell, `@${name}`)
+  const isPublic = marks.public ?? publishesAll(cell.tree, `@${name}`)
+  if (isPublic && marks.outside !== true && !isForeignName(cell.tree, name)) await resolveOwn(node, cid, signal)
   // The node that fetches from outside should hold a copy, since it has the blocks anyway.
   const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
   const pin = await node.operations.pins.add(cid, { ...holder, ...options, follows: name }, signal)
-  const isForeign = name.includes('/') || imports.get(cell.tree, name) !== undefined
-  await setMarks({ cell, self }, `@${name}`, { ...marks, isForeign })
+  await setMarks({ cell, self }, `@${name}`, { ...marks, isForeign: isForeignName(cell.tree, name) })
   return markedPin(node, pin)
 }

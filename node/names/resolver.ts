@@ -46,6 +46,14 @@ export class Resolver {
     return cell === this.#cell ? name : `${cell}/${name}`
   }
 
+  /** Returns the name with which a path begins, as `called` spells it. */
+  nameIn(path: string): string {
+    if (ipnsPath(path) !== undefined) return this.called(path)
+    const [first = '', second] = trimmed(path)
+    const isOfCell = second !== undefined && this.#own?.get(first) === undefined && this.#proofs.isCell(first)
+    return this.called(isOfCell ? `${first}/${second}` : first)
+  }
+
   /** The CID that a name stands for, as it is known here or proved by its cell or key; undefined for none. */
   async newest(text: string, signal: AbortSignal): Promise<string | undefined> {
     if (ipnsPath(text) !== undefined) return this.#ipns.cid(text, signal)

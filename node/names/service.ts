@@ -5,7 +5,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { AttestedStates } from './attested-states.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
-import { createFollowing } from './follow-service.ts'
+import { createFollowing, isForeignName } from './follow-service.ts'
 import { NameKeys } from './ipns/keys.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
@@ -17,6 +17,8 @@ import { Resolver } from './resolver.ts'
 export interface Names {
   /** Turns `@NAME[/path]` into `CID[/path]`. */
   resolvePath: NameResolver
+  /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
+  isForeign(path: string): boolean
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
   proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
   ipns: IpnsNames
@@ -51,6 +53,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
     provides: {
       proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
       resolvePath,
+      isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
       secrets: () => new NameKeys(cellState!, self, node.privateKey),
     },

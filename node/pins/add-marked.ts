@@ -1,13 +1,13 @@
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import { isNamed } from '../../protocols/shared/content-path.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { isLeaf } from '../content/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { ipfs } from '../ipfs/index.ts'
 import { names } from '../names/index.ts'
 import { pinCidOf } from './documents.ts'
 import { markedPin, markedStatus } from './marked-documents.ts'
-import { cellForMarks, isPublicPin, isWhollyPublic, outsideMarkOf, setMarks } from './public-marks.ts'
+import { resolveOwn } from './own-content.ts'
+import { cellForMarks, isPublicPin, isWhollyPublic, setMarks } from './public-marks.ts'
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from './schemas.ts'
 import { pause, untilPinned } from './wait.ts'
 
@@ -24,7 +24,7 @@ export async function addMarked(
   const proposer = { cell: cellForMarks(node.cellState), self: node.membership.self.peerId }
   const { cell, self } = proposer
   if (marks.outside !== true) {
-    const pin = await pins.add(marks.public === true ? await resolveOwn(node, path, signal) : path, options, signal)
+    const pin = await pins.add(marks.public === true ? await resolvePublic(node, path, signal) : path, options, signal)
     await setMarks(proposer, pin.cid, marks)
     if (marks.public === false && isPublicPin(cell.tree, pin.cid))
       throw new CodedError('E_INVALID_INPUT', `${pin.cid} stays public, because a public pin follows a name for it`, {
@@ -42,14 +42,15 @@ export async function addMarked(
   return markedPin(node, pin)
 }
 
-/** A part of outside content, or what is left of an earlier pin of it, may link to private blocks as well. */
-async function resolveOwn(node: NodeContext, path: string, signal: AbortSignal): Promise<string> {
-  const cid = await node.content.resolve(path, signal)
-  const text = pinCidOf(cid)
-  if (isLeaf(cid) || outsideMarkOf(node.cellState!.tree, text) !== undefined) return text
-  if (!(await (await node.load(ipfs)).isFromOutside(cid))) return text
-  throw new CodedError('E_INVALID_INPUT', `${text} came from outside, and may link to private content`, {
-    hint: 'add --outside, so that only the blocks from outside become public',
+/** The owner of a foreign name could make it point to private content. */
+async function resolvePublic(node: NodeContext, path: string, signal: AbortSignal): Promise<string> {
+  if (!isNamed(path)) return resolveOwn(node, path, signal)
+  const { isForeign, resolvePath } = node.use(names)
+  await node.cellState!.read()
+  const resolved = await resolvePath(path, signal)
+  if (!isForeign(path)) return resolveOwn(node, resolved, signal)
+  throw new CodedError('E_INVALID_INPUT', `${path} is somebody else's name, and may point to private content`, {
+    hint: `add --outside, so that only blocks from outside become public; or check ${resolved}, and pin that`,
   })
 }
 

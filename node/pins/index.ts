@@ -24,6 +24,7 @@ export { markedPin, markedStatus } from './marked-documents.ts'
 export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
 export type { PinService } from './open.ts'
+export { resolveOwn } from './own-content.ts'
 export type { PinsetIndex } from './pinset-index.ts'
 export {
   changesMarks,
@@ -33,6 +34,7 @@ export {
   markAsForeign,
   outsideMarkOf,
   publicRoots,
+  publishesAll,
   setMarks,
   type PublicRoot,
 } from './public-marks.ts'

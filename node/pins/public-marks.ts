@@ -112,6 +112,11 @@ export async function dropEndedMarks(cell: CellState, key: string): Promise<void
   if (outsideMarks.get(cell.tree, key) !== undefined) await cell.submit(requestOf(outsideSet, { key, mark: null }))
 }
 
+/** Whether each version of a followed name becomes public with all that it links to. */
+export function publishesAll(tree: Tree, key: string): boolean {
+  return current(tree, key, publicMarks.get(tree, key))?.isForeign === false && outsideMarkOf(tree, key) === undefined
+}
+
 /** A name of the cell is about to follow somebody else's name, so its pin must stop publishing all that it points to. */
 export async function markAsForeign(cell: CellState, key: string): Promise<void> {
   if (current(cell.tree, key, publicMarks.get(cell.tree, key))?.isForeign === false)

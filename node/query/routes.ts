@@ -16,7 +16,7 @@ export type QueryRow = z.output<typeof queryRow>
 /** What goes with a topic. */
 const topicParams = {
   history: z.number().int().min(1).max(100).exactOptional().describe('For coherence: the number of past points'),
-  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin'),
+  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin. For outside: the block'),
   after: z
     .string()
     .min(1)

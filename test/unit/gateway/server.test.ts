@@ -72,6 +72,18 @@ describe('the server of the gateway', () => {
       .and.not.have.property('access-control-allow-origin')
     const forwarded = { host: `${open.cid}.ipfs.localhost`, 'x-forwarded-host': `${secret.cid}.ipfs.localhost` }
     expect((await ask(port, '/', forwarded)).text).to.equal('open')
+    const probe = { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'image' }
+    const absent = await ask(port, `/ipfs/${(await block('absent')).cid}`, probe)
+    expect(await ask(port, `/ipfs/${secret.cid}`, probe)).to.deep.equal(absent)
+    expect((await ask(port, `/ipfs/${open.cid}`, probe)).text).to.equal('open')
+    expect((await ask(port, `/ipfs/${secret.cid}`, { ...probe, 'sec-fetch-dest': 'document' })).text).to.equal('secret')
+  })
+
+  it('tells caches that a forwarded host has changed the answer', async () => {
+    const site = await block('a site')
+    const { port } = await start([site])
+    const { text, headers } = await ask(port, '/', { 'x-forwarded-host': `${site.cid}.ipfs.localhost` })
+    expect([text, headers.vary]).to.deep.equal(['a site', 'Accept, X-Forwarded-Host'])
   })
 
   it('refuses settings that would expose private content or the API', () => {
