@@ -58,9 +58,9 @@ export interface Masking {
  */
 export async function conceal(vector: Float64Array, masking: Masking, slices: Slices): Promise<Uint8Array> {
   const { secret, keys, own, context, sigma } = masking
-  const derive = (key: Uint8Array, salt: Uint8Array, use: string): Uint8Array =>
-    new Uint8Array(hkdfSync('sha256', key, salt, `kairos/learn/${use}/1 ${context}`, 32))
-  const noise = new Noise(derive(secret, sha256(bytesOf(vector)), 'noise'))
+  const derive = (key: Uint8Array, salt: Uint8Array, info: string): Uint8Array =>
+    new Uint8Array(hkdfSync('sha256', key, salt, info, 32))
+  const noise = new Noise(derive(secret, sha256(bytesOf(vector)), `kairos/learn/noise/1 ${context}`))
   const masked = new BigInt64Array(vector.length)
   for (let at = 0; at < vector.length; at++) {
     masked[at] = BigInt(vector[at]!) + (sigma === 0 ? 0n : BigInt(noise.gaussian(sigma)))
@@ -68,7 +68,9 @@ export async function conceal(vector: Float64Array, masking: Masking, slices: Sl
   }
   for (const [other, key] of keys.entries()) {
     if (other === own) continue
-    const stream = keyStream(derive(x25519.getSharedSecret(secret, key), new Uint8Array(), 'mask'))
+    // Without the places of the pair, a participant could copy another's key, and two of this node's masks would cancel.
+    const info = `kairos/learn/mask/1 ${context} ${Math.min(own, other)} ${Math.max(own, other)}`
+    const stream = keyStream(derive(x25519.getSharedSecret(secret, key), new Uint8Array(), info))
     for (let from = 0; from < masked.length; from += CHUNK) {
       const part = masked.subarray(from, from + CHUNK)
       const mask = new BigInt64Array(new Uint8Array(stream.update(new Uint8Array(part.byteLength))).buffer)

@@ -44,6 +44,11 @@ describe('privacy in a round', () => {
     expect(isUsableKey(new Uint8Array(32))).to.equal(false)
   })
 
+  it('keeps a vector masked when a participant presents the key of another as its own', async () => {
+    const [sent] = await sumOf([await hide(Float64Array.of(7), 1, { keys: [keys[0], keys[1], keys[0]] })])
+    expect(Math.abs(sent)).to.be.above(2 ** 40)
+  })
+
   it('has enough noise without the share of any one participant', async () => {
     const sigma = sigmaOf(planOf().plan)
     const total = await sumOf(await Promise.all([0, 1, 2].map((own) => hide(new Float64Array(10_000), own, { sigma }))))
