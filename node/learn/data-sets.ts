@@ -80,10 +80,13 @@ export class DataSets {
   readonly #local = new Map<string, Local>()
   readonly #store: Sublevel
   readonly #cell: CellState
+  readonly #chargedTo: (name: string) => Cost
 
-  constructor(store: Sublevel, cell: CellState) {
+  /** @param chargedTo - the charges that this node remembers, which a restore may have taken from the cell's state */
+  constructor(store: Sublevel, cell: CellState, chargedTo: (name: string) => Cost) {
     this.#store = store
     this.#cell = cell
+    this.#chargedTo = chargedTo
   }
 
   async load(): Promise<void> {
@@ -102,7 +105,10 @@ export class DataSets {
   show(name: string): DataSet {
     const { limit, spent, isExposed, generation } = this.#budget(name)
     const { path = null, rows = null } = this.#local.get(name) ?? {}
-    const isFrozen = generation !== generationIn(this.#cell.tree)
+    // Another node of the cell may have confirmed or added the budget without knowing this node's plans.
+    const known = this.#chargedTo(name)
+    const isUnderstated = known.epsilon > spent.epsilon || known.delta > spent.delta
+    const isFrozen = isUnderstated || generation !== generationIn(this.#cell.tree)
     return { name, path, rows, budget: limit && privacyOf(limit), spent: privacyOf(spent), isExposed, isFrozen }
   }
 
@@ -129,9 +135,9 @@ export class DataSets {
     await this.#put(name, { ...this.#own(name), isRemoved: true })
   }
 
-  /** @param known - the sum of the charges that this node remembers, which a restore may have taken from the cell's state */
-  async confirm(name: string, stated: Cost, known: Cost): Promise<DataSet> {
+  async confirm(name: string, stated: Cost): Promise<DataSet> {
     await this.#cell.read()
+    const known = this.#chargedTo(name)
     const { limit, spent, generation } = this.#budget(name)
     const least = Math.max(spent.epsilon, known.epsilon)
     if (stated.epsilon < least)

@@ -40,7 +40,7 @@ export class Participant {
     this.#onRound = onRound
     this.#peers = new Peers(node, LEARN, 'learn')
     this.plans = new Plans(node, this.#peers, (id) => this.runs.has(id))
-    this.data = new DataSets(node.store('learn'), this.#cell)
+    this.data = new DataSets(node.store('learn'), this.#cell, (name) => this.#chargedTo(name))
     this.#trainer = new Trainer(node, this.data)
   }
 
@@ -62,7 +62,7 @@ export class Participant {
   }
 
   /** What this node's own plans have cost a data set. */
-  chargedTo(data: string): Cost {
+  #chargedTo(data: string): Cost {
     const sum = { epsilon: 0, delta: 0 }
     for (const [id, { record }] of this.runs) {
       const price = record.data === data && record.isCharged ? priceOf(this.plans.all.get(id)!.settings) : null
@@ -141,23 +141,15 @@ export class Participant {
     this.#requireOpen(id)
     this.data.requireBudget(joining.data, priceOf(plan.settings))
     const name = joining.name ?? plan.settings.name
+    // This also refuses the name of other content, under which the result could never be stored.
+    const replaced = await (await this.#node.load(models)).replacedBy(name)
     // The proposer chose the plan's name, and must not be able to replace a model of this cell with it.
-    if (joining.name === undefined && (await this.#isTaken(name, signal)))
+    if (joining.name === undefined && replaced !== undefined)
       throw new CodedError('E_INVALID_INPUT', `the cell already has a model called ${name}`, {
         hint: `choose another with --name, or give --name ${name} to make the result its next version`,
       })
     const job = joining.job === undefined ? null : Buffer.from(joining.job, 'base64')
     return { id, plan, name, job, loaded: await this.#trainer.check(plan, joining.data, job, signal) }
-  }
-
-  async #isTaken(name: string, signal: AbortSignal): Promise<boolean> {
-    try {
-      await (await this.#node.load(models)).get(name, signal)
-      return true
-    } catch (error) {
-      if (codeOf(error) === 'E_NO_MODEL') return false
-      throw error
-    }
   }
 
   #drive(id: string): void {

@@ -20,7 +20,7 @@ function handlersOf(node: NodeContext, participant: Participant): Handler[] {
       return { removed: name }
     }),
     serve(routes.confirmData, ({ params: { name, spent, spentDelta } }) =>
-      data.confirm(name, costOf(spent, spentDelta), participant.chargedTo(name)),
+      data.confirm(name, costOf(spent, spentDelta)),
     ),
     serve(routes.proposePlan, async ({ params, signal }) => {
       const id = await plans.propose(params)

@@ -147,10 +147,11 @@ export class Hub {
       await response.body?.cancel()
       const location = response.headers.get('location')
       if (response.status >= 400 || location === null) throw this.#refusal(response.status, what)
+      if (!URL.canParse(location, url.href)) break
       url = new URL(location, url)
       if (url.protocol !== 'https:' && url.protocol !== this.#endpoint.protocol) break
     }
-    throw this.#failed('redirects in a circle, or to an insecure address')
+    throw this.#failed('redirects in a circle, or to an invalid or insecure address')
   }
 
   #refusal(status: number, what: string): CodedError {

@@ -12,7 +12,7 @@ import { askedModel, job } from './schemas.ts'
 const OPEN_TIMEOUT_MS = 10_000
 
 /** protocols/models/spec.md describes these. */
-export const peerCall = z.discriminatedUnion('type', [
+const peerCall = z.discriminatedUnion('type', [
   z.object({ type: z.enum(['state', 'list', 'ps']) }),
   z.object({
     type: z.literal('run'),
@@ -26,6 +26,16 @@ export const peerCall = z.discriminatedUnion('type', [
   z.object({ type: z.literal('route'), name: askedModel, job }),
 ])
 export type PeerCall = z.output<typeof peerCall>
+
+/** @throws {CodedError} E_INVALID_INPUT, E_FORBIDDEN */
+export function readCall(bytes: Uint8Array, role: string | undefined): PeerCall {
+  const call = peerCall.safeParse(parseJson(bytes)).data
+  if (call === undefined) throw new CodedError('E_INVALID_INPUT', 'the call is not valid')
+  // A CID can name any content, and a light node must not make an engine load files that are not in the registry.
+  if (call.type === 'run' && role !== 'full')
+    throw new CodedError('E_FORBIDDEN', 'only a full node may choose the files that a member runs')
+  return call
+}
 
 /** Whether a peer may use the models of this node's cell. Witnesses and relays may not. */
 export function isOfCell({ membership }: NodeContext, peer: PeerId): boolean {

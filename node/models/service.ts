@@ -1,3 +1,4 @@
+import type { PeerId } from '@libp2p/interface'
 import { MODELS_PROTOCOL, serveModels } from '../../protocols/models/index.ts'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../cell/index.ts'
@@ -9,10 +10,9 @@ import { Disk } from './disk.ts'
 import type { Message } from './engines/engine.ts'
 import { inferenceHandlers } from './handlers.ts'
 import { embed, type Inference } from './inference.ts'
-import { parseJson } from './manifest.ts'
 import { Member } from './member.ts'
 import { openAiHandlers } from './openai.ts'
-import { isOfCell, peerCall } from './peers.ts'
+import { isOfCell, readCall, type PeerCall } from './peers.ts'
 import { readingHandlers, writingHandlers } from './registry-handlers.ts'
 import { Registry } from './registry.ts'
 import { createRelay } from './relay.ts'
@@ -28,7 +28,13 @@ export function create(node: NodeContext, config: ModelsConfig): RunningFeature<
   }
   const relay = createRelay(node)
   return {
-    provides: { add: async () => refuse(), get: async () => refuse(), read: refuse, embed: embedderOf(relay, refuse) },
+    provides: {
+      add: async () => refuse(),
+      replacedBy: async () => refuse(),
+      get: async () => refuse(),
+      read: refuse,
+      embed: embedderOf(relay, refuse),
+    },
     handlers: handlersOf(node, relay),
     answers: { async *models() {} },
   }
@@ -47,13 +53,15 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
   return {
     provides: {
       add: (model, signal) => registry.add(model, signal),
+      replacedBy: (name) => registry.catalog.prepare(name),
       get: (name, signal) => registry.get(name, signal),
       read: (model, path, signal) => registry.read(model, path, signal),
       embed: embedderOf(router, (...request) => router.runHere(...request)),
     },
     async start() {
       await disk.clean()
-      async function* answer(call: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array> {
+      async function* answer(bytes: Uint8Array, peer: PeerId, signal: AbortSignal): AsyncIterable<Uint8Array> {
+        const call = readCall(bytes, node.membership.member(peer)?.role)
         for await (const message of answerPeer(member, router, call, signal)) yield Buffer.from(JSON.stringify(message))
       }
       await serveModels({ libp2p, isOfCell: (peer) => isOfCell(node, peer), answer, signal: stopped.signal })
@@ -112,11 +120,9 @@ function handlersOf({ metrics }: NodeContext, inference: Inference): Handler[] {
 async function* answerPeer(
   member: Member,
   router: Router,
-  bytes: Uint8Array,
+  call: PeerCall,
   signal: AbortSignal,
 ): AsyncIterable<Message> {
-  const call = peerCall.safeParse(parseJson(bytes)).data
-  if (call === undefined) throw new CodedError('E_INVALID_INPUT', 'the call is not valid')
   if (call.type === 'run') return yield* member.run(call.name, call.cid, call.job, signal)
   if (call.type === 'route') {
     const { origin, messages } = await router.run(call.name, call.job, signal)

@@ -38,6 +38,8 @@ export interface Models {
    * @throws {CodedError} E_MODEL_NAME, E_MODEL_UNSAFE, E_MODEL_CORRUPT, E_QUOTA, E_NAME_CHANGED
    */
   add(model: NewModel, signal: AbortSignal): Promise<Model>
+  /** Returns the CID that `add` would replace. @throws {CodedError} E_MODEL_NAME if the name is not that of a model */
+  replacedBy(name: string): Promise<string | undefined>
   /** Returns the current version. @throws {CodedError} E_NO_MODEL */
   get(name: string, signal: AbortSignal): Promise<Model>
   /** Reads one file of a model. `manifest.files` has its size. */

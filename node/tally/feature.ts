@@ -1,4 +1,5 @@
 import { defineFeature } from '../host/feature.ts'
+import { hasStoredState } from '../host/on-demand.ts'
 import { ERRORS } from './errors.ts'
 
 /** Sums of counters whose single contributions nobody can read. */
@@ -10,5 +11,5 @@ export const tally = defineFeature({
   routes: () => import('./routes.ts'),
   queries: { tally: { columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/tally/'] },
+  onDemand: { paths: ['/api/v1/tally/'], isNeeded: (node) => hasStoredState(node, 'tally') },
 })

@@ -57,7 +57,7 @@ export async function* askModels(
 interface ServeInit {
   libp2p: Libp2p
   isOfCell(peer: PeerId): boolean
-  answer(call: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array>
+  answer(call: Uint8Array, peer: PeerId, signal: AbortSignal): AsyncIterable<Uint8Array>
   /** Ends the answers that are under way. */
   signal: AbortSignal
 }
@@ -71,7 +71,7 @@ export async function serveModels(init: ServeInit): Promise<void> {
     try {
       if (!init.isOfCell(peer))
         await refuse(new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its models'))
-      else if ((await work.run(peer.toString(), () => respond(init, stream, signal).catch(refuse))) === undefined)
+      else if ((await work.run(peer.toString(), () => respond(init, stream, peer, signal).catch(refuse))) === undefined)
         await refuse(new CodedError('E_MODEL_BUSY', 'the member has too many requests at once'))
       await stream.close({ signal })
     } catch (error) {
@@ -85,7 +85,7 @@ export async function serveModels(init: ServeInit): Promise<void> {
   })
 }
 
-async function respond(init: ServeInit, stream: Stream, signal: AbortSignal): Promise<void> {
+async function respond(init: ServeInit, stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
   const options = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_FRAME_MALFORMED', signal }
   const { call } = await readRequest(stream, requestCodec, options)
   // Loading a model or reading a long prompt can take minutes, and the asker must tell that from a member that hangs.
@@ -94,7 +94,7 @@ async function respond(init: ServeInit, stream: Stream, signal: AbortSignal): Pr
     if (canWrite) sendFrame(stream, answerCodec.encode({ type: 'alive' }))
   }, ALIVE_MS)
   try {
-    for await (const message of init.answer(call, signal))
+    for await (const message of init.answer(call, peer, signal))
       for (let at = 0; at < message.length; at += PART_BYTES) {
         const [bytes, isLast] = [message.subarray(at, at + PART_BYTES), at + PART_BYTES >= message.length]
         await writeFrame(stream, answerCodec.encode({ type: 'part', bytes, isLast }), signal)

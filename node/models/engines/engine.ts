@@ -43,6 +43,11 @@ export function tooLong(problem: string): CodedError {
   })
 }
 
+/** Engines read files from elsewhere, so they get neither the node's tokens nor settings that change how they listen or cut input. */
+export function engineEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(LLAMA|KAIROS|HF)_/.test(name)))
+}
+
 /** Follows a child process. @returns the reason why it ended, with the last error that it printed */
 export function watchProcess(child: ChildProcess, program: string): Promise<CodedError> {
   let output = ''

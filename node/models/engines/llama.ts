@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readHeader } from '../formats/parse.ts'
-import { watchProcess, type Engine } from './engine.ts'
+import { engineEnvironment, watchProcess, type Engine } from './engine.ts'
 import { askJson, runOpenAi, type Server } from './http.ts'
 
 /** The requests that one server works on at once. Each has a whole context of its own. */
@@ -41,9 +41,10 @@ export const LLAMA_ADVICE =
 
 /** Starts a program of llama.cpp that ends with the node, even after `kill -9`. */
 export function spawnLlama(program: string, args: string[], extraEnv: NodeJS.ProcessEnv = {}): ChildProcess {
-  // Such variables could make the server listen elsewhere, or cut its input.
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(LLAMA|KAIROS|HF)_/.test(name)))
-  const child = spawn(program, args, { env: { ...env, ...extraEnv }, stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn(program, args, {
+    env: { ...engineEnvironment(), ...extraEnv },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  })
   if (child.pid === undefined) return child
   // `read` returns when the node's end of the pipe closes.
   const guard = spawn('/bin/sh', ['-c', 'read _; kill -9 "$0"', String(child.pid)], {

@@ -5,7 +5,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../cli/text.ts'
-import { embedEach, tooLong, watchProcess, type Embedding, type Engine } from './engine.ts'
+import { embedEach, engineEnvironment, tooLong, watchProcess, type Embedding, type Engine } from './engine.ts'
 
 const PACKAGES = { 'onnxruntime-node': '1.30.0', '@huggingface/tokenizers': '0.2.0' }
 /** No text of ordinary tokens is this long. It is refused before the tokenizer spends seconds on it. */
@@ -39,6 +39,7 @@ export function onnxAdvice(root: string): string {
 export async function startOnnx(init: OnnxInit, signal: AbortSignal): Promise<Engine> {
   const script = fileURLToPath(new URL(`onnx-main${extname(import.meta.url)}`, import.meta.url))
   const child = fork(script, [JSON.stringify(init)], {
+    env: engineEnvironment(),
     execArgv: ['--no-warnings'],
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

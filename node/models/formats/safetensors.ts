@@ -1,10 +1,14 @@
 import { isObject, parseJson } from '../manifest.ts'
 import { BadHeader, cutsOf, MAX_TENSORS, need, quoted, type Extent, type Header } from './header.ts'
 
+/** Parsing JSON can take twenty times its size in memory. */
+const MAX_JSON_BYTES = 16 * 1_048_576
+
 /** Parses the header of a safetensors file: its length in eight bytes, and a JSON object with an entry for each tensor. */
 export function parseSafetensors(head: Buffer, size: number): Header {
   need(head, 8, size)
   const start = 8 + Number(head.readBigUInt64LE())
+  if (start <= size && start > MAX_JSON_BYTES) throw new BadHeader('its header is larger than 16 MiB')
   need(head, start, size)
   const entries = parseJson(head.subarray(8, start))
   if (entries === undefined) throw new BadHeader('its header is not a JSON object')

@@ -61,6 +61,7 @@ describe('the files of a model', () => {
       ['safetensors', withData({ a: { ...tensor(0, 8), shape: [9] } }, 8), /do not match/],
       ['safetensors', Buffer.alloc(64, 0xff), /beyond the end/],
       ['safetensors', Buffer.alloc(0), /beyond the end/],
+      ['safetensors', Buffer.alloc(2 ** 24 + 8).fill(1, 3, 4), /larger than 16 MiB/],
       ['gguf', two(32), /overlap/],
       ['gguf', two(2 ** 50), /beyond the end/],
       ['gguf', tinyLlama().subarray(0, -1), /beyond the end/],
