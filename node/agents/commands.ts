@@ -11,6 +11,9 @@ const FULL = { ok: false, code: 'E_AGENT_FULL' } as const
 /** One command removes members of a collective until it has deleted this many entries. */
 const MAX_DELETED = 500
 
+/** The name of an agent or a collective. Only its collective may add, update or remove a member such as `jury.0`. */
+const ownName = z.string().regex(/^[\w-]{1,64}$/)
+
 type Program = Pick<record.AgentRecord, 'code' | 'settings'>
 
 function undone(draft: Draft): Result {
@@ -75,7 +78,7 @@ export const agentCode = defineCommand({
 export const agentStart = defineCommand({
   type: 'agent-start',
   since: 5,
-  schema: { name: word, ...program, owner: word },
+  schema: { name: ownName, ...program, owner: word },
   grows: 2,
   apply: (draft, fields) =>
     obstacleToStart(draft, fields.name, fields.code) ??
@@ -86,7 +89,7 @@ export const agentStart = defineCommand({
 export const agentUpdate = defineCommand({
   type: 'agent-update',
   since: 5,
-  schema: { name: word, ...program, hasNewSchedule: z.boolean() },
+  schema: { name: ownName, ...program, hasNewSchedule: z.boolean() },
   grows: 0,
   apply(draft, { name, code, settings, hasNewSchedule }) {
     const collective = collectives.get(draft.tree, name)
@@ -122,7 +125,7 @@ export const agentMove = defineCommand({
 export const agentStop = defineCommand({
   type: 'agent-stop',
   since: 5,
-  schema: { name: word },
+  schema: { name: ownName },
   grows: 0,
   apply(draft, { name }) {
     const collective = collectives.get(draft.tree, name)
@@ -137,7 +140,7 @@ export const agentStop = defineCommand({
 export const collectiveScale = defineCommand({
   type: 'collective-scale',
   since: 5,
-  schema: { name: word, count: whole.max(MAX_MEMBERS), start: z.strictObject(program).nullable() },
+  schema: { name: ownName, count: whole.max(MAX_MEMBERS), start: z.strictObject(program).nullable() },
   grows: ({ start }) => Number(start !== null),
   apply(draft, { name, count, start }) {
     const obstacle = start && obstacleToStart(draft, name, start.code)
@@ -153,7 +156,7 @@ export const collectiveScale = defineCommand({
 export const collectiveFit = defineCommand({
   type: 'collective-fit',
   since: 5,
-  schema: { name: word, owners: z.array(word).max(MAX_GROWTH / 2) },
+  schema: { name: ownName, owners: z.array(word).max(MAX_GROWTH / 2) },
   grows: ({ owners }) => 2 * owners.length,
   apply(draft, { name, owners }) {
     const collective = collectives.get(draft.tree, name)

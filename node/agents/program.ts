@@ -82,6 +82,7 @@ export async function prepare(context: Context, request: Request, before?: Progr
     else if (value !== undefined) Object.assign(settings, { [key]: value })
   }
   await checkSettings(context, settings, caller)
+  settings.grantedBy = caller.name
   context.supervisor.placement().require(settings)
   const { script } = params
   if (script !== undefined && !Object.hasOwn(script.files, script.main))

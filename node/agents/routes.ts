@@ -40,7 +40,11 @@ const changes = {
   without: z.array(z.enum(SETTING_NAMES)).max(16).exactOptional().describe('The settings to remove'),
 }
 export type ProgramParams = z.output<z.ZodObject<typeof changes>>
-const shownSettings = z.object({ methods: z.array(z.string()), ...settings })
+const shownSettings = z.object({
+  methods: z.array(z.string()),
+  grantedBy: z.string().exactOptional().describe('Who last started or updated it'),
+  ...settings,
+})
 
 const message = {
   method: z.string().min(1).max(64),

@@ -1,4 +1,3 @@
-import type { z } from 'zod'
 import { execute, memberOf } from '../../consensus/cell-state/index.ts'
 import { AGENTS_PROTOCOL, serveCalls } from '../../protocols/agents/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
@@ -10,7 +9,7 @@ import { parseRights, tokens as tokensFeature, type Right } from '../tokens/inde
 import { Batcher, sharedBarrier } from './batcher.ts'
 import { answerCall, callSchema, type Call } from './calls.ts'
 import { collectiveHandlers } from './collectives.ts'
-import type { section } from './config.ts'
+import { runsAgents } from './config.ts'
 import type { Context } from './context.ts'
 import { Engine } from './engine.ts'
 import { agentHandlers } from './handlers.ts'
@@ -30,7 +29,8 @@ import { agentRows } from './views.ts'
 
 const TICK_MS = 500
 
-export async function create(node: NodeContext, { enabled }: z.output<typeof section>): Promise<RunningFeature> {
+export async function create(node: NodeContext): Promise<RunningFeature> {
+  const enabled = runsAgents(node.config)
   const cell = node.cellState!
   const tokens = await node.load(tokensFeature)
   const barrier = sharedBarrier(() => cell.read())

@@ -7,6 +7,8 @@ import { MAX_VALUE_BYTES } from './limits.ts'
 export interface Settings {
   /** The names of the script's methods. */
   methods: string[]
+  /** Who last started or updated it, such as `token:deploy`. The grants outlive that token. */
+  grantedBy?: string
   allow?: string[]
   on?: string[]
   keys?: string[]

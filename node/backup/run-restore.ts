@@ -90,8 +90,8 @@ function* notesOn({ header }: Verified, { kind }: Identity): Generator<string> {
   if (kind === 'new')
     yield (
       'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
-      'one. The old members, epochs, journal and IPNS addresses are not restored. If you have the key, restore into ' +
-      'another empty directory with --key FILE.'
+      'one. The old members, epochs, journal, IPNS addresses and agents are not restored. If you have the key, restore ' +
+      'into another empty directory with --key FILE.'
     )
   else
     yield (

@@ -1,4 +1,5 @@
 import { takeOver, pins, unpin, type Draft, type Tree } from '../../consensus/cell-state/index.ts'
+import { SEALED_MAPS } from '../agents/index.ts'
 import { publications, secrets } from '../names/index.ts'
 import type { Identity } from './identity.ts'
 
@@ -10,14 +11,17 @@ import type { Identity } from './identity.ts'
 export function restoredState(tree: Tree, { kind, peerId }: Identity, hasBlocks: boolean): Tree {
   const isNewMesh = kind === 'new'
   return takeOver(tree, { peerId, isNewMesh }, (draft) => {
-    if (isNewMesh) forgetNameKeys(draft)
+    if (isNewMesh) forgetSealed(draft)
     if (isNewMesh || !hasBlocks) unpinEpochs(draft)
   })
 }
 
-/** They are sealed for the keys of the old members. The cell makes new ones when a name is published again. */
-function forgetNameKeys(draft: Draft): void {
-  for (const map of [secrets, publications]) for (const key of map.keys(draft.tree)) map.delete(draft, key)
+/** The keys of names and the agents are sealed for the old members. The cell makes new keys only if it has none. */
+function forgetSealed(draft: Draft): void {
+  // A deletion may join two nodes of the tree, and none may be refused for that.
+  draft.maxNodeBytes = Infinity
+  for (const map of [secrets, publications, ...SEALED_MAPS])
+    for (const key of map.keys(draft.tree)) map.delete(draft, key)
 }
 
 /** The node pinned these by itself, and nobody could supply their blocks again. The chain has its own store. */

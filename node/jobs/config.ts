@@ -2,7 +2,10 @@ import { z } from 'zod'
 
 export const section = z
   .strictObject({
-    enabled: z.boolean().default(true).describe('Whether this node runs jobs. It can submit them either way.'),
+    enabled: z
+      .boolean()
+      .default(true)
+      .describe('Whether this node runs jobs, and by default agents. It can submit both either way.'),
     slots: z
       .int()
       .min(1)

@@ -49,7 +49,7 @@ export async function keep(node: NodeContext, cids: readonly string[], name: str
   const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
   // Whole hours, so that content that is used again and again is not claimed each time.
   const expires = (Math.ceil((node.clock.now() + RETENTION_MS) / 3_600_000) + 1) * 3_600_000
-  await claimUntil(proposer, cids, { by: 'token:jobs', name, expires }).catch((error: unknown) =>
+  await claimUntil(proposer, cids, { by: 'job', name, expires }).catch((error: unknown) =>
     node.log.forComponent('kairos:jobs').warn('the content of a job is not pinned', { reason: messageOf(error) }),
   )
 }

@@ -6,6 +6,8 @@ import type { InputEntry, Outcome, RunOptions, Sandbox, Source } from '../sandbo
 import { MAX_PROGRAM_BYTES, type Spec } from './spec.ts'
 
 const MAX_DIRECTORY_ENTRIES = 100_000
+/** A few blocks can repeat a long name, link target or inline CID in every entry, and the node holds the whole list. */
+const MAX_DIRECTORY_CHARACTERS = 32_000_000
 
 interface ContentSource extends Source {
   entry(name: string, cid: string): Promise<InputEntry>
@@ -27,10 +29,15 @@ function sourceOf(content: Content, program: string, signal: AbortSignal): Conte
     program: () => read(program, 0, MAX_PROGRAM_BYTES),
     async list(ref) {
       const entries: InputEntry[] = []
+      let characters = 0
       for await (const { name, cid, type, size } of content.ls(ref, signal)) {
         if (entries.length === MAX_DIRECTORY_ENTRIES)
           throw new RangeError(`an input directory has more than ${MAX_DIRECTORY_ENTRIES} entries`)
-        entries.push(type === 'symlink' ? await entry(name, cid) : { name, type, size, ref: cid })
+        const found: InputEntry = type === 'symlink' ? await entry(name, cid) : { name, type, size, ref: cid }
+        characters += name.length + cid.length + (found.target?.length ?? 0)
+        if (characters > MAX_DIRECTORY_CHARACTERS)
+          throw new RangeError('the names and links of an input directory take more than 32 MB')
+        entries.push(found)
       }
       return entries
     },

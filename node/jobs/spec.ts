@@ -12,7 +12,9 @@ export const MAX_PROGRAM_BYTES = 64 * MIB
 /** The input under which a job finds the result of the job that it follows. */
 export const AFTER_INPUT = 'after'
 
-const cid = z.string().max(240).refine(isCid)
+export const MAX_CID_LENGTH = 240
+
+const cid = z.string().max(MAX_CID_LENGTH).refine(isCid)
 const word = z
   .string()
   .max(1024)

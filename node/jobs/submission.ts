@@ -4,12 +4,13 @@ import { isNamed, parsePath } from '../../protocols/shared/content-path.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { Caller } from '../http/caller.ts'
-import { demand } from '../http/rights.ts'
+import { ALL_RESOURCES, demand } from '../http/rights.ts'
 import { names } from '../names/index.ts'
+import { demandNameIn } from '../tokens/index.ts'
 import { MAX_SPEC_BYTES, type Terms } from './commands.ts'
 import { otherCells } from './operators/checker.ts'
 import type { JobRequest } from './routes.ts'
-import { AFTER_INPUT, idOf, type Spec } from './spec.ts'
+import { AFTER_INPUT, idOf, MAX_CID_LENGTH, type Spec } from './spec.ts'
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
 
@@ -51,18 +52,24 @@ export async function submissionOf(
   const held = new Map<string, number>()
   async function resolve(given: string, isInput = true): Promise<string> {
     demand(caller, 'content.read', given)
+    demandNameIn(caller, node.membership.self.cell, given)
     const path = isNamed(given) ? await node.use(names).resolvePath(given, signal) : given
     const { root, segments } = parsePath(path)
     const pin = pinOf(node.cellState!.tree, root.toV1().toString()) ?? pinOf(node.cellState!.tree, root.toString())
     const holders = pin?.allocations ?? ((await node.content.has(root)) ? [node.membership.self.peerId] : [])
     if (isInput) for (const holder of holders) held.set(holder, (held.get(holder) ?? 0) + 1)
-    return (segments.length === 0 ? root : await node.content.resolve(path, signal)).toV1().toString()
+    const cid = (segments.length === 0 ? root : await node.content.resolve(path, signal)).toV1().toString()
+    // No member could decode a job with a longer CID once it is agreed.
+    if (cid.length <= MAX_CID_LENGTH) return cid
+    throw invalid(`a CID in a job may have at most ${MAX_CID_LENGTH} characters`, 'add the content with `kairos add`')
   }
   const { args, env, after, memoryBytes, outputBytes, fuel } = request
   const given = Object.entries(request.inputs)
   if (given.length > 32) throw tooLarge()
   if (after !== undefined && AFTER_INPUT in request.inputs)
     throw invalid(`the input "${AFTER_INPUT}" is the result of the job that this one follows`, 'rename the input')
+  // The job will read a result whose CID is not known yet, so no narrower right can cover it.
+  if (after !== undefined) demand(caller, 'content.read', ALL_RESOURCES)
   const parsed: Spec = {
     v: 1,
     program: await resolve(request.program, false),

@@ -66,7 +66,13 @@ export function pinText(pin: PinDocument, width?: number): string {
 /** For example `the followed name @site`, `the owner, until 2030-01-01T00:00:00.000Z`. */
 export function claimText({ kind, id = '', expires }: PinClaim): string {
   const name = id.startsWith('ipns/') ? `/${id}` : `@${id}`
-  const who = { owner: 'the owner', name: `the followed name ${name}`, glyph: 'the glyph', token: `the token of ${id}` }
+  const who = {
+    owner: 'the owner',
+    name: `the followed name ${name}`,
+    glyph: 'the glyph',
+    token: `the token of ${id}`,
+    job: 'a job',
+  }
   return `${who[kind] ?? kind}${expires === null ? '' : `, until ${expires}`}`
 }
 

@@ -12,6 +12,9 @@ const [LOG_HEAD_BYTES, LOG_TAIL_BYTES] = [32_768, 8192]
 /** Only the end of a thread frees the memory of an instance promptly. */
 const LARGE_BYTES = 64 * 2 ** 20
 
+/** A script chooses the message of its exception, which must not carry its whole memory into the node. */
+const MAX_MESSAGE_LENGTH = 2000
+
 type Program = { script: Script } | { module: WebAssembly.Module }
 
 let last: { key: string; program: Program } | undefined
@@ -66,7 +69,7 @@ async function run(world: World): Promise<Outcome> {
     const exitCode = 'script' in program ? await runScript(program.script, world) : runModule(program.module, world)
     return { exitCode, stdout: files.stdout.bytes.slice(0, files.stdout.size), out: files.collect() }
   } catch (error) {
-    if (error instanceof Stop) return { cause: error.reason, message: error.message }
+    if (error instanceof Stop) return { cause: error.reason, message: error.message.slice(0, MAX_MESSAGE_LENGTH) }
     if ((error as Error).name === 'CompileError') return { cause: 'invalid', message: (error as Error).message }
     throw error
   }

@@ -1,4 +1,5 @@
 // What other features may import from this one.
 export { tokens } from './feature.ts'
+export { demandNameIn } from './named-paths.ts'
 export { checkGrant, parseRights, rightText, type Right } from './rights.ts'
 export type { Tokens } from './types.ts'

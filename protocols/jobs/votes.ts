@@ -23,5 +23,10 @@ export const commitmentOf = (vote: Vote, salt: Uint8Array): Uint8Array =>
 export const signVote = (key: Ed25519PrivateKey, vote: Vote): Promise<Uint8Array> =>
   sign(key, VOTE_DOMAIN, bodyOf(vote))
 
-export const isSigned = (publicKey: Uint8Array, vote: Vote, signature: Uint8Array): boolean =>
-  verify(publicKey, VOTE_DOMAIN, bodyOf(vote), signature)
+type Proof = Record<'commitment' | 'salt' | 'signature' | 'publicKey', Uint8Array>
+
+/** Says why a revealed vote does not count, or returns undefined if it does. */
+export function faultOfVote(vote: Vote, { commitment, salt, signature, publicKey }: Proof): string | undefined {
+  if (!Buffer.from(commitment).equals(commitmentOf(vote, salt))) return 'its result is not the one it committed to'
+  return verify(publicKey, VOTE_DOMAIN, bodyOf(vote), signature) ? undefined : 'its signature is wrong'
+}

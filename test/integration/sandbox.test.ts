@@ -64,6 +64,10 @@ describe('the sandbox', () => {
       expect(outcome.cause, outcome.message).to.equal(cause)
     })
 
+  it('cuts the message of an exception', async () => {
+    expect((await run(script('throw new Error("x".repeat(1e6))'))).message).to.have.length(2000)
+  })
+
   it('refuses foreign imports, shared memory and instructions that depend on the processor', async () => {
     const start = '(func (export "_start"))'
     const zero = '(v128.const i32x4 0 0 0 0)'

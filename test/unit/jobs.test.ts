@@ -1,3 +1,4 @@
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import {
   applyEntry,
@@ -9,7 +10,7 @@ import {
 import { Commands } from '../../node/cell/commands.ts'
 import { COMMANDS, jobAssign, jobCancel, jobReport, jobs, jobSubmit, MAX_SPEC_BYTES } from '../../node/jobs/commands.ts'
 import { tally } from '../../node/jobs/operators/tally.ts'
-import { commitmentOf } from '../../protocols/jobs/index.ts'
+import { commitmentOf, faultOfVote, signVote } from '../../protocols/jobs/index.ts'
 
 const TABLE = createCommandTable([...CORE_COMMANDS, ...COMMANDS])
 const NODE = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
@@ -105,6 +106,21 @@ describe('the votes of operators', () => {
       .to.include({ state: 'disputed' })
       .and.not.have.property('result')
     expect(tally(ballots('a'), 2, ['c1: away'])).to.include({ state: 'failed' })
+  })
+
+  it('do not count if they are forged, replayed or changed after the commitment', async () => {
+    const [key, stranger] = [await generateKeyPair('Ed25519'), await generateKeyPair('Ed25519')]
+    const [vote, salt] = [{ mesh: 'm', job: 'j', cell: 'a', result: 'r' }, new Uint8Array(16)]
+    const honest = { commitment: commitmentOf(vote, salt), salt, publicKey: key.publicKey.raw }
+    const fault = (signature: Uint8Array, revealed = vote) => faultOfVote(revealed, { ...honest, signature })
+    expect(fault(await signVote(key, vote))).to.equal(undefined)
+    for (const forged of [await signVote(stranger, vote), new Uint8Array(64)])
+      expect(fault(forged)).to.match(/signature/)
+    for (const field of Object.keys(vote)) {
+      const other = { ...vote, [field]: 'other' }
+      expect(fault(await signVote(key, other)), field).to.match(/signature/)
+      expect(fault(await signVote(key, other), other), field).to.match(/committed/)
+    }
   })
 
   it('cannot be committed to with another cell’s commitment', () => {

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { commitmentOf, isSigned, signVote, type Vote } from '../../../protocols/jobs/index.ts'
+import { faultOfVote, signVote, type Vote } from '../../../protocols/jobs/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../host/node-context.ts'
@@ -107,9 +107,8 @@ export class Checker {
     const answer = await askPeer(this.#node, node, { type: 'reveal', job }, signal)
     if (answer.type !== 'vote') throw broken('it did not reveal its result')
     const vote = { mesh: this.#node.membership.meshId, job, cell, result: answer.result }
-    if (!Buffer.from(hash).equals(commitmentOf(vote, answer.salt)))
-      throw broken('its result is not the one it committed to')
-    if (!isSigned(peerIdFromString(node).publicKey!.raw, vote, answer.signature)) throw broken('its signature is wrong')
+    const fault = faultOfVote(vote, { ...answer, commitment: hash, publicKey: peerIdFromString(node).publicKey!.raw })
+    if (fault !== undefined) throw broken(fault)
     return { ...vote, node, signature: Buffer.from(answer.signature).toString('base64') }
   }
 }
