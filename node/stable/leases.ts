@@ -22,12 +22,11 @@ function holdersAmong(members: readonly Member[]): Holder[] {
 /** @returns the members whose lease lasts, and those whose lease has expired or has served its purpose */
 export async function readLeases(source: Source, members: readonly Member[]) {
   const held: Holder[] = []
-  const over: { peerId: string; isRunning: boolean }[] = []
+  const over: (Holder & { isRunning: boolean })[] = []
   for (const holder of holdersAmong(members)) {
     const status = await statusOf(source, holder.peerId)
     const isBack = status?.ready === true && hasRestarted(holder.lease, status.startedAt)
-    if (isBack || holder.lease.untilMs <= source.now())
-      over.push({ peerId: holder.peerId, isRunning: status !== undefined })
+    if (isBack || holder.lease.untilMs <= source.now()) over.push({ ...holder, isRunning: status !== undefined })
     else held.push(holder)
   }
   return { held, over }
@@ -41,7 +40,13 @@ export async function endLease(source: Source, peerId: string, isRunning: boolea
 
 export async function endFinishedLeases(source: Source, members: readonly Member[]): Promise<Holder[]> {
   const { held, over } = await readLeases(source, members)
-  for (const { peerId, isRunning } of over) await endLease(source, peerId, isRunning)
+  for (const { peerId, labels, isRunning } of over) {
+    // `members` may be seconds old, and the member may have taken a new lease since.
+    const current = holdersAmong(await source.members()).find((holder) => holder.peerId === peerId)
+    if (current === undefined) continue
+    if (current.labels[LEASE_LABEL] === labels[LEASE_LABEL]) await endLease(source, peerId, isRunning)
+    else held.push(current)
+  }
   return held
 }
 
@@ -56,14 +61,13 @@ export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[
 
 /**
  * Writes the label and then reads all labels. Both steps are linearizable, so of two callers at least one sees the
- * other's label and withdraws.
+ * other's label. It gets that obstacle in `missing`, and must withdraw.
  */
 export async function takeLease(source: Source, node: Seen): Promise<{ untilMs: number; missing: Missing[] }> {
   const now = source.now()
   const lease = { untilMs: now + LEASE_MS, uptimeMs: Math.max(0, now - (node.status?.startedAt ?? now)) }
   await source.label(node.peerId, LEASE_LABEL, leaseText(lease))
   const missing = leaseObstacles(holdersAmong(await source.members()), node)
-  if (missing.length > 0) await source.label(node.peerId, LEASE_LABEL, null)
   return { untilMs: lease.untilMs, missing }
 }
 

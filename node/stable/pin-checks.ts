@@ -12,6 +12,8 @@ interface Copies {
   allocated: number
   /** The peer ids of the members that hold the whole pin. */
   holders: string[]
+  /** The members that did not say whether they hold it. */
+  silent: string[]
 }
 
 export interface Tally {
@@ -33,8 +35,9 @@ export async function pinsOnlyAt(source: Source, found: Survey, peerId: string) 
     { count: 0, first: undefined },
     { count: 0, first: undefined },
   ]
-  for await (const { cid, allocated, holders } of copiesOf(source, found, { allocatedTo: peerId })) {
-    if (holders.length !== 1 || holders[0] !== peerId) continue
+  for await (const { cid, allocated, holders, silent } of copiesOf(source, found, { allocatedTo: peerId })) {
+    // A member that is too busy to answer may still hold the only copy.
+    if (holders.some((holder) => holder !== peerId) || ![...holders, ...silent].includes(peerId)) continue
     const tally = allocated === 1 ? lone : uncopied
     tally.count += 1
     tally.first ??= cid
@@ -78,6 +81,7 @@ async function askedPage(source: Source, page: Page): Answer {
     min,
     allocated: copies.length,
     holders: copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId),
+    silent: copies.filter(({ reason }) => reason?.code === 'unreachable').map(({ peerId }) => peerId),
   }))
   return { copies, next }
 }
@@ -89,6 +93,7 @@ async function listedPage(source: Source, page: Page, settled: ReadonlySet<strin
     min,
     allocated: allocations.length,
     holders: allocations.filter((peerId) => settled.has(peerId)),
+    silent: allocations.filter((peerId) => !settled.has(peerId)),
   }))
   return { copies, next }
 }

@@ -23,7 +23,7 @@ export interface Source {
   members(): Promise<Member[]>
   validators(): Promise<ValidatorsDocument>
   /** The members of the mesh that the node knows. */
-  peers(): Promise<{ peerId: string; name: string }[]>
+  peers(): Promise<{ peerId: string; name: string; cell: string | null; role: string | null }[]>
   /** The peer's answer to `kairos query status`. It may throw or return anything. */
   status(peerId: string): Promise<unknown>
   pins(page: PinPage): Promise<{ pins: PinDocument[]; next: string | null }>

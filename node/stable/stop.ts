@@ -9,20 +9,29 @@ import type { Stability, StopQuestion, StopVerdict } from './types.ts'
 
 const PAUSE_ADVICE = '--allow-pause accepts this'
 
+type Verdict = (obstacles: Obstacle[], notes: string[]) => StopVerdict
+
 /** Decides whether cell, chain and pins survive the stop of a node. If they do, the node gets the cell's lease. */
 export async function askToStop(source: Source, question: StopQuestion): Promise<StopVerdict> {
   const found = await survey(source)
-  const without = await findNode(source, found, question.peer)
+  const { role, cell, ...without } = await findNode(source, found, question.peer)
   const node = found.nodes.find(({ peerId }) => peerId === without.peerId)
-  const verdict = (obstacles: Obstacle[], notes: string[]) => verdictOf(without, question, obstacles, notes)
+  const verdict: Verdict = (obstacles, notes) => verdictOf(without, question, obstacles, notes)
+  if (role === 'full' && cell === found.ownCell && found.cellProblem !== undefined)
+    return verdict([{ check: 'cell', message: found.cellProblem }], [])
+  // The chain does not list every member of a cell, and only a member can check the cell's pins and take its lease.
+  if (role === 'full' && cell !== found.ownCell && (node === undefined || cell === source.self.cell))
+    return verdict([{ check: 'cell', message: `only a full node of cell ${cell} can judge this; ask there` }], [])
   if (node === undefined) return verdict([], [`${without.name} neither votes nor holds copies for a cell`])
   if (node.cell !== found.ownCell) {
     const note = `this is only advice: ask a full node of cell ${node.cell} to check its pins and take its lease`
     return verdict([...checkCell(found, node), ...checkChain(found, node)], [note])
   }
-  if (found.cellProblem !== undefined) return verdict(checkCell(found, node), [])
+  return askInOwnCell(source, found, node, question.dryRun, verdict)
+}
 
-  const holders = question.dryRun
+async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun: boolean, verdict: Verdict) {
+  const holders = isDryRun
     ? (await readLeases(source, found.members)).held
     : await endFinishedLeases(source, found.members)
   const mayHandOver = canHandOver(found, node)
@@ -34,24 +43,36 @@ export async function askToStop(source: Source, question: StopQuestion): Promise
     ...(await checkPins(source, found, node)),
   ]
   const needsUpgraded = mayHandOver && source.unlist === undefined && hasVeto(found, node.peerId)
-  const answer = verdict(obstacles, needsUpgraded ? ['an upgraded member can hand the vote over; ask there'] : [])
-  if (!answer.isStable || question.dryRun) return answer
+  const advice = needsUpgraded ? ['an upgraded member can hand the vote over; ask there'] : []
+  const answer = verdict(obstacles, advice)
+  if (!answer.isStable || isDryRun) return answer
 
+  // An earlier caller may be about to stop the node, so a refusal must not take that caller's lease away.
+  const hadLease = holders.some(({ peerId }) => peerId === node.peerId)
   const { untilMs, missing } = await takeLease(source, node)
-  if (missing.length > 0) return verdict(missing, [])
-  const leaseUntil = new Date(untilMs).toISOString()
-  if (!willHandOver) return { ...answer, leaseUntil }
-  let after: StopVerdict | undefined
-  try {
-    await handOver(source, found, node)
-    const later = await survey(source)
-    const notes = hasVeto(later, node.peerId) ? [] : [`other members vote on epochs until ${node.name} is back`]
-    const pins = obstacles.filter(({ check }) => check === 'pins')
-    after = verdict([...checkCell(later, node), ...checkChain(later, node), ...pins], notes)
-    return after.isStable ? { ...after, leaseUntil } : after
-  } finally {
-    if (after?.isStable !== true) await endLease(source, node.peerId, true)
+  if (missing.length > 0) {
+    if (!hadLease) await source.label(node.peerId, LEASE_LABEL, null)
+    return verdict(missing, [])
   }
+  let last: StopVerdict | undefined
+  try {
+    if (willHandOver) await handOver(source, found, node)
+    // The first survey may be minutes old by now, and a member may have failed since.
+    const later = await survey(source)
+    const isHandedOver = willHandOver && !hasVeto(later, node.peerId)
+    const notes = isHandedOver ? [`other members vote on epochs until ${node.name} is back`] : []
+    const pins = obstacles.filter(({ check }) => check === 'pins')
+    const isSame = !willHandOver && answering(later) === answering(found)
+    const pinsNow = isSame || later.cellProblem !== undefined ? pins : await checkPins(source, later, node)
+    last = verdict([...checkCell(later, node), ...checkChain(later, node), ...pinsNow], [...advice, ...notes])
+    return last.isStable ? { ...last, leaseUntil: new Date(untilMs).toISOString() } : last
+  } finally {
+    if (last?.isStable !== true && !hadLease) await endLease(source, node.peerId, true)
+  }
+}
+
+function answering({ nodes }: Survey): string {
+  return nodes.flatMap(({ peerId, status }) => (status === undefined ? [] : [peerId])).join()
 }
 
 /** A member that is off the chain may be about to return to it, so it must be kept off for the whole lease. */
@@ -75,12 +96,14 @@ function verdictOf(
 }
 
 async function findNode(source: Source, { nodes }: Pick<Survey, 'nodes'>, text: string) {
-  const own = nodes.filter(({ cell }) => cell === source.self.cell)
+  const full = nodes.map((node) => ({ ...node, role: 'full' }))
+  const own = full.filter(({ cell }) => cell === source.self.cell)
   // Operators choose their names independently, so a name means a member of the own cell first.
-  for (const known of [own, [source.self, ...nodes, ...(await source.peers())]]) {
+  for (const known of [own, [source.self, ...full, ...(await source.peers())]]) {
     const peerId = peerIdNamed(known, text)
     const found = known.find((one) => one.peerId === peerId)
-    if (found !== undefined) return { peerId: found.peerId, name: found.name || found.peerId }
+    if (found !== undefined)
+      return { peerId: found.peerId, name: found.name || found.peerId, role: found.role, cell: found.cell }
   }
   throw unknownNode(text)
 }
