@@ -58,6 +58,12 @@ export class Directory {
     throw new CodedError('E_NO_CHANNEL', `there is no channel ${name}`, { hint: '`kairos channel ls` lists them' })
   }
 
+  /** After a restart this node may not have applied the channel yet. @throws if its cell cannot confirm the removal */
+  async findUnlessRemoved(name: string): Promise<ChannelRecord | undefined> {
+    if (!this.all().has(name)) await this.#map.catchUp()
+    return this.all().get(name)
+  }
+
   async destination(name: string, { box }: ChannelRecord): Promise<Destination> {
     const { cellState, privateKey, use } = this.#node
     const [purpose, sealed] = [`channel ${name}`, Buffer.from(box, 'base64')]

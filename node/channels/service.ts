@@ -117,7 +117,8 @@ class ChannelService implements Channels {
   async #deliver(message: Envelope, signal: AbortSignal): Promise<Failure | undefined> {
     const { channel } = message
     const { clock } = this.#node
-    const record = await this.directory.find(channel).catch(() => undefined)
+    const record = await this.directory.findUnlessRemoved(channel).catch(() => null)
+    if (record === null) return { problem: 'this node has not caught up with its cell' }
     if (record === undefined) return { problem: 'its channel was removed', isFinal: true }
     const failure = await this.directory
       .destination(channel, record)

@@ -1,5 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { expect } from 'chai'
+import { initialState } from '../../../consensus/cell-state/index.ts'
+import { Directory } from '../../../node/channels/directory.ts'
 import { requestFor } from '../../../node/channels/formats.ts'
 import { Queue } from '../../../node/channels/queue.ts'
 import { send } from '../../../node/channels/send.ts'
@@ -65,6 +67,14 @@ describe('channels', () => {
     expect((await deliver('slack')).problem).to.equal('the answer is not HTTP')
     receiver.answer = () => undefined
     expect((await deliver('slack', '/x', {}, 20)).problem).to.match(/did not answer/)
+  })
+
+  it('count as removed only when the cell confirms it, so that a restart drops no message', async () => {
+    const cellState = { tree: initialState().tree, read: () => Promise.reject(new Error('no quorum')) }
+    const directory = new Directory({ cellState, store: () => new MemorySublevel() })
+    expect(await directory.findUnlessRemoved('ops').catch(String)).to.include('no quorum')
+    cellState.read = async () => undefined
+    expect(await directory.findUnlessRemoved('ops')).to.equal(undefined)
   })
 
   it('bound the queue without letting a dead receiver block others, and give up after a day', async () => {
