@@ -6,15 +6,16 @@ import type { GivenParams, RowOf } from '../http/route.ts'
 import { timeArgument } from '../journal/index.ts'
 import { listRollups } from './routes.ts'
 
-const HEADER = 'FROM                      VALUES  |T|² MEAN  LEAST  GREATEST  MEAN PHASOR\n'
+const HEADER = 'FROM                      VALUES       MEAN      LEAST   GREATEST  MEAN PHASOR\n'
 const DAY_MS = 86_400_000
 
 export const register: Register = (program, io) => {
   const command = program
     .command('rollups')
     .helpGroup('Upkeep')
-    .description('show past coherence by the minute or the hour')
+    .description('show past coherence or a signal by the minute or the hour')
     .addOption(new Option('--of <series>', 'whose coherence; the node’s by default').choices(['node', 'mesh']))
+    .addOption(new Option('--signal <name>', 'one of this node’s signals, instead of coherence').conflicts('of'))
     .addOption(new Option('--step <step>', 'the length of a row; an hour by default').choices(['minute', 'hour']))
     .option('--from <time>', 'start at this time, or this long ago; one day by default', timeArgument)
     .option('--to <time>', 'end at this time', timeArgument)
@@ -30,7 +31,7 @@ export const register: Register = (program, io) => {
 }
 
 function rowText({ from, count, mean, min, max, t: [re, im] }: RowOf<typeof listRollups>): string {
-  const powers = `${mean.toFixed(3).padStart(9)}  ${min.toFixed(3)}  ${max.toFixed(3).padStart(8)}`
+  const values = [mean, min, max].map((value) => value.toFixed(3).padStart(9)).join('  ')
   const phasor = `${Math.hypot(re, im).toFixed(3)} at ${Math.round((Math.atan2(im, re) * 180) / Math.PI)}°`
-  return `${from}  ${String(count).padStart(6)}  ${powers}  ${phasor}\n`
+  return `${from}  ${String(count).padStart(6)}  ${values}  ${phasor}\n`
 }

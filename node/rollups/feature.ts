@@ -1,7 +1,12 @@
 import { defineFeature } from '../host/feature.ts'
 
-/** Summarises past coherence by the minute and by the hour (docs/upkeep.md). */
-export const rollups = defineFeature({
+export interface SlotRollups {
+  /** Adds a slot of one of this node's signals. */
+  take(signal: string, timeMs: number, slot: { re: number; im: number; value: number }): void
+}
+
+/** Summarises past coherence and signals by the minute and by the hour (docs/upkeep.md). */
+export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
   verbs: { rollups: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),

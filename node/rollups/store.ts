@@ -12,9 +12,11 @@ const PRUNED_AT_ONCE = 256
 interface Reading {
   time: number
   t: readonly [re: number, im: number]
+  /** The default is |T|². */
+  value?: number
 }
 
-/** `min`, `mean` and `max` are of |T|², and `t` is the mean phasor. */
+/** `min`, `mean` and `max` are of the values, and `t` is the mean phasor. */
 interface Summary {
   count: number
   min: number
@@ -29,16 +31,25 @@ const startOf = (step: Step, time: number): number => time - (time % STEPS[step]
 export class Rollups {
   readonly #store: Sublevel
   readonly #series: string
+  #unsaved = new Map<number, Summary>()
 
   constructor(store: Sublevel, series: string) {
     this.#store = store
     this.#series = series
   }
 
-  /** Each reading must be added only once. A minute that is stored already is merged with its new readings. */
-  async add(readings: readonly Reading[], slice: Slice): Promise<void> {
-    for (const [minute, some] of Map.groupBy(readings, ({ time }) => startOf('minute', time))) {
-      const added = some.map(summaryOf).reduce(merged)
+  /** Keeps a reading in memory until `save`. Each reading must be taken only once. */
+  take(reading: Reading): void {
+    const minute = startOf('minute', reading.time)
+    const [before, added] = [this.#unsaved.get(minute), summaryOf(reading)]
+    this.#unsaved.set(minute, before === undefined ? added : merged(before, added))
+  }
+
+  /** A minute that is stored already is merged with its new readings. */
+  async save(slice: Slice): Promise<void> {
+    const unsaved = this.#unsaved
+    this.#unsaved = new Map()
+    for (const [minute, added] of unsaved) {
       const writes = (['minute', 'hour'] as const).map(async (step) => {
         const key = this.#key(step, startOf(step, minute))
         const stored = await this.#store.get(key)
@@ -69,7 +80,7 @@ export class Rollups {
   async *list(step: Step, from: number, to: number): AsyncGenerator<Summary & { from: number }> {
     const range = { gte: this.#key(step, startOf(step, from)), lt: this.#key(step, to) }
     for await (const [key, value] of this.#store.entries(range))
-      yield { from: Number(Buffer.from(key).toString().split('/')[2]), ...decode(value) }
+      yield { from: Number(Buffer.from(key).toString().split('/').at(-1)), ...decode(value) }
   }
 
   #key(step: Step, time: number): string {
@@ -77,9 +88,40 @@ export class Rollups {
   }
 }
 
-function summaryOf({ t: [re, im] }: Reading): Summary {
-  const power = re ** 2 + im ** 2
-  return { count: 1, min: power, mean: power, max: power, t: [re, im] }
+/** The summaries of this node's signals, also of those that have been removed. */
+export class SignalRollups {
+  readonly #store: Sublevel
+  readonly all = new Map<string, Rollups>()
+
+  constructor(store: Sublevel) {
+    this.#store = store
+  }
+
+  /** Finds the stored signals by skipping from one name to the next. */
+  async open(): Promise<void> {
+    for (
+      let name = await this.#nameAfter('signal/');
+      name !== undefined;
+      name = await this.#nameAfter(`signal/${name}/~`)
+    )
+      this.of(name)
+  }
+
+  async #nameAfter(gt: string): Promise<string | undefined> {
+    for await (const key of this.#store.keys({ gt, lt: 'signal0', limit: 1 }))
+      return Buffer.from(key).toString().split('/')[1]
+    return undefined
+  }
+
+  of(name: string): Rollups {
+    const series = this.all.get(name) ?? new Rollups(this.#store, `signal/${name}`)
+    this.all.set(name, series)
+    return series
+  }
+}
+
+function summaryOf({ t: [re, im], value = re ** 2 + im ** 2 }: Reading): Summary {
+  return { count: 1, min: value, mean: value, max: value, t: [re, im] }
 }
 
 function merged(a: Summary, b: Summary): Summary {

@@ -3,6 +3,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { createAuthorLookup } from '../network/index.ts'
+import { rollups } from '../rollups/index.ts'
 import { compareSites, type Site } from './compare.ts'
 import { hearSlots, sendSlots, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
@@ -18,7 +19,7 @@ type Listener = (event: SlotEvent) => void
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
   const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>()
+  const listeners = new Set<Listener>([(event) => rollUp(node, event)])
   function onSlot(event: SlotEvent): void {
     for (const listener of listeners) {
       try {
@@ -53,6 +54,15 @@ export function create(node: NodeContext): RunningFeature<Signals> {
         isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
       ),
   }
+}
+
+/** A slot that arrives while the node starts or stops is left out. */
+function rollUp(node: NodeContext, { signal, isOwn, slot, slotUs }: SlotEvent): void {
+  if (!isOwn) return
+  node.load(rollups).then(
+    (service) => service.take(signal, (slot.number * slotUs) / 1000, slot),
+    () => undefined,
+  )
 }
 
 function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, listeners: Set<Listener>): Signals {

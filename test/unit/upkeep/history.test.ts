@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { create } from '../../../node/rollups/service.ts'
 import { Rollups } from '../../../node/rollups/store.ts'
 import { Demand, recommendedReplicas, STEP_MS } from '../../../node/scale/demand.ts'
 import { openDatabase } from '../../../node/storage/database.ts'
@@ -23,14 +24,11 @@ describe('the history that upkeep stores', () => {
   it('has roll-ups that merge across runs, leave gaps, and keep hours longer than minutes', async () => {
     const rollups = new Rollups(database.sublevel('rollups'), 'node')
     const listed = (step) => Array.fromAsync(rollups.list(step, 0, 2 * START))
-    await rollups.add([{ time: START, t: [1, 0] }], slice)
-    await rollups.add(
-      [
-        { time: START + 1000, t: [0, 0.5] },
-        { time: START + 180_000, t: [-1, 0] },
-      ],
-      slice,
-    )
+    rollups.take({ time: START, t: [1, 0] })
+    await rollups.save(slice)
+    rollups.take({ time: START + 1000, t: [0, 0.5] })
+    rollups.take({ time: START + 180_000, t: [-1, 0] })
+    await rollups.save(slice)
     expect(await listed('minute')).to.deep.equal([
       { from: START, count: 2, min: 0.25, mean: 0.625, max: 1, t: [0.5, 0.25] },
       { from: START + 180_000, count: 1, min: 1, mean: 1, max: 1, t: [-1, 0] },
@@ -42,6 +40,27 @@ describe('the history that upkeep stores', () => {
     ])
     await rollups.prune(START + 732 * DAY, slice)
     expect(await listed('hour')).to.deep.equal([])
+  })
+
+  it('has roll-ups of named signals, which a restart keeps and which expire', async () => {
+    let now = START
+    const node = {
+      store: (name) => database.sublevel(name),
+      clock: { now: () => now },
+      config: { signal: { source: 'none' } },
+    }
+    const listed = (name) =>
+      Array.fromAsync(new Rollups(node.store('rollups'), `signal/${name}`).list('hour', 0, 2 * START))
+    const first = create(node)
+    for (const value of [-4, NaN, 10]) first.provides.take('heat', START, { re: 0, im: 0, value })
+    first.provides.take('heat-2', START, { re: 1, im: 0, value: 1 })
+    await first.stop()
+    expect(await listed('heat')).to.eql([{ from: START, count: 2, min: -4, mean: 3, max: 10, t: [0, 0] }])
+    const second = create(node)
+    await second.start()
+    now += 732 * DAY
+    await second.tasks[0].run(undefined, slice)
+    expect([await listed('heat'), await listed('heat-2')]).to.eql([[], []])
   })
 
   it('foresees a daily peak of requests, also after a restart', async () => {
