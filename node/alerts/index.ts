@@ -1,4 +1,3 @@
 // What other features may import from this one.
 export { alerts } from './feature.ts'
 export { listSeries } from './routes.ts'
-export type { Alerts, SeriesHistory } from './types.ts'

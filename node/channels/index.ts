@@ -1,5 +1,4 @@
 // What other features may import from this one.
 export { channels } from './feature.ts'
-export { notifyChannel } from './routes.ts'
 export { SharedMap } from './shared-map.ts'
 export type { Channels, LabelledAlert, Message } from './types.ts'
