@@ -27,7 +27,7 @@ describe('learning plans on the page', () => {
       `{ name: shapes, label: kind, classes: [${CELLS}], columns: [x, y], rows: 40, epsilon: 3 }`,
     )
     await stage.did('alpha', ['learn', 'propose', stage.path('plan'), '--with', 'beta,gamma'])
-    await looking.page.getByRole('link', { name: 'Node', exact: true }).click()
+    await looking.page.getByRole('link', { name: 'Content', exact: true }).click()
     await plans.getByText('kairos learn join').waitFor()
     await stage.did('alpha', ['data', 'add', 'mine', stage.path('rows'), '--budget', '8'])
     await stage.did('alpha', ['learn', 'join', 'shapes', '--data', 'mine', '--yes'])

@@ -1,8 +1,5 @@
-import { deLearn } from './de-learn.ts'
-
-/** The German texts of the lists of tokens and of learning plans. */
+/** The German texts of the list of tokens. */
 export const deTokens = {
-  ...deLearn,
   Tokens: 'Tokens',
   valid: 'gültig',
   expired: 'abgelaufen',

@@ -8,6 +8,7 @@ import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
 import './models.ts'
 import './pin.ts'
+import './plans.ts'
 import type { PinDialog } from './pin.ts'
 import { chosenIn, droppedIn, type Dropped } from './upload.ts'
 import './uploads.ts'
@@ -62,6 +63,7 @@ export default class ContentRoom extends Room {
       />
       ${found === undefined ? missing(this.#found.error) : html`${problem(this.#found.error)} ${this.#pins(found)}`}
       <kairos-models .canChange=${this.canChange}></kairos-models>
+      <learning-plans></learning-plans>
       <pin-dialog
         .pin=${found?.pins.find(({ cid }) => cid === this.#chosen)}
         .canChange=${this.canChange}

@@ -9,7 +9,6 @@ import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import './clock.ts'
 import { t } from '../../words.ts'
-import './plans.ts'
 import './tokens.ts'
 
 type Key = RowOf<typeof explainConfig>
@@ -60,7 +59,7 @@ export default class NodeRoom extends Room {
           ${addresses.map((address) => html`<li><code>${address}</code></li>`)}
         </ul>
       </section>
-      ${role === 'full' ? html`<section><learning-plans></learning-plans><token-list .canChange=${this.canChange}></token-list></section>` : nothing}
+      ${role === 'full' ? html`<section><token-list .canChange=${this.canChange}></token-list></section>` : nothing}
       <section>${this.#configuration()}</section>
       <section>${this.#lines()}</section>`
   }

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { listPlans, PlanDocument } from '../../../../learn/routes.ts'
+import type { showStatus } from '../../../../status/routes.ts'
 import { get } from '../../api.ts'
 import { Live } from '../../live.ts'
 import { Room, sentence } from '../../room.ts'
@@ -40,11 +41,14 @@ function itemOf({
 
 /** The plans of federated learning. It shows nothing on a node that knows none. */
 class LearningPlans extends Room {
-  readonly #plans = new Live(
-    this,
-    async (signal) => (await get<typeof listPlans>('/api/v1/learn/plans', {}, signal)).plans,
-    { everyMs: 2000 },
-  )
+  #role: string | undefined
+  readonly #plans = new Live(this, (signal) => this.#find(signal), { everyMs: 2000 })
+
+  /** Only full nodes take part in plans. */
+  async #find(signal: AbortSignal): Promise<PlanDocument[]> {
+    this.#role ??= (await get<typeof showStatus>('/api/v1/status', {}, signal)).role
+    return this.#role === 'full' ? (await get<typeof listPlans>('/api/v1/learn/plans', {}, signal)).plans : []
+  }
 
   override render(): TemplateResult | typeof nothing {
     const plans = this.#plans.value ?? []

@@ -1,0 +1,46 @@
+/** The German texts of the Chain room. */
+export const deChain = {
+  'Epoch {0}': 'Epoche {0}',
+  Final: 'Endgültig',
+  'in phase': 'in Phase',
+  'not in phase': 'nicht in Phase',
+  'Signed by': 'Unterschrieben von',
+  '{0}: {1} of the voting power': '{0}: {1} der Stimmen',
+  'Reports of': 'Meldungen von',
+  nobody: 'niemand',
+  none: 'keine',
+  Votes: 'Stimmen',
+  Contradictions: 'Widersprüche',
+  'There are no open motions.': 'Es wird über nichts abgestimmt.',
+  Operators: 'Betreiber',
+  Motions: 'Anträge',
+  'Check a file': 'Eine Datei prüfen',
+  'Verify a saved epoch in this browser. The file is not uploaded.':
+    'Eine gespeicherte Epoche wird in dieser Seite geprüft. Die Datei wird nirgendwohin gesendet.',
+  'Choose a file': 'Datei wählen',
+  Epochs: 'Epochen',
+  'No epoch is final yet.': 'Noch ist keine Epoche endgültig.',
+  Epoch: 'Epoche',
+  'Proposed by': 'Vorgeschlagen von',
+  Reports: 'Meldungen',
+  'Passed, takes effect at epoch {0}': 'Angenommen, gilt ab Epoche {0}',
+  'Open until epoch {0}': 'Offen bis Epoche {0}',
+  'Vote for it': 'Dafür stimmen',
+  'Vote against it': 'Dagegen stimmen',
+  'Proposed by {0}.': 'Antrag von {0}.',
+  '{0} for it, {1} against it. {2}.': '{0} dafür, {1} dagegen. {2}.',
+  'The chain tolerates no faulty operator.': 'Keiner von ihnen darf lügen.',
+  'The chain tolerates faults in {0} of them.': '{0} von ihnen dürfen lügen, und die Kette hält doch.',
+  Weight: 'Gewicht',
+  Validators: 'Validatoren',
+  'The file is genuine.': 'Die Datei ist echt.',
+  'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.':
+    'Die Kette blieb nach Epoche {0} stehen, und ihre Betreiber haben sie mit Epoche {1} wiederhergestellt.',
+  'The epoch was compared with the node’s own copy.': 'Es zählt, dass der Knoten dieselbe Epoche hat.',
+  'Epochs are verified from {0} on, a checkpoint received from the node on {1}':
+    'Epochen sind ab {0} geprüft, die der Knoten am {1} so genannt hat',
+  'The genesis is too old to prove this epoch, so it was compared with the node’s own copy.':
+    'Die Genesis ist als Beweis zu alt: es zählt, dass der Knoten dieselbe Epoche hat.',
+  'Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the voting power.':
+    'Epoche {0} des Mesh {1}, {2}: die Signale waren {3}, |T|² {4}. Mit {5} der Stimmen unterschrieben.',
+} as const
