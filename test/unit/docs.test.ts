@@ -50,10 +50,10 @@ describe('documents', () => {
   })
 
   it('give a reason for each dependency, and for no other (docs/dependencies.md, "Libraries")', () => {
-    const { dependencies } = JSON.parse(read('package.json')) as { dependencies: Record<string, string> }
+    const { dependencies, peerDependencies } = JSON.parse(read('package.json'))
     const [, table = ''] = /^## Libraries$(.*?)^## /ms.exec(read('docs/dependencies.md')) ?? []
     const names = [...table.matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => cell!.replaceAll('`', '').split(', '))
-    const packages = Object.keys(dependencies)
+    const packages = Object.keys({ ...dependencies, ...peerDependencies })
     expect(packages.filter((name) => !names.includes(name)).join(), 'without a reason').to.equal('')
     expect(names.filter((name) => !packages.includes(name)).join(), 'no dependencies').to.equal('')
   })
