@@ -100,9 +100,15 @@ function listText(
   return [
     rows.length === 0 ? 'No alerts.' : fits ? whole : rows.map((row) => paragraphOf(row, width)).join('\n'),
     ...silences.map(({ id, until, reason }) => printable(`${id} is silenced until ${until}. ${reason}`).trimEnd()),
-    `${watched} series are watched${learning === 0 ? '' : `, and ${learning} of them are still learning`}.`,
+    watchedText(watched, learning),
     toText(to),
   ].join('\n')
+}
+
+function watchedText(watched: number, learning: number): string {
+  if (watched === 1) return `1 series is watched${learning === 0 ? '' : ', and it is still learning'}.`
+  const verb = learning === 1 ? 'is' : 'are'
+  return `${watched} series are watched${learning === 0 ? '' : `, and ${learning} of them ${verb} still learning`}.`
 }
 
 function paragraphOf([since, id, state, what, action]: string[], width: number): string {

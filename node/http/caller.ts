@@ -67,7 +67,7 @@ export function authenticateOwner(authorization: string | undefined, token: stri
 
 function unauthorized(message: string): CodedError {
   return new CodedError('E_UNAUTHORIZED', message, {
-    hint: 'send "Authorization: Bearer TOKEN" with the content of api.token in the node’s directory',
+    hint: 'use a token from `kairos token create`, or the content of api.token in the node’s directory; over HTTP, send "Authorization: Bearer TOKEN"',
   })
 }
 

@@ -99,7 +99,7 @@ function signal({ coherence }: Parts): Finding {
   if (coherence.isStalled)
     return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
   const texts = {
-    none: 'no signal is configured',
+    none: 'config.yaml names no signal source',
     running: 'the signal runs',
     ended: 'the signal has ended',
     failed: error?.message ?? '',

@@ -76,7 +76,8 @@ export class Session {
   }
 
   async #authenticate(connection: Connection, token: string): Promise<void> {
-    const params = { token, window: WINDOW }
+    // A token that was read from a file usually ends with a line break.
+    const params = { token: token.trim(), window: WINDOW }
     const { expiresInMs } = await connection.ask<{ expiresInMs: number | null }>('rpc.authenticate', params)
     this.closed.throwIfAborted()
     clearTimeout(this.#renewal)

@@ -18,7 +18,7 @@ describe('kairos-mesh/client', () => {
   })
 
   it('calls methods by their names, also over a WebSocket, and throws errors with their codes', async () => {
-    const remote = await connect({ url: scene.url, token: TOKEN })
+    const remote = await connect({ url: scene.url, token: `${TOKEN}\n` }) // as it is read from a file
     expect(await remote.kv.put({ keys: ['a'] })).to.deep.equal({ revision: 1 })
     expect(await remote.count({ to: 1000 })).to.have.length(1000)
     expect(await failureOf(remote.echo())).to.include({ code: 'E_PARAMETER' })

@@ -16,7 +16,7 @@ async function watched(scene: Scene): Promise<string[]> {
 }
 
 export const CASES: Cases = {
-  'alerts ls': { says: /series are watched/, has: 'alerts' },
+  'alerts ls': { says: /series (is|are) watched/, has: 'alerts' },
   'alerts history': { args: async (s) => (await silenced(s)).slice(1), says: /silenced/, has: 'changes' },
   'alerts to': { args: addedChannel, says: /Alerts go to ops/, has: 'to' },
   'alerts silence': { args: ['lag', '--for', '1m'], says: /silenced until/, has: 'until' },
