@@ -8,6 +8,9 @@ import { decodeNode, isInline, traverse, writtenLinksOf, type UnixFsNode } from 
 import { HttpError, type Answer, type Blocks, type Request, type Target } from './answer.ts'
 import { dispositionOf, FORMATS, type Asked } from './formats.ts'
 
+/** A small DAG whose blocks share their children can have far more paths than blocks. */
+const MAX_VISITS = 4_000_000
+
 /** Which blocks below the end of the path an archive holds (https://specs.ipfs.tech/http-gateways/trustless-gateway/). */
 interface Selection {
   scope: string
@@ -78,7 +81,9 @@ function select(top: Block, selection: Selection, from: Blocks): AsyncIterable<B
   const walk = (childrenOf: (block: Block, start: number) => { cid: CID; context: number }[], isByOffset = false) => {
     // Without this, a small DAG whose blocks share their children would take exponential time.
     const visited = new Set<string>()
+    let visits = 0
     const visit = (bytes: Uint8Array, { cid, context }: { cid: CID; context: number }) => {
+      if (++visits > MAX_VISITS) throw new HttpError(400, `the archive follows more than ${MAX_VISITS} links`)
       const key = `${keyOf(cid.bytes)}${isByOffset ? context : ''}`
       if (visited.has(key)) return { output: [], children: [] }
       if (!selection.hasDuplicates) visited.add(key)

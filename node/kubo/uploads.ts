@@ -41,6 +41,9 @@ export function refuseOptions(params: Record<string, unknown>, known: readonly s
 }
 
 type Pinning = GivenParams<typeof addContent>
+/** The answer is kept in memory until the upload has ended. */
+const MAX_ENTRIES = 250_000
+
 type FileParams = { 'cid-version': number; 'raw-leaves'?: boolean; chunker?: string; 'wrap-with-directory': boolean }
 
 /**
@@ -65,9 +68,7 @@ export async function addFiles(
   if (pinning !== undefined) return add(node, call, { ...pinning, ...layout, wrap }, { type, chunks: call.upload() })
   const options = { wrapWithDirectory: wrap, layout: kuboLayout(layout)! }
   const store = { put: async <Cid>(cid: Cid) => cid }
-  const rows: AddRow[] = []
-  for await (const row of addEntries(readMultipart(call.upload(), type), options, { store, signal })) rows.push(row)
-  return rows
+  return collect(addEntries(readMultipart(call.upload(), type), options, { store, signal }))
 }
 
 /** Imports each part of a multipart upload as a CAR archive. @returns the roots, with the names of their archives */
@@ -91,12 +92,21 @@ async function add(
     { ...defined(params), wait: true, waitCopies: 1 },
     { caller, signal, upload },
   )
-  const added: AddRow[] = []
-  for await (const row of rows) if ('cid' in row) added.push(row)
+  const added = await collect(rows)
   if (added.length === 0) throw new CodedError('E_PARAMETER', 'the upload contains no file')
   return added
 }
 
 function defined<T extends object>(params: T): T {
   return Object.fromEntries(Object.entries(params).filter(([, value]) => value !== undefined)) as T
+}
+
+async function collect(rows: AsyncIterable<AddRow | object>): Promise<AddRow[]> {
+  const added: AddRow[] = []
+  for await (const row of rows)
+    if ('cid' in row && added.push(row) > MAX_ENTRIES)
+      throw new CodedError('E_PARAMETER', `the upload has more than ${MAX_ENTRIES} files and directories`, {
+        hint: 'add it in parts, or with `kairos add`',
+      })
+  return added
 }
