@@ -116,7 +116,7 @@ function addJoin(learn: Command, io: Io): void {
       if (flags.yes) io.note(terms)
       else {
         if (!io.flags.json) io.stderr.write(`${terms}\n`)
-        await confirm(io, 'This node joins the plan on these terms.')
+        await confirm(io, 'Joining the plan on these terms cannot be undone.')
       }
       const joined = await client.ask(joinPlan, { ...params, plan: preview.plan.cid })
       await io.document(joined, () => `joined ${joined.name}; training starts when all participants have joined`)
@@ -144,6 +144,8 @@ function addStatus(learn: Command, io: Io): void {
       await io.document({ plans }, (width) =>
         plan === undefined ? plansText(plans) : plans.map((one) => planText(one, width)).join('\n'),
       )
+      if (wait && plans.length === 1 && plans[0]!.state === 'offered')
+        advise(io, 'There is nothing to wait for, because this node has not joined the plan. Run `kairos learn join` first.')
     })
   examples(command, 'kairos learn status', 'kairos learn status digits --wait')
 }
