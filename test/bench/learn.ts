@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { Operators } from '../helpers/operators.ts'
+import { LONG_WORK } from '../helpers/processes.ts'
 import type { Figure, Report } from './figure.ts'
 
 const CELLS = ['alpha', 'beta', 'gamma', 'delta']
@@ -57,7 +58,7 @@ export async function benchLearn(): Promise<Report> {
 }
 
 async function train(mesh: Operators, { title, least, settings }, test: string): Promise<Figure[]> {
-  const json = async (node: string, ...args: string[]) => JSON.parse(await mesh.stage.did(node, [...args, '--json']))
+  const json = (node: string, ...args: string[]) => mesh.stage.json(node, args, LONG_WORK)
   await writeFile(mesh.stage.path('plan.yaml'), JSON.stringify({ ...DIGITS, ...settings }))
   const plan = await json('alpha', 'learn', 'propose', mesh.stage.path('plan.yaml'), '--with', CELLS.join(','))
   for (const node of CELLS) await json(node, 'learn', 'join', plan.cid, '--data', 'digits', '--yes')

@@ -5,8 +5,9 @@ import { messageOf } from '../../protocols/shared/errors.ts'
 import { headerOf, noise, safetensors } from '../helpers/model-files.ts'
 import { COMMIT, listen } from '../helpers/model-servers.ts'
 import { freePort } from '../helpers/ports.ts'
-import { eventually, Stage } from '../helpers/processes.ts'
+import { eventually, LONG_WORK, Stage } from '../helpers/processes.ts'
 import {
+  FROM_HUB,
   llamaServer,
   onnxPackages,
   PUBLISHED,
@@ -80,16 +81,17 @@ async function pulling(stage: Stage, pid: number): Promise<Figure> {
   // The kernel then forgets the peak so far.
   await writeFile(`/proc/${pid}/clear_refs`, '5')
   const before = await peakMb()
-  await stage.did('one', ['model', 'pull', 'org/large'], { env: { HF_ENDPOINT: hub.url } }).finally(hub.close)
+  const options = { ...LONG_WORK, env: { HF_ENDPOINT: hub.url } }
+  await stage.did('one', ['model', 'pull', 'org/large'], options).finally(hub.close)
   const name = `models: extra memory while ${size / 1e9 >= 1 ? '1 GB' : `${Math.round(size / 1e6)} MB`} is pulled`
   return { name, value: (await peakMb()) - before, unit: 'MB', target: '≤ 150' }
 }
 
 async function similarity(stage: Stage): Promise<Figure[]> {
-  await stage.did('back', ['model', 'pull', 'Xenova/all-MiniLM-L6-v2', '--name', 'minilm'], { env: process.env })
+  await stage.did('back', ['model', 'pull', 'Xenova/all-MiniLM-L6-v2', '--name', 'minilm'], FROM_HUB)
   await mkdir(stage.path('back', 'engines'))
   await symlink(await onnxPackages(), stage.path('back', 'engines', 'node_modules'))
-  const { vectors } = await stage.json('front', ['model', 'embed', 'minilm', ...SENTENCES])
+  const { vectors } = await stage.json('front', ['model', 'embed', 'minilm', ...SENTENCES], LONG_WORK)
   const value = 1000 * Math.max(...similarities(vectors).map((found, at) => Math.abs(found - PUBLISHED[at])))
   return [
     { name: 'models: largest error of MiniLM’s published similarities', value, unit: 'thousandths', target: '≤ 1' },
@@ -99,7 +101,7 @@ async function similarity(stage: Stage): Promise<Figure[]> {
 async function routing(stage: Stage, { url, token }): Promise<Figure[]> {
   const [program, port] = [llamaServer(), await freePort()]
   const file = await smolGguf(stage, 'back')
-  await stage.did('back', ['model', 'add', file, '--name', 'smol'])
+  await stage.did('back', ['model', 'add', file, '--name', 'smol'], LONG_WORK)
   const flags = ['--model', file, '--offline', '--parallel', '2', '--ctx-size', '8192', '--port', `${port}`]
   const direct = `http://127.0.0.1:${port}`
   await stage

@@ -15,6 +15,8 @@ export interface RunOptions {
   bin?: string
   /** To tell it by its end that this process has gone. */
   channel?: 'ipc'
+  /** How long a `Stage` lets a command run in the test's own process. */
+  timeoutMs?: number
 }
 
 export interface Ended {

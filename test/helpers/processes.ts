@@ -15,6 +15,8 @@ export const LONGEST_START_MS = 180_000
 /** Only says that something hangs: a machine that does much else may take long for what is quick by itself. */
 const LONGEST_WAIT_MS = 120_000
 const LONGEST_COMMAND_MS = 120_000
+/** The options for a command that may work for many minutes, such as a download or a training. */
+export const LONG_WORK = { timeoutMs: 1_800_000 }
 
 /** A node in a process of its own. */
 export interface RunningProcess {
@@ -54,7 +56,8 @@ export class Stage {
   /** One command on the directory of one node; in a process of its own where it is another program than this checkout's. */
   kairos(node: string, args: string[], options: RunOptions = {}): Promise<Ended> {
     const line = ['--path', this.path(node), ...args]
-    if (options.bin === undefined) return kairosHere(line, options, AbortSignal.timeout(LONGEST_COMMAND_MS))
+    const { bin, timeoutMs = LONGEST_COMMAND_MS } = options
+    if (bin === undefined) return kairosHere(line, options, AbortSignal.timeout(timeoutMs))
     const child = startKairos(line, options)
     child.stdin.end(options.input)
     return this.watch(child).end
@@ -67,8 +70,8 @@ export class Stage {
     return stdout
   }
 
-  async json<T>(node: string, args: string[]): Promise<T> {
-    return JSON.parse(await this.did(node, [...args, '--json'])) as T
+  async json<T>(node: string, args: string[], options: RunOptions = {}): Promise<T> {
+    return JSON.parse(await this.did(node, [...args, '--json'], options)) as T
   }
 
   /** Runs a node until it is stopped. */

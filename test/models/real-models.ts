@@ -4,10 +4,13 @@ import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { findLlama } from '../../node/models/engines/llama.ts'
 import { gguf, type Tensor } from '../helpers/model-files.ts'
-import { eventually, type Stage } from '../helpers/processes.ts'
+import { eventually, LONG_WORK, type Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
 
 const CACHE = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'kairos', 'models')
+
+/** The options for a pull from the real hub, which gets the caller's `HF_ENDPOINT` and `HF_TOKEN`. */
+export const FROM_HUB = { ...LONG_WORK, env: process.env }
 
 /** The example of sentence-transformers' README, and the similarities that it publishes: 1 and 2, 1 and 3, 2 and 3. */
 export const SENTENCES = ['The weather is lovely today.', "It's so sunny outside!", 'He drove to the stadium.']
@@ -55,10 +58,8 @@ export async function onnxPackages(): Promise<string> {
 export async function smolGguf(stage: Stage, node: string): Promise<string> {
   const file = join(CACHE, 'smollm2-135m-instruct.gguf')
   if (existsSync(file)) return file
-  await stage.did(node, ['model', 'pull', 'HuggingFaceTB/SmolLM2-135M-Instruct', '--name', 'source'], {
-    env: process.env,
-  })
-  await stage.did(node, ['get', '@source', '-o', stage.path('source')])
+  await stage.did(node, ['model', 'pull', 'HuggingFaceTB/SmolLM2-135M-Instruct', '--name', 'source'], FROM_HUB)
+  await stage.did(node, ['get', '@source', '-o', stage.path('source')], LONG_WORK)
   await stage.did(node, ['model', 'rm', 'source'])
   await mkdir(dirname(file), { recursive: true })
   await writeFile(`${file}.new`, await convert(stage.path('source')))

@@ -2,12 +2,12 @@ import { expect } from 'chai'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { bundle } from '../../bootstrap/bundle.js'
 import { tinyLlama } from '../helpers/model-files.ts'
-import { eventually, isRunning, Stage } from '../helpers/processes.ts'
+import { eventually, isRunning, LONG_WORK, Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
-import { llamaServer, onnxPackages, PUBLISHED, SENTENCES, similarities, smolGguf, startPair } from './real-models.ts'
+import { FROM_HUB, llamaServer, onnxPackages, PUBLISHED, SENTENCES, similarities, smolGguf, startPair } from './real-models.ts'
 
 describe('real models through the official openai client', function () {
-  this.timeout(900_000)
+  this.timeout(LONG_WORK.timeoutMs)
   let stage: Stage
   let pair: Awaited<ReturnType<typeof startPair>>
   let openai
@@ -27,7 +27,7 @@ describe('real models through the official openai client', function () {
   after(() => stage?.close())
 
   it('MiniLM gives the published similarities, and refuses a text that is too long', async () => {
-    await stage.did('front', ['model', 'pull', 'Xenova/all-MiniLM-L6-v2', '--name', 'minilm'], { env: process.env })
+    await stage.did('front', ['model', 'pull', 'Xenova/all-MiniLM-L6-v2', '--name', 'minilm'], FROM_HUB)
     expect((await stage.kairos('front', ['model', 'embed', 'minilm', 'a'])).stderr).to.match(
       /npm install --prefix .* onnxruntime-node/,
     )
@@ -67,8 +67,9 @@ describe('real models through the official openai client', function () {
 
   it('SmolLM2 is quantised and answers, with and without streaming', async () => {
     llamaServer()
-    const original = await stage.json('back', ['model', 'add', await smolGguf(stage, 'back'), '--name', 'smol'])
-    const { manifest } = await stage.json('back', ['model', 'quantize', 'smol', 'Q8_0'])
+    const file = await smolGguf(stage, 'back')
+    const original = await stage.json('back', ['model', 'add', file, '--name', 'smol'], LONG_WORK)
+    const { manifest } = await stage.json('back', ['model', 'quantize', 'smol', 'Q8_0'], LONG_WORK)
     expect(manifest).to.include({ quantisation: 'Q8_0', parent: original.cid })
     const messages = [{ role: 'user', content: 'What is the capital of France?' }]
     const request = { model: 'smol', messages, max_tokens: 10, temperature: 0 }
