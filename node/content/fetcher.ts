@@ -53,7 +53,7 @@ export class Fetcher {
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
   readonly #fetches = new SharedTasks<Uint8Array>()
-  /** Large blocks that came over our protocol, each in a buffer of its own, and that only one caller has. */
+  /** Large blocks that were read from a file or came over our protocol, each in a buffer of its own, and that only one caller has. */
   readonly #unshared = new WeakSet<Uint8Array>()
   /** Emits the multihash of each block that this node has stored by itself. */
   readonly #stored = new EventEmitter().setMaxListeners(0)
@@ -103,12 +103,18 @@ export class Fetcher {
       setImmediate(() => this.#unshared.delete(bytes) && (bytes.buffer as ArrayBuffer).transfer(0))
   }
 
+  #markUnshared(bytes: Uint8Array): void {
+    if (bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)) this.#unshared.add(bytes)
+  }
+
   async #local(cid: CID): Promise<Uint8Array | undefined> {
     if (cid.multihash.code === 0) return cid.multihash.digest
     // What is not here is told by one look at the index; `get` looks again, in its turn.
     if ((await this.#init.store.sizeOf(cid)) === undefined) return undefined
     try {
-      return await collect(this.#init.store.get(cid))
+      const bytes = await collect(this.#init.store.get(cid))
+      this.#markUnshared(bytes)
+      return bytes
     } catch (error) {
       if (error instanceof Error && error.name === 'NotFoundError') return undefined
       throw error
@@ -124,7 +130,7 @@ export class Fetcher {
       holders: operation.holders,
       put: async (bytes) => {
         await store.put(cid, bytes)
-        if (bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)) this.#unshared.add(bytes)
+        this.#markUnshared(bytes)
       },
       search: (either) => this.#search(cid, operation, either),
       onProblem: (code, message) => operation.problem(cid, code, message),

@@ -145,7 +145,10 @@ function addStatus(learn: Command, io: Io): void {
         plan === undefined ? plansText(plans) : plans.map((one) => planText(one, width)).join('\n'),
       )
       if (wait && plans.length === 1 && plans[0]!.state === 'offered')
-        advise(io, 'There is nothing to wait for, because this node has not joined the plan. Run `kairos learn join` first.')
+        advise(
+          io,
+          'There is nothing to wait for, because this node has not joined the plan. Run `kairos learn join` first.',
+        )
     })
   examples(command, 'kairos learn status', 'kairos learn status digits --wait')
 }

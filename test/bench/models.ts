@@ -82,7 +82,9 @@ async function pulling(stage: Stage, pid: number): Promise<Figure> {
   await writeFile(`/proc/${pid}/clear_refs`, '5')
   const before = await peakMb()
   const options = { ...LONG_WORK, env: { HF_ENDPOINT: hub.url } }
-  await stage.did('one', ['model', 'pull', 'org/large'], options).finally(hub.close)
+  const cid = (await stage.did('one', ['model', 'pull', 'org/large', '-q'], options).finally(hub.close)).trim()
+  // The pin reads every block once more, which belongs to the pull.
+  await stage.did('one', ['pin', 'add', cid, '--wait'], LONG_WORK)
   const name = `models: extra memory while ${size / 1e9 >= 1 ? '1 GB' : `${Math.round(size / 1e6)} MB`} is pulled`
   return { name, value: (await peakMb()) - before, unit: 'MB', target: '≤ 150' }
 }

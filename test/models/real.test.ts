@@ -4,7 +4,16 @@ import { bundle } from '../../bootstrap/bundle.js'
 import { tinyLlama } from '../helpers/model-files.ts'
 import { eventually, isRunning, LONG_WORK, Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
-import { FROM_HUB, llamaServer, onnxPackages, PUBLISHED, SENTENCES, similarities, smolGguf, startPair } from './real-models.ts'
+import {
+  FROM_HUB,
+  llamaServer,
+  onnxPackages,
+  PUBLISHED,
+  SENTENCES,
+  similarities,
+  smolGguf,
+  startPair,
+} from './real-models.ts'
 
 describe('real models through the official openai client', function () {
   this.timeout(LONG_WORK.timeoutMs)

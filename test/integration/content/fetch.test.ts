@@ -68,7 +68,10 @@ describe('fetching blocks from members', () => {
     get.release!(first!)
     get.release!(alone!)
     await until(() => alone!.byteLength === 0)
-    expect(areSame([second!, await get(own.cid, signal)], [shared, own])).to.equal(true)
+    const [stored, again] = await Promise.all([get(own.cid, signal), get(own.cid, signal)])
+    get.release!(stored)
+    await until(() => stored.byteLength === 0)
+    expect(areSame([second!, again], [shared, own])).to.equal(true)
   })
 
   it('shares the work among several holders, keeps what came, and counts it', async () => {
