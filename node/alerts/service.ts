@@ -80,7 +80,11 @@ async function checkRouting(node: NodeContext, { settings }: Watcher): Promise<F
   const missing = to.filter((name) => !service.has(name))
   if (missing.length === 0) return [good('alerts', `go to ${to.join(', ')}`)]
   return [
-    warning('alerts', `go to channels that do not exist: ${missing.join(', ')}`, 'run `kairos alerts to CHANNEL`'),
+    warning(
+      'alerts',
+      `go to channels that do not exist: ${missing.join(', ')}`,
+      'add them with `kairos channel add`, or name others with `kairos alerts to CHANNEL`',
+    ),
   ]
 }
 

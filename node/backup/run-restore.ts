@@ -16,6 +16,7 @@ import { identityFor, lostKeyOf, type Identity } from './identity.ts'
 import { placesOf } from './places.ts'
 import { reportIncomplete } from './report.ts'
 import { restore } from './restore.ts'
+import { notesOnSealed } from './state.ts'
 import { chunksOfFile, verifyBackup, type Verified } from './verify.ts'
 
 export interface RestoreFlags {
@@ -86,12 +87,12 @@ async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise
   }
 }
 
-function* notesOn({ header }: Verified, { kind }: Identity): Generator<string> {
-  if (kind === 'new')
+function* notesOn({ header, tree }: Verified, identity: Identity): Generator<string> {
+  if (identity.kind === 'new')
     yield (
       'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
-      'one. The old members, epochs, journal, IPNS addresses and agents are not restored. If you have the key, restore ' +
-      'into another empty directory with --key FILE.'
+      'one. The old members, epochs, journal, IPNS addresses, agents and channels are not restored. If you have ' +
+      'the key, restore into another empty directory with --key FILE.'
     )
   else
     yield (
@@ -99,6 +100,7 @@ function* notesOn({ header }: Verified, { kind }: Identity): Generator<string> {
       'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
       'generation by a motion. Revoke again any node that was revoked after the backup was made.'
     )
+  yield* notesOnSealed(tree, identity)
   if (!header.content && header.pins > 0)
     yield 'The backup has no content. Each pin waits until its blocks are added again, or a connected peer has them.'
   yield 'next: kairos run'

@@ -1,4 +1,5 @@
 // What other features may import from this one.
+export { channelMap } from './commands.ts'
 export { channels } from './feature.ts'
 export { SharedMap } from './shared-map.ts'
 export type { Channels, LabelledAlert, Message } from './types.ts'
