@@ -4,10 +4,11 @@ import { lineBytes } from '../ingest/lines.ts'
 import { bytes, FILE_AHEAD } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
 import { until } from '../ingest/transforms.ts'
-import { readEdfHeader } from './edf.ts'
+import { beginsLikeEdf, readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
 import { readHead } from './even.ts'
-import { need, type AnalyzeOptions } from './options.ts'
+import { namingFlags } from './flag-words.ts'
+import type { AnalyzeOptions } from './options.ts'
 
 /** Beyond this many rows, neighbours are averaged, so that a recording of any length fits into memory. */
 const MAX_ROWS = 2 ** 20
@@ -33,9 +34,14 @@ export async function readColumn(
   const { file, column } = options
   const edf = file === '-' ? undefined : await readEdfHeader(file)
   if (edf === undefined)
-    return readTable(options, file === '-' ? (stdin as AsyncIterable<Uint8Array>) : bytes(file), signal)
+    return readTable(options, file === '-' ? (stdin as AsyncIterable<Uint8Array>) : bytes(file), signal).catch(
+      namingFlags,
+    )
   const labels = edf.channels.map(({ label }) => label)
-  need(column !== undefined || labels.length === 1, `say which signal to read with --column: ${labels.join(', ')}`)
+  if (column === undefined && labels.length !== 1)
+    throw new CodedError('E_INPUT_COLUMN', `${file} has ${labels.length} signals`, {
+      hint: `name one with --column: ${labels.join(', ')}`,
+    })
   const table = edfTable(edf, column === undefined ? undefined : [column], false, options)
   const read = await readTable({ file, column: table.names[0], rateHz: table.options.rateHz }, table.stdin, signal)
   return { ...read, warnings: [...edf.warnings, ...read.warnings] }
@@ -45,7 +51,12 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
   const { file, column, rateHz, missing, onBadSample } = options
   const source = until(input, signal)
   const { chunks } = await readHead(source)
-  const time = options.timeColumn ?? (rateHz === undefined ? timeHeaderIn(Buffer.concat(chunks), column) : undefined)
+  const head = Buffer.concat(chunks)
+  if (beginsLikeEdf(head))
+    throw new CodedError('E_INPUT_SYNTAX', 'an EDF recording cannot be read from a pipe', {
+      hint: 'give the path of the file',
+    })
+  const time = options.timeColumn ?? (rateHz === undefined ? timeHeaderIn(head, column) : undefined)
   const read: Column = { column: column ?? '', times: [], values: [], isTimed: true, warnings: [] }
   const add = thinning(read)
   let row = 0

@@ -2,6 +2,7 @@ import { open, stat, type FileHandle } from 'node:fs/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
 const BLOCK_BYTES = 256
+const BDF_MARK = '\u00FFBIOSEMI'
 /** The specification recommends 61 440 bytes. */
 const MAX_RECORD_BYTES = 2 ** 26
 /** The widths of a channel's fields: label, sensor, unit, physical and digital range, filter, samples and a spare one. */
@@ -34,6 +35,12 @@ export interface Edf {
   readonly warnings: readonly string[]
 }
 
+/** A table whose columns are padded with spaces can begin with the same mark, but its lines end. */
+export function beginsLikeEdf(bytes: Buffer): boolean {
+  const head = bytes.toString('latin1', 0, BLOCK_BYTES)
+  return head.startsWith(BDF_MARK) || (head.startsWith('0       ') && !/[\r\n]/.test(head))
+}
+
 /**
  * @returns undefined for any other file, and for a pipe, whose first bytes could not be read again
  * @throws {CodedError} E_INPUT_SYNTAX for a damaged header
@@ -43,10 +50,10 @@ export async function readEdfHeader(path: string): Promise<Edf | undefined> {
   const file = info?.isFile() === true ? await open(path).catch(() => undefined) : undefined
   if (file === undefined) return undefined
   try {
-    const head = (await readAt(file, 0, BLOCK_BYTES)).toString('latin1')
-    const isBdf = head.startsWith('\u00FFBIOSEMI')
-    // A table whose columns are padded with spaces can begin like EDF, but its lines end.
-    if (!isBdf && (!head.startsWith('0       ') || /[\r\n]/.test(head))) return undefined
+    const first = await readAt(file, 0, BLOCK_BYTES)
+    if (!beginsLikeEdf(first)) return undefined
+    const head = first.toString('latin1')
+    const isBdf = head.startsWith(BDF_MARK)
     const count = Number(head.slice(252))
     check(
       path,

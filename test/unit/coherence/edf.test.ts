@@ -1,8 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { expect } from 'chai'
 import { analyze } from '../../../node/coherence/analyze/analyze.ts'
+import { readColumn } from '../../../node/coherence/analyze/column.ts'
 import { analyzeMatrix } from '../../../node/coherence/analyze/matrix.ts'
 
 const deps = { signal: new AbortController().signal }
@@ -61,6 +63,17 @@ describe('an EDF recording', () => {
   const one = async (bytes, column = 'resp CHEST') =>
     analyze({ file: await saved(bytes), column, periodS: 4, window: 20 }, deps)
   const refusal = (promise) => promise.then(expect.fail, ({ message, hint }) => `${message}; ${hint}`)
+
+  it('gives one column to a forecast, but not from a pipe', async () => {
+    const file = await saved(edfOf())
+    const piped = (text) => ({ ...deps, stdin: Readable.from([Buffer.from(text)]) })
+    expect((await readColumn({ file, column: 'Resp chest' }, deps)).values).to.have.length(2400)
+    expect(await refusal(readColumn({ file }, deps))).to.contain('has 2 signals; name one with --column: Resp chest')
+    expect(await refusal(readColumn({ file: '-' }, piped(edfOf())))).to.contain('cannot be read from a pipe')
+    expect(await refusal(readColumn({ file: '-' }, piped(`heat\n${'1\n'.repeat(200)}warm\n`)))).to.contain(
+      '--on-bad-sample invalid',
+    )
+  })
 
   for (const [form, bytes] of [
     ['EDF+C', 2],
