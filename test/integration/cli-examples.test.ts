@@ -32,6 +32,7 @@ const ELSEWHERE = [
   'kairos journal tail',
   'kairos journal verify',
   'kairos mcp',
+  'kairos members release',
   'kairos memory',
   'kairos name verify',
   'kairos time',
