@@ -1,5 +1,4 @@
 import { defineFeature } from '../host/feature.ts'
-import { hasStoredState } from '../host/on-demand.ts'
 import type { Alerts } from './types.ts'
 
 /** Watches the node and the mesh, and tells of what has gone wrong. Its name is that of its configuration. */
@@ -26,6 +25,6 @@ export const alerts = defineFeature<Alerts>({
     maps: ['alerts'],
     // Every node watches, but a node that tells nobody begins only once its start is well over.
     afterMs: 30_000,
-    isNeeded: (node) => hasStoredState(node, 'alert-settings'),
+    isNeeded: async (node) => (await import('../host/on-demand.ts')).hasStoredState(node, 'alert-settings'),
   },
 })

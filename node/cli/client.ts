@@ -18,7 +18,7 @@ export interface Client {
   /** The one document that a route answers with. */
   ask<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): Promise<DocumentOf<R>>
   /** Rows of a stream, until it ends or `--timeout` is over. */
-  rows<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
+  rows<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
   bytes<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<Uint8Array>
   /** Sends a body as it comes; the rows come while it is sent. */
   upload<R extends Route>(route: R, params: GivenParams<R>, body: Body): AsyncIterable<RowOf<R>>

@@ -1,2 +1,3 @@
 // What other features may import from this one.
-export { queryMesh } from './routes.ts'
+export { QUERY } from './endpoint.ts'
+export type { queryMesh } from './routes.ts'

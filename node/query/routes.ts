@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { QUERIES } from '../features.ts'
 import { defineRoute } from '../http/route.ts'
 import { errorDocument } from '../http/shapes.ts'
+import { QUERY } from './endpoint.ts'
 
 const queryRow = z
   .object({
@@ -45,8 +46,7 @@ export type QueryTarget = { peer: string } | { all: true } | { local: true }
 export type QueryTopic = string
 
 export const queryMesh = defineRoute({
-  method: 'GET',
-  path: '/api/v1/query',
+  ...QUERY,
   policy: 'read',
   summary: 'Asks this node, one peer, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({

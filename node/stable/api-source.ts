@@ -4,7 +4,7 @@ import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { listPeers } from '../network/index.ts'
 import { listPins, listPinStatuses } from '../pins/index.ts'
-import { queryMesh } from '../query/index.ts'
+import { QUERY, type queryMesh } from '../query/index.ts'
 import { showId, showStatus } from '../status/index.ts'
 import { reportByStatus, reportOwnCell } from './cell-report.ts'
 import type { StableDocument } from './routes.ts'
@@ -26,7 +26,7 @@ export async function apiSource(io: Io): Promise<Source> {
       // The first release cannot query itself.
       if (peer === self.peerId) return client.ask(showStatus)
       let data: unknown
-      for await (const row of client.rows(queryMesh, { what: 'status', peer })) data = row.data
+      for await (const row of client.rows<typeof queryMesh>(QUERY, { what: 'status', peer })) data = row.data
       return data
     },
     pins: (page) => client.ask(listPins, page),

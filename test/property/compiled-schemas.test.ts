@@ -59,12 +59,40 @@ const edit = fc.record({
 })
 type Edit = typeof edit extends fc.Arbitrary<infer Value> ? Value : never
 
+const LEAVES = [
+  0,
+  1000,
+  2 ** 20,
+  'a',
+  'a.a',
+  'kv:a',
+  `a/${'a'.repeat(16)}`,
+  'a'.repeat(8),
+  'a'.repeat(22),
+  ...[16, 32, 64].flatMap((length) => ['a'.repeat(length), new Uint8Array(length)]),
+]
+
+/** A value that a schema takes. One that is not among the known values is put together from its parts. */
+function valueOf(schema): unknown {
+  const { type, shape, element, items, options, innerType, entries, values, keyType, valueType } = schema.def
+  const known = [...FIELDS, ...LEAVES].find((one) => z.safeParse(schema, one).success)
+  if (known !== undefined) return known
+  if (type === 'object') return Object.fromEntries(Object.entries(shape).map(([key, inner]) => [key, valueOf(inner)]))
+  if (type === 'array') return [valueOf(element)]
+  if (type === 'tuple') return items.map(valueOf)
+  if (type === 'record') return { [valueOf(keyType)]: valueOf(valueType) }
+  if (type === 'enum' || type === 'literal') return Object.values(entries ?? values)[0]
+  const inner = innerType ?? options?.[0]
+  return inner && valueOf(inner)
+}
+
 /** A valid command, with its optional fields too. */
 function sampleOf({ type, since, schema }: AnyDefinition): unknown {
-  const fields = Object.entries(schema).map(([name, field]) => [
-    name,
-    FIELDS.find((one) => z.safeParse(field, one).success) ?? expect.fail(`none of FIELDS fits ${name} of ${type}`),
-  ])
+  const fields = Object.entries(schema).map(([name, field]) => {
+    const value = valueOf(field)
+    const { error } = z.safeParse(field, value)
+    return error ? expect.fail(`none of FIELDS fits ${name} of ${type}: ${z.prettifyError(error)}`) : [name, value]
+  })
   return { ...HEAD, v: since, type, ...Object.fromEntries(fields) }
 }
 
