@@ -6,6 +6,9 @@ import { standing, type CellState } from '../../cell/index.ts'
 import { publications, secrets, secretShare } from './commands.ts'
 import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsealKey } from './secret.ts'
 
+/** How long a first use waits until a new cell has recorded its founder. */
+const FOUNDING_MS = 5000
+
 /** For a member; null for one that has gone. */
 type Box = [peerId: string, box: Uint8Array<ArrayBuffer> | null]
 
@@ -60,9 +63,22 @@ export class NameKeys {
   }
 
   async #begin(): Promise<void> {
+    if (this.#members().length === 0) await this.#untilFounded()
     const secret = randomBytes(SECRET_BYTES)
     const boxes = this.#members().map((peerId): Box => [peerId, seal(secret, peerId)])
     await this.#cell.submit(requestOf(secretShare, { isFirst: true, boxes }))
+  }
+
+  async #untilFounded(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const check = (): void => {
+      if (this.#members().length > 0) resolve()
+    }
+    const unsubscribe = this.#cell.subscribe(check, check)
+    const timer = setTimeout(resolve, FOUNDING_MS)
+    await promise
+    clearTimeout(timer)
+    unsubscribe()
   }
 
   #members(): string[] {
