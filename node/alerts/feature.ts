@@ -1,4 +1,5 @@
 import { defineFeature } from '../host/feature.ts'
+import { hasStoredState } from '../host/stored-state.ts'
 import type { Alerts } from './types.ts'
 
 /** Watches the node and the mesh, and tells of what has gone wrong. Its name is that of its configuration. */
@@ -25,6 +26,6 @@ export const alerts = defineFeature<Alerts>({
     maps: ['alerts'],
     // Every node watches, but a node that tells nobody begins only once its start is well over.
     afterMs: 30_000,
-    isNeeded: async (node) => (await import('../host/on-demand.ts')).hasStoredState(node, 'alert-settings'),
+    isNeeded: (node) => hasStoredState(node, 'alert-settings'),
   },
 })

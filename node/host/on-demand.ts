@@ -38,9 +38,3 @@ export function onAgreedState(onDemand: OnDemand, node: NodeContext, load: () =>
     if (keys.some((key) => prefixes.some((prefix) => key.startsWith(prefix)))) check()
   }, check)
 }
-
-/** Whether the part of the node's database with this name has an entry. */
-export async function hasStoredState(node: NodeContext, name: string): Promise<boolean> {
-  for await (const _ of node.store(name).keys({ limit: 1 })) return true
-  return false
-}

@@ -1,5 +1,5 @@
 import { defineFeature } from '../host/feature.ts'
-import { hasStoredState } from '../host/on-demand.ts'
+import { hasStoredState } from '../host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 
 /** Sums of counters whose single contributions nobody can read. */

@@ -69,6 +69,7 @@ const LEAVES = [
   `a/${'a'.repeat(16)}`,
   'a'.repeat(8),
   'a'.repeat(22),
+  'a'.repeat(23),
   ...[16, 32, 64].flatMap((length) => ['a'.repeat(length), new Uint8Array(length)]),
 ]
 

@@ -13,6 +13,7 @@ const OUTSIDE_A_NODE = [
   'node/cell/start-generation.ts',
   'node/journal/time-argument.ts',
   'node/journal/verify-fixed.ts',
+  'node/stable/api-source.ts',
   'node/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',
   'protocols/admission/join-host.ts',
