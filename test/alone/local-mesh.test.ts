@@ -73,10 +73,16 @@ describe('local mesh', () => {
 
     it('is nine nodes of four operators; taken ports are replaced, and what is not its own stays', async () => {
       const alpha = NODES.filter(({ cell, role }) => cell === 'alpha' && role === 'full')
+      const says = (text: RegExp, ...args: string[]) =>
+        eventually(args.join(' '), async () => text.test((await stage.kairos('m/alpha-1', args)).stdout))
+      await says(/ done /, 'job', 'ls')
+      await says(/example site/, 'gateway', 'ls')
+      const { agreed: held } = (await viewOf(join(mesh, 'alpha-1')))!.status.pins
+      expect(held).to.be.above(GLYPHS)
       for (const { name } of alpha)
-        await eventually(`${name} holds the glyphs`, async () => {
+        await eventually(`${name} holds the glyphs and the examples`, async () => {
           const pins = (await viewOf(join(mesh, name)))?.status.pins
-          return pins?.pinned === GLYPHS && pins.underWay === 0
+          return pins?.pinned === held && pins.underWay === 0
         })
       first = await seen()
       firstEpoch = await epochOf('alpha-1', 1)
@@ -86,7 +92,7 @@ describe('local mesh', () => {
       )
       expect([running.length, new Set(first.nodes.map(({ peerId }) => peerId)).size]).to.deep.equal([9, 9])
       for (const { name, role, cell, peers, coherence, pins } of first.nodes) {
-        const pinned = role === 'full' && cell === 'alpha' ? GLYPHS : 0
+        const pinned = role === 'full' && cell === 'alpha' ? held : 0
         const agreed = role === 'full' ? pinned : null
         if (role === 'relay') expect(pins, name).to.equal(null)
         else expect(pins, name).to.deep.include({ agreed, pinned, underWay: 0, failed: 0 })
