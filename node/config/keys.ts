@@ -32,12 +32,40 @@ interface Node {
   idle?: true
 }
 
-/** Every key by its dotted name. A section comes before the keys in it. */
-export type Keys = ReadonlyMap<string, KeyInfo>
+/** Every key by its dotted name. A section is described on first use, because a starting node needs only a few. */
+export class Keys {
+  readonly #shape: Readonly<Record<string, z.ZodType>>
+  readonly #described = new Map<string, ReadonlyMap<string, KeyInfo>>()
 
-export function keysOf(schema: z.ZodType): Keys {
-  const root = z.toJSONSchema(schema, { io: 'input' }) as Node
-  return new Map(walk(root, '').map((info) => [info.key, info]))
+  constructor(shape: Readonly<Record<string, z.ZodType>>) {
+    this.#shape = shape
+  }
+
+  get(key: string): KeyInfo | undefined {
+    const name = /^[^.[]*/.exec(key)![0]
+    return Object.hasOwn(this.#shape, name) ? this.#section(name).get(key) : undefined
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined
+  }
+
+  /** A section comes before the keys in it. @param isWanted - selects sections by name */
+  values(isWanted: (section: string) => boolean = () => true): KeyInfo[] {
+    return Object.keys(this.#shape)
+      .filter(isWanted)
+      .flatMap((name) => [...this.#section(name).values()])
+  }
+
+  #section(name: string): ReadonlyMap<string, KeyInfo> {
+    let keys = this.#described.get(name)
+    if (keys === undefined) {
+      const node = z.toJSONSchema(this.#shape[name]!, { io: 'input' }) as Node
+      keys = new Map(walk(node, name).map((info) => [info.key, info]))
+      this.#described.set(name, keys)
+    }
+    return keys
+  }
 }
 
 /** @returns dotted key of a path; list entries as `[0]`, or `[]` with `generic` */
@@ -77,7 +105,10 @@ export function nearestKey(keys: Keys, key: string): string {
       (knownSection === section ? 0 : 0.5 + editDistance(section, knownSection) / 100)
     )
   }
-  return [...keys.keys()].reduce((best, known) => (distance(known) < distance(best) ? known : best))
+  return keys
+    .values()
+    .map((info) => info.key)
+    .reduce((best, known) => (distance(known) < distance(best) ? known : best))
 }
 
 function walk(node: Node, key: string): KeyInfo[] {

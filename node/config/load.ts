@@ -45,7 +45,12 @@ export async function loadConfigWith(schema: Schema, options: LoadOptions): Prom
     if (source === 'flag') return `flag for ${key}`
     return source === 'variable' ? variableOf(key) : (document?.place(path) ?? 'configuration')
   })
-  return { config, sources: sourcesOfAll(schema.keys, sources) }
+  return {
+    config,
+    get sources() {
+      return sourcesOfAll(schema.keys, sources)
+    },
+  }
 }
 
 function fromFlags(keys: Keys, flags: Readonly<Record<string, unknown>>): [string, unknown][] {
@@ -59,7 +64,7 @@ function fromFlags(keys: Keys, flags: Readonly<Record<string, unknown>>): [strin
 }
 
 function sourcesOfAll(keys: Keys, given: ReadonlyMap<string, Source>): Record<string, Source> {
-  const leafKeys = [...keys.values()].filter(({ key, type }) => type !== 'section' && !key.includes('[]'))
+  const leafKeys = keys.values().filter(({ key, type }) => type !== 'section' && !key.includes('[]'))
   return Object.fromEntries(leafKeys.map(({ key }) => [key, given.get(key) ?? 'default']))
 }
 

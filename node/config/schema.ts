@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { nameSchema } from '../../protocols/admission/index.ts'
-import { keysOf, type Keys } from './keys.ts'
+import { Keys } from './keys.ts'
 import { signal } from './section-signal.ts'
 import { api, content, mesh, network, node, phase, pins, storage } from './sections-node.ts'
 import { emissary, kairos, logging, master, memory, security, sync, witnessing } from './sections-source.ts'
@@ -40,7 +40,7 @@ export interface Schema {
 /** @param sections - further sections by their names */
 export function createSchema(sections: Readonly<Record<string, z.ZodType>>): Schema {
   const type = own.extend(sections) as unknown as typeof own
-  return { type, keys: keysOf(type) }
+  return { type, keys: new Keys(type.shape) }
 }
 
 /** A checked configuration: every default filled in. */

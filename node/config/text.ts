@@ -42,8 +42,13 @@ export function variableOf(key: string): string {
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY for a variable that begins like a section and is no key of it
  */
 export function fromVariables(keys: Keys, env: NodeJS.ProcessEnv): Map<string, unknown> {
+  const names = Object.keys(env)
+  const isNamed = (section: string): boolean => names.some((name) => name.startsWith(variableOf(section)))
   const variables = new Map(
-    [...keys.values()].filter(({ key }) => !key.includes('[]')).map((info) => [variableOf(info.key), info]),
+    keys
+      .values(isNamed)
+      .filter(({ key }) => !key.includes('[]'))
+      .map((info) => [variableOf(info.key), info]),
   )
   const sectionPrefixes = [...variables].filter(([, { type }]) => type === 'section').map(([name]) => `${name}_`)
   const found = new Map<string, unknown>()

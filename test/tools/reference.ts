@@ -12,7 +12,7 @@ const FOLDER = new URL('../../docs/generated/', import.meta.url)
 
 /** Every configuration key, from the schema that checks them. */
 function configurationPage(): string {
-  const rows = [...KEYS.values()].filter(({ type }) => type !== 'section')
+  const rows = KEYS.values().filter(({ type }) => type !== 'section')
   return page('Configuration', 'Order: flag > `KAIROS_*` variable > file > default.', [
     '| key | variable | allowed | default | what it does |',
     '| --- | --- | --- | --- | --- |',

@@ -74,7 +74,7 @@ describe('configuration', () => {
   })
 
   it('gives every key a variable of its own', () => {
-    const names = [...KEYS.keys()].map(variableOf)
+    const names = KEYS.values().map(({ key }) => variableOf(key))
     expect(new Set(names).size).to.equal(names.length)
   })
 
