@@ -19,7 +19,7 @@ type Listener = (event: SlotEvent) => void
 export function create(node: NodeContext): RunningFeature<Signals> {
   const { membership } = node
   const log = node.log.forComponent('kairos:signals')
-  const listeners = new Set<Listener>([(event) => rollUp(node, event)])
+  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event)])
   function onSlot(event: SlotEvent): void {
     for (const listener of listeners) {
       try {
@@ -57,8 +57,10 @@ export function create(node: NodeContext): RunningFeature<Signals> {
 }
 
 /** A slot that arrives while the node starts or stops is left out. */
-function rollUp(node: NodeContext, { signal, isOwn, slot, slotUs }: SlotEvent): void {
+function rollUp(node: NodeContext, { own }: Registry, { signal, isOwn, slot, slotUs }: SlotEvent): void {
   if (!isOwn) return
+  // A recording can play years in a minute, and its times say nothing about this node's past.
+  if (signal === DEFAULT_SIGNAL && own.get(signal)?.isLive !== true) return
   node.load(rollups).then(
     (service) => service.take(signal, (slot.number * slotUs) / 1000, slot),
     () => undefined,
