@@ -48,7 +48,7 @@ function inAscii(code) {
 const required = (external) => ({
   name: 'required',
   setup(build) {
-    build.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) => {
+    build.onResolve({ filter: /^[@a-z]/ }, ({ path, kind }) => {
       if (!isBuiltin(path) && !external.some((name) => path === name || path.startsWith(`${name}/`))) return undefined
       return kind === 'require-call' ? { path, external: true } : { path, namespace: 'required' }
     })
