@@ -1,3 +1,2 @@
 // What other features may import from this one.
 export { models } from './feature.ts'
-export type { Model, Models } from './types.ts'
