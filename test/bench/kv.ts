@@ -78,6 +78,7 @@ async function round(client: EtcdClient): Promise<Round> {
 async function fullStore(): Promise<Figure[]> {
   const stage = await Stage.open()
   const memory = async (name: string): Promise<Figure> => {
+    // Memory is read after a fixed rest, because no condition says that the collector is done.
     await delay(2000)
     const status = await readFile(`/proc/${await pidOf(stage.path('one'))}/status`, 'utf8')
     const megabytes = (Number(/VmRSS:\s+(\d+)/.exec(status)![1]) * 1024) / 1e6
