@@ -1,45 +1,18 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { proofFile } from '../../node/stable/statement.ts'
-import { RealCell } from '../helpers/cell.ts'
 import { LONGEST_START_MS } from '../helpers/processes.ts'
-
-const ENV = {
-  KAIROS_SIGNAL_SOURCE: 'synthetic',
-  KAIROS_SIGNAL_RATE_HZ: '100',
-  KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'tone',
-  KAIROS_SCALE_REQUESTS_PER_NODE: '0.001',
-}
+import { upkeepCell } from '../helpers/upkeep-cell.ts'
 
 describe('the upkeep of a cell of three', function () {
   this.timeout(LONGEST_START_MS)
-  let cell: RealCell
-  const kairos = (node: string, ...args: string[]) => cell.stage.kairos(node, args)
-  const did = (node: string, ...args: string[]) => cell.stage.did(node, args)
-  const rows = async (node: string, ...args: string[]) =>
-    (await did(node, ...args, '--json'))
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line))
-  const refusal = async (node: string, ...args: string[]) => {
-    const { code, stdout, stderr } = await kairos(node, ...args)
-    expect(code, stdout + stderr).to.equal(5)
-    return stdout + stderr
-  }
-
-  before(async () => {
-    cell = await RealCell.of(3, { env: ENV })
-  })
-  afterEach(function () {
-    cell.stage.tested(this.currentTest)
-  })
-  after(() => cell?.close())
+  const { cell, kairos, did, rows, refusal } = upkeepCell({ KAIROS_SCALE_REQUESTS_PER_NODE: '0.001' })
 
   it('writes a proof of stability that verifies offline, and only unchanged', async () => {
-    const file = cell.stage.path('proof')
+    const file = cell().stage.path('proof')
     expect(await did('b', 'stable', '--wait', '-o', file)).to.include('The mesh is stable')
     const verify = (proof: string) =>
-      kairos('nobody', 'stable', 'verify', proof, '--genesis', cell.stage.path('a', 'genesis'))
+      kairos('nobody', 'stable', 'verify', proof, '--genesis', cell().stage.path('a', 'genesis'))
     expect((await verify(file)).stdout).to.include('said that it was stable')
     const proof = proofFile.decode(await readFile(file))
     proof.statements[0].body[proof.statements[0].body.length - 1] ^= 1
@@ -66,7 +39,7 @@ describe('the upkeep of a cell of three', function () {
     await did('a', 'tasks', 'run', 'roll-up')
     expect((await rows('a', 'rollups', '--step', 'minute'))[0].count).to.be.above(0)
     await did('a', 'tasks', 'run', 'count requests')
-    const { text } = (await cell.get('a', 'status')).lines.find(({ label }) => label === 'scale')
+    const { text } = (await cell().get('a', 'status')).lines.find(({ label }) => label === 'scale')
     expect(text).to.match(/^10 recommended/)
   })
 })

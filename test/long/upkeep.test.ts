@@ -1,43 +1,16 @@
 import { expect } from 'chai'
-import { RealCell } from '../helpers/cell.ts'
 import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
-
-const ENV = {
-  KAIROS_CHAOS_ENABLED: 'true',
-  KAIROS_SIGNAL_SOURCE: 'synthetic',
-  KAIROS_SIGNAL_RATE_HZ: '100',
-  KAIROS_SIGNAL_SYNTHETIC_SHAPE: 'tone',
-}
+import { upkeepCell } from '../helpers/upkeep-cell.ts'
 
 describe('stops, faults and low power in a cell of three', function () {
   this.timeout(LONGEST_START_MS)
-  let cell: RealCell
-  const kairos = (node: string, ...args: string[]) => cell.stage.kairos(node, args)
-  const did = (node: string, ...args: string[]) => cell.stage.did(node, args)
-  const rows = async (node: string, ...args: string[]) =>
-    (await did(node, ...args, '--json'))
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line))
-  const refusal = async (node: string, ...args: string[]) => {
-    const { code, stdout, stderr } = await kairos(node, ...args)
-    expect(code, stdout + stderr).to.equal(5)
-    return stdout + stderr
-  }
-  const height = async (node: string) => (await cell.get(node, 'status')).chain.height
-
-  before(async () => {
-    cell = await RealCell.of(3, { env: ENV })
-  })
-  afterEach(function () {
-    cell.stage.tested(this.currentTest)
-  })
-  after(() => cell?.close())
+  const { cell, kairos, did, rows, refusal } = upkeepCell({ KAIROS_CHAOS_ENABLED: 'true' })
+  const height = async (node: string) => (await cell().get(node, 'status')).chain.height
 
   it('refuses to stop the holder of a pin’s only copy, unless a pause is allowed', async () => {
     await did('b', 'stable', '--wait')
     const flags = ['--pin', '--rmin', '1', '--rmax', '1', '--wait']
-    const cid = (await cell.stage.did('c', ['add', '-Q', '-', ...flags], { input: 'one copy' }))
+    const cid = (await cell().stage.did('c', ['add', '-Q', '-', ...flags], { input: 'one copy' }))
       .trim()
       .split('\n')
       .at(-1)
@@ -49,51 +22,54 @@ describe('stops, faults and low power in a cell of three', function () {
 
   it('hands the chain over before its only validator stops, and lets nobody else stop meanwhile', async () => {
     expect(await did('b', 'stable', '--without', 'a', '--wait')).to.include('other members vote on epochs')
-    await cell.end('a')
+    await cell().end('a')
     const stoppedAt = await height('b')
     await eventually('epochs go on', async () => (await height('b')) >= stoppedAt + 2)
-    await cell.leader()
+    await cell().leader()
     expect(await refusal('b', 'stable', '--without', 'c')).to.include('would lose its quorum: a does not answer')
     expect(await refusal('b', 'stable')).to.include('a does not answer')
-    await cell.run('a')
-    await eventually('the lease ends', async () => (await cell.labels('b', 'a')).stopping === undefined)
-    await eventually('a is the validator again', async () => (await cell.get('a', 'status')).chain.role === 'validator')
+    await cell().run('a')
+    await eventually('the lease ends', async () => (await cell().labels('b', 'a')).stopping === undefined)
+    await eventually(
+      'a is the validator again',
+      async () => (await cell().get('a', 'status')).chain.role === 'validator',
+    )
   })
 
   it('injects each fault for a while, shows it in the status, and reports the recovery', async () => {
     const effects = {
-      isolate: async () => (await cell.get('c', 'status')).peers.connected === 0,
+      isolate: async () => (await cell().get('c', 'status')).peers.connected === 0,
       delay: async () => (await rows('c', 'peers', 'ping', 'b', '--count', '1'))[0].roundTripMs >= 200,
-      skew: async () => (await cell.get('c', 'time')).hostAheadMs > 4000,
-      mute: async () => (await cell.get('c', 'status')).coherence === null,
+      skew: async () => (await cell().get('c', 'time')).hostAheadMs > 4000,
+      mute: async () => (await cell().get('c', 'status')).coherence === null,
       'slow-disk': async () => {
-        await cell.setLabel('b', 'b', 'x', 'y')
-        return (await cell.status('c')).counters.slowFlushes > 0
+        await cell().setLabel('b', 'b', 'x', 'y')
+        return (await cell().status('c')).counters.slowFlushes > 0
       },
     }
     for (const [kind, hasEffect] of Object.entries(effects)) {
       await did('c', 'stable', '--without', 'c', '--dry-run', '--wait')
       const told = rows('c', 'chaos', kind, '--for', '5m')
       const isShown = async () =>
-        /until/.test((await cell.get('c', 'status')).lines.find(({ label }) => label === 'chaos').text)
+        /until/.test((await cell().get('c', 'status')).lines.find(({ label }) => label === 'chaos').text)
       await Promise.race([told, eventually(kind, async () => (await isShown()) && (await hasEffect()))])
       expect(await kairos('c', 'chaos', 'skew')).to.include({ code: 4 })
       await did('c', 'chaos', 'stop')
       expect((await told).at(-1).recoverySeconds, kind).to.be.a('number')
     }
-    expect(await cell.labels('a', 'c')).to.deep.equal({})
+    expect(await cell().labels('a', 'c')).to.deep.equal({})
   })
 
   it('has a light node in low power keep two peers and catch up, and refuses low power on a voter', async () => {
     const ticket = (await did('a', 'invite', '--role', 'light', '-q')).trim()
     await did('low', 'join', ticket, '--name', 'low', '--profile', 'test')
     const before = await height('a')
-    const { node } = await cell.stage.run('low', { KAIROS_POWER: 'low' })
+    const { node } = await cell().stage.run('low', { KAIROS_POWER: 'low' })
     await eventually('it has the epochs', () => node.operations.mesh.summary().height >= before)
     await eventually('it has two peers', async () => (await node.operations.status()).peers.connected === 2)
-    const { tasks } = await cell.stage.json('low', ['tasks'])
+    const { tasks } = await cell().stage.json('low', ['tasks'])
     expect(tasks.find(({ name }) => name === 'measure clocks').everyMs).to.equal(60_000)
-    await cell.end('c')
-    expect((await cell.stage.refusal('c', {}, { KAIROS_POWER: 'low' })).stderr).to.include('only for light nodes')
+    await cell().end('c')
+    expect((await cell().stage.refusal('c', {}, { KAIROS_POWER: 'low' })).stderr).to.include('only for light nodes')
   })
 })
