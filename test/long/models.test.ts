@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { existsSync } from 'node:fs'
 import { readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { modelCell } from '../helpers/model-cell.ts'
@@ -20,7 +21,7 @@ describe('models through restarts, versions and failures', () => {
     const first = model('pull', 'org/slow')
     const downloads = path('a', 'blocks-models', 'downloads')
     await eventually('a part is on disk', async () => {
-      const names = await readdir(downloads, { recursive: true })
+      const names = existsSync(downloads) ? await readdir(downloads, { recursive: true }) : []
       return (await Promise.all(names.map((name) => stat(join(downloads, name))))).some(
         ({ size }) => size === 1_234_567,
       )
