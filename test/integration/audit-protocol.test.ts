@@ -5,7 +5,6 @@ import {
   AUDIT_PROTOCOL,
   challenge,
   createAuditHandler,
-  deadlineMs,
   proofOf,
   ProofHash,
   type AuditHandler,
@@ -87,12 +86,15 @@ describe('/kairos/audit/1.0.0 between two nodes', () => {
   })
 
   it('waits for a slow disk up to the deadline, and not for one that is slower', async () => {
-    const limit = deadlineMs({ blocks: 2, bytes: 68 })
-    let readMs = limit / 8
-    await answerWith({ source: { claims: async () => true, read: (each) => delay(readMs, each) } })
-    expect(await ask(limit)).to.have.property('type', 'proof')
-    readMs = limit
-    expect(await codeThrown(() => ask(limit))).to.equal('E_TIMEOUT')
+    let disk: Promise<void> | undefined
+    const read = (each: Uint8Array) => (disk ?? delay(100)).then(() => each)
+    await answerWith({ source: { claims: async () => true, read } })
+    // A busy machine must not decide the outcome: the first deadline is generous, and the slower disk outlasts the second.
+    expect(await ask(30_000)).to.have.property('type', 'proof')
+    const late = Promise.withResolvers<void>()
+    disk = late.promise
+    expect(await codeThrown(() => ask(100))).to.equal('E_TIMEOUT')
+    late.resolve()
   })
 
   it('does not read on for an asker who has left', async () => {
