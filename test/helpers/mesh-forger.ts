@@ -40,6 +40,7 @@ export class Forger {
   readonly #pens: readonly Pen[]
   readonly #genesis: Uint8Array
   #handler: SyncHandler | undefined
+  #last: SyncEpoch | undefined
 
   private constructor(member: MeshMember, pens: readonly Pen[], genesis: Uint8Array) {
     this.#member = member
@@ -110,9 +111,15 @@ export class Forger {
     return buildExport(chain, height, from)
   }
 
-  /** Of an epoch that has not come yet when it comes. */
+  /**
+   * Forges an epoch, and waits for it if it is the first of a range. The rest of the range repeats the last forgery,
+   * which the asker never gets to. A range is sent in batches, so waiting for each epoch would make the asker time out
+   * before it saw the first.
+   */
   async #serve(height: number): Promise<SyncEpoch> {
     const { record } = this.#member
+    if (height > record.state.height && this.#last?.height === height - 1)
+      return (this.#last = { ...this.#last, height })
     while (record.state.height < height) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const end = record.onFinal(() => resolve())
@@ -120,7 +127,7 @@ export class Forger {
       end()
     }
     this.served.push(height)
-    return this.forge(height)
+    return (this.#last = await this.forge(height))
   }
 
   async #kept(height: number): Promise<SyncEpoch> {

@@ -49,14 +49,15 @@ describe('a running mesh whose former validators certify what is not so', () => 
     await mesh.run('witness')
     await eventually('it has been lied to', () => forger.served.length > 0)
     await eventually('it refuses', async () => (await refusals(mesh, 'witness', 'E_CERTIFICATE_STRANGER')) > 0)
+    // The score is read now, because further lies lead to a ban, which clears it.
+    const { peers } = (await document<{ peers: PeerRow[] }>(mesh.stage.path('witness'), 'peers'))!
+    const scoreOf = (peer: string) => peers.find(({ peerId }) => peerId === peer)?.score
+    expect(scoreOf(liar.peerId)).to.be.below(0)
     const { height } = (await mesh.chain('delta'))!
     await mesh.reach(height + 3, ['witness'])
     const [said, taken] = await Promise.all(['delta', 'witness'].map((name) => mesh.epochs(name, height + 3)))
     expect(taken!.map(({ cid }) => cid)).to.deep.equal(said!.map(({ cid }) => cid))
     expect(taken).to.have.lengthOf(height + 3)
-    const { peers } = (await document<{ peers: PeerRow[] }>(mesh.stage.path('witness'), 'peers'))!
-    const scoreOf = (peer: string) => peers.find(({ peerId }) => peerId === peer)?.score
-    expect(scoreOf(liar.peerId)).to.be.below(0)
   })
 
   describe('with an exported epoch, before a stranger', () => {
