@@ -1,7 +1,7 @@
 // The program and its libraries in a few large files: to find, read and link three thousand small ones takes half of a
 // node's start. `npm install` makes them; `node/bin.js` starts them for as long as nothing has changed since.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { extname, join, relative } from 'node:path'
+import { basename, extname, join, relative } from 'node:path'
 import { folder, freshBundle, madeOf, root } from '../node/fresh-bundle.js'
 import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
@@ -16,8 +16,8 @@ const TOOLS = [
 const COMPILED = join(root, 'dist/node')
 const PACKAGED = join(root, 'dist/program')
 const KEPT_MS = 3 * 86_400_000
-/** They load files of their own, by where they lie. */
-const APART = ['classic-level', 'pino']
+/** This file finds LevelDB's native module by its own location, so it stays outside the bundle. */
+const LEVEL_BINDING = 'classic-level/binding.js'
 /** Features load these on first use. In the script, their source would take memory in every node. */
 const ON_DEMAND = [
   '@biscuit-auth/biscuit-wasm',
@@ -84,7 +84,7 @@ const program = (entry, outdir, times = {}) => ({
   minifySyntax: true,
   lineLimit: 500,
   logLevel: 'error',
-  external: [...APART, ...ON_DEMAND],
+  external: [LEVEL_BINDING, ...ON_DEMAND],
   plugins: [sources(outdir, times), lazyBuiltins],
   banner: { js: BANNER },
 })
@@ -120,6 +120,9 @@ const sources = (outdir, times) => ({
     build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
       path: join(resolveDir, '../locales/en.js'),
     }))
+    build.onResolve({ filter: /^\.\/binding$/ }, ({ resolveDir }) =>
+      basename(resolveDir) === 'classic-level' ? { path: LEVEL_BINDING, external: true } : undefined,
+    )
     build.onResolve({ filter: /\/helia-class\.[jt]s$/ }, () => ({
       path: join(root, 'node_modules/helia/dist/src/helia.js'),
     }))

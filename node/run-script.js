@@ -1,10 +1,13 @@
 // Runs the program as one script, with what V8 compiled when a node ran before. Node's own compile cache is written before
 // a module runs, so it lacks nearly every function.
-import { closeSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createRequire, getCompileCacheDir } from 'node:module'
 import { dirname, join } from 'node:path'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
+
+// An import would also load Node's file streams and watchers.
+const { closeSync, fstatSync, openSync, readdirSync, readSync, rmSync, statSync, writeFileSync } =
+  process.getBuiltinModule('node:fs')
 
 const CHECKSUM_BYTES = 4
 /** Each place that Kairos was installed in has a cache, of 6 MB. */

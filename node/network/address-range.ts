@@ -11,7 +11,8 @@ export class AddressRanges {
   constructor(ranges: Iterable<string>) {
     for (const range of ranges) {
       const [address = '', bits = ''] = range.split('/')
-      this.#list.addSubnet(address, Number(bits), isIP(address) === 6 ? 'ipv6' : 'ipv4')
+      // `isIP` would compile its large pattern for IPv6, which delays the start of a node by several milliseconds.
+      this.#list.addSubnet(address, Number(bits), address.includes(':') ? 'ipv6' : 'ipv4')
     }
   }
 
