@@ -3,6 +3,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { mediaTypeOf } from '../http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, TAR_TYPE, type ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
+import { ipfs } from '../ipfs/index.ts'
 import { type PinOptions, addContent, addPublic } from '../pins/index.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
@@ -18,7 +19,7 @@ export function create(node: NodeContext): RunningFeature {
   return {
     handlers: [
       serve(addContent, (call) => {
-        const add = () => content.add(entriesOf(call), addOptionsOf(call), call.signal)
+        const add = () => content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
         return call.params.public ? addPublic(node, call.params.pin, add) : add()
       }),
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
@@ -51,11 +52,12 @@ async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
   yield { path: cleanPath(call.params.name), content: call.upload() }
 }
 
-function addOptionsOf(call: Call<AddParams>): PinningAddOptions {
+function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
   const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
   const { cidVersion, rawLeaves, chunker, ...given } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
-  const archive = { car: true as const, ...(isPublic && { isSelfContained: true as const }) }
+  const watchArchive = async () => (await node.load(ipfs)).watchArchive()
+  const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
   const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
   if (!pin) return added
   const options: PinOptions = pinName === undefined ? given : { name: pinName, ...given }

@@ -21,7 +21,7 @@ const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
  */
 export async function* importCar(
   entries: AsyncIterable<AddEntry>,
-  { isSelfContained }: AddOptions,
+  { isSelfContained, watchArchive }: AddOptions,
   { store, held, signal }: AddTarget & { held: HeldBlocks },
 ): AsyncGenerator<AddRow & { root: CID }> {
   const { asyncIterableReader, createDecoder } = await import('@ipld/car/decoder')
@@ -33,6 +33,7 @@ export async function* importCar(
       if (isSelfContained === true && !own.has(keyOf(cid.multihash.bytes))) throw notInArchive(cid)
       return held.has(cid)
     }
+    const watch = await watchArchive?.()
     try {
       const { roots } = await archive.header()
       const limits = { ...AHEAD, weightOf: ({ bytes }: { bytes: Uint8Array }) => bytes.length }
@@ -40,11 +41,16 @@ export async function* importCar(
         signal.throwIfAborted()
         if (!(await matches(cid, bytes)))
           throw new CodedError('E_BLOCKS_WRONG', `the archive has other bytes for ${cid} than its hash says`)
+        await watch?.beforeStore(cid, bytes)
         await store.put(cid, bytes)
         if (isSelfContained === true) own.add(keyOf(cid.multihash.bytes))
         return bytes.length
       })
-      for await (const bytes of stored) size += bytes
+      try {
+        for await (const bytes of stored) size += bytes
+      } finally {
+        await watch?.end()
+      }
       if (roots.length === 0) throw new CodedError('E_CONTENT_MALFORMED', 'the archive names no root')
       for (const root of roots) await checkWhole(root, { ...held, has }, signal)
       for (const root of roots) yield { path: '', cid: root.toString(), size, root }

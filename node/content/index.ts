@@ -24,6 +24,7 @@ export { joinWithin, resolvePath, walkTree } from './tree.ts'
 export type {
   AddEntry,
   AddOptions,
+  ArchiveWatch,
   Content,
   ContentInit,
   ContentOperations,

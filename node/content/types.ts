@@ -142,6 +142,15 @@ export interface AddOptions {
   car?: true
   /** An archive may not rely on blocks that the node already has. */
   isSelfContained?: true
+  /** Called once for each archive. */
+  watchArchive?: () => Promise<ArchiveWatch>
+}
+
+/** Sees the blocks of an archive that is being imported. */
+export interface ArchiveWatch {
+  beforeStore(cid: CID, bytes: Uint8Array): Promise<void>
+  /** Also called when the import fails. */
+  end(): Promise<void>
 }
 
 export interface PinningAddOptions extends AddOptions {

@@ -4,7 +4,7 @@ import { ERRORS } from './errors.ts'
 /** Fetches content and IPNS records from the gateways and routers outside the mesh that the operator has configured. */
 export const ipfs = defineFeature({
   name: 'ipfs',
-  roles: ['full'],
+  roles: ['full', 'light'],
   errors: ERRORS,
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),

@@ -1,11 +1,12 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../protocols/shared/content-path.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { MAX_BLOCK_BYTES, resolvePath, type GetBlock } from '../content/index.ts'
+import { MAX_BLOCK_BYTES, resolvePath, type ArchiveWatch, type GetBlock } from '../content/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import { good, warning, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { current, outsideMarks } from '../pins/index.ts'
+import { watchArchive } from './archives.ts'
 import type { IpfsConfig } from './config.ts'
 import { DagFetch } from './dag-fetch.ts'
 import { announceFetcher, answerOutside, refuseFromOutside } from './fetchers.ts'
@@ -23,17 +24,32 @@ export interface Outside {
   requireSources(): void
   /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
-  /** Throws if a member of the cell got one of these blocks from outside. It asks no source, and needs no right. */
+  /** Throws if a node got one of these blocks from outside. It asks no source, and needs no right. */
   refuseFromOutside(cids: readonly CID[], signal: AbortSignal): Promise<void>
+  /** Records the blocks of one archive that is being imported. It needs no right. */
+  watchArchive(): ArchiveWatch
   /** Asks every source for the record of an IPNS name. The caller must verify the records. */
   records(address: string, signal: AbortSignal): Promise<SourceRecord[]>
 }
 
+function refuse(): never {
+  throw new CodedError('E_NOT_IN_ROLE', 'only a full node can fetch from outside', {
+    hint: 'ask a full node of the cell: kairos --path DIR, or --api URL',
+  })
+}
+const NO_CELL = { requireSources: refuse, resolve: refuse, refuseFromOutside: refuse, records: refuse }
+
 export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Outside> {
+  const origins = new Origins(node.content, node.store('outside-blocks'), node.store('suspect-blocks'))
+  // An import must work without a quorum. This node is then still asked while it is connected.
+  const watch = () => watchArchive(origins, async () => void announceFetcher(node).catch(() => undefined))
+  const answers = { outside: answerOutside(node, origins) }
+  const run = (signal: AbortSignal) => origins.sweep(signal)
+  const sweep = { name: 'origins of blocks', everyMs: 24 * HOUR_MS, delayMs: HOUR_MS, run }
+  if (node.cellState === undefined) return { provides: { ...NO_CELL, watchArchive: watch }, answers, tasks: [sweep] }
   const sources = new Sources(config)
-  const origins = new Origins(node.content, node.store('outside-blocks'))
   const fetched = node.metrics.counter('kairos_outside_fetched_bytes_total', 'Verified bytes from outside sources')
-  const parts: JobParts = { node, cell: node.cellState!, sources, origins, onFetched: (bytes) => fetched.inc(bytes) }
+  const parts: JobParts = { node, cell: node.cellState, sources, origins, onFetched: (bytes) => fetched.inc(bytes) }
   const jobs = new Jobs(parts)
   return {
     start: async () => jobs.start(),
@@ -46,14 +62,12 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
         if (sources.isEmpty) throw noSources()
       },
       resolve: (path, signal) => resolve(parts, path, signal),
-      refuseFromOutside: (cids, signal) => refuseFromOutside(node, cids, signal),
+      refuseFromOutside: (cids, signal) => refuseFromOutside(node, origins, cids, signal),
+      watchArchive: watch,
       records: (address, signal) => sources.records(address, signal),
     },
-    answers: { outside: answerOutside(node, origins) },
-    tasks: [
-      { name: 'outside pins', everyMs: 2000, run: () => jobs.reconcile() },
-      { name: 'origins of blocks', everyMs: 24 * HOUR_MS, delayMs: HOUR_MS, run: (signal) => origins.sweep(signal) },
-    ],
+    answers,
+    tasks: [{ name: 'outside pins', everyMs: 2000, run: () => jobs.reconcile() }, sweep],
     checks: () => check(parts),
   }
 }

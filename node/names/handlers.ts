@@ -1,8 +1,10 @@
 import { parsePath } from '../../protocols/shared/content-path.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { mayAccess } from '../http/rights.ts'
+import type { Caller } from '../http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
-import { namesOf, pinCidOf, timeOf } from '../pins/index.ts'
+import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'
@@ -10,6 +12,8 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 import { plainName } from './schemas.ts'
+
+type Node = Pick<NodeContext, 'cellState' | 'clock' | 'content' | 'events' | 'membership'>
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */
@@ -25,10 +29,7 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 }
 
 /** Routes of names. */
-export function createHandlers(
-  node: Pick<NodeContext, 'clock' | 'content' | 'events' | 'membership'>,
-  names: Names,
-): Handler[] {
+export function createHandlers(node: Node, names: Names): Handler[] {
   return [...reading(names), ...changing(node, names)]
 }
 
@@ -66,15 +67,13 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
 }
 
 /** Each change is an event, and so in the journal of this node. */
-function changing(
-  { clock, content, events, membership }: Pick<NodeContext, 'clock' | 'content' | 'events' | 'membership'>,
-  { own, ipns, nameOf }: Names,
-): Handler[] {
+function changing({ cellState, clock, content, events, membership }: Node, { own, ipns, nameOf }: Names): Handler[] {
   const { peerId: by } = membership.self
   return [
-    serve(route.setName, async ({ params: { name, cid: path, was }, signal }) => {
+    serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
+      await checkPublishing(cellState!, caller, [[name, cid]])
       const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was))
       await ipns.onSet(name)
       const version = own()
@@ -88,14 +87,35 @@ function changing(
       events.publish('name', { change: 'removed', name, was: version[0], by })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),
-    serve(route.importNames, async ({ params: { rows } }) => {
-      const document = await own().import(rows)
+    serve(route.importNames, async ({ params: { rows }, caller }) => {
+      const names = own()
+      await checkPublishing(
+        cellState!,
+        caller,
+        rows.map(({ name, versions }) => [name, versions[0]!.cid]),
+      )
+      const document = await names.import(rows)
       const refused = new Set(document.refused.map(({ name }) => name))
       for (const { name, versions } of rows)
         if (!refused.has(name)) events.publish('name', { change: 'set', name, cid: versions[0]!.cid, by })
       return document
     }),
   ]
+}
+
+/** Setting a name that a public pin follows publishes the new value. @throws {CodedError} E_FORBIDDEN */
+async function checkPublishing(
+  cell: NonNullable<Node['cellState']>,
+  caller: Caller,
+  changes: readonly (readonly [name: string, cid: string])[],
+): Promise<void> {
+  if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
+  await cell.read()
+  for (const [name, cid] of changes)
+    if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))
+      throw new CodedError('E_FORBIDDEN', `a public pin follows ${name}, so this would make ${cid} public`, {
+        hint: 'use a token that also allows pin.public, or make the content public first',
+      })
 }
 
 /** @throws {CodedError} E_CID_INVALID */

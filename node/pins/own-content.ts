@@ -7,8 +7,8 @@ import { pinCidOf } from './documents.ts'
 import { isWhollyPublic, outsideMarkOf } from './public-marks.ts'
 
 /**
- * Resolves `CID[/path]` for a pin that is to publish everything below it. A block from outside may link to private
- * content, so neither the result nor a directory on the way to it may be such a block.
+ * Resolves `CID[/path]` for a pin that is to publish everything below it. A block from outside or from an incomplete
+ * archive may link to private content, so neither the result nor a directory on the way to it may be such a block.
  *
  * @throws {CodedError} E_INVALID_INPUT
  */

@@ -40,7 +40,8 @@ const topicParams = {
     .describe('For pins, names and epochs: rows per node; by default 100, or 1 for epochs; at most 100 epochs'),
 }
 const topicSchema = z.strictObject(topicParams)
-export type QueryParams = z.output<typeof topicSchema>
+/** Features may send each other further parameters. */
+export type QueryParams = z.output<typeof topicSchema> & Record<string, string | number>
 export type QueryTarget = { peer: string } | { all: true } | { local: true }
 /** A topic that a feature declares in its `queries`. */
 export type QueryTopic = string

@@ -267,6 +267,32 @@ describe('the gateway of a cell', () => {
     expect(await get(`/ipfs/${root.cid}?format=car`).catch(({ code }) => code)).to.equal('ECONNRESET')
   })
 
+  it('does not publish an archive that links to private content, but one that is complete', async () => {
+    const secret = { cid: CID.parse(await add('behind an archive', '--pin')) }
+    const inner = await directory({ secret })
+    const root = await directory({ inner })
+    await add(carOf([root, inner]), '--car', '--pin')
+    const file = await block('in a complete archive')
+    const [complete, stowaway] = [await directory({ file }), await directory({ other: secret })]
+    await add(carOf([complete, file, stowaway]), '--car')
+    for (const { cid } of [root, inner, stowaway])
+      expect((await stage.kairos('two', ['pin', 'add', `${cid}`, '--public'])).stderr).to.include('incomplete archive')
+    await expectHidden(String(secret.cid))
+    await add(carOf([complete, file]), '--car')
+    await did('pin', 'add', `${complete.cid}`, '--public')
+    expect((await get(`/ipfs/${complete.cid}/file`)).text).to.equal('in a complete archive')
+  })
+
+  it('needs pin.public to point a publicly followed name at private content', async () => {
+    const token = await did('token', 'create', 'editor', '--allow', 'name.set', '-q')
+    const set = (name, cid) => stage.kairos('one', ['--token', token, 'name', 'set', name, cid])
+    const secret = await add('not for the front page', '--pin')
+    const { code, stderr } = await set('front', secret)
+    expect([code, stderr.includes('pin.public')]).to.deep.equal([8, true])
+    expect([(await set('draft', secret)).code, (await set('front', site)).code]).to.deep.equal([0, 0])
+    await expectHidden(secret)
+  })
+
   it('asks no source for content that the mesh has, and does not publish it as outside content', async () => {
     const cid = await add('held in the mesh', '--pin')
     await did('pin', 'add', cid, '--outside', '--public', '--wait')

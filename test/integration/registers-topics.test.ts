@@ -1,6 +1,8 @@
 import { cp, rm, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
 import { collectRows } from '../helpers/api-rows.ts'
+import { carOf, directory, startSource } from '../helpers/gateway.ts'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 
@@ -9,6 +11,7 @@ const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }
 describe('registers, topics and schemas in a mesh', () => {
   let mesh: Operators
   let done: AbortController
+  let source
   const did = async (node, ...args) => (await mesh.stage.did(node, args)).trim()
   const refused = async (node, ...args) => (await mesh.stage.kairos(node, args)).stderr
   const rowsOf = (node, route) => collectRows(mesh.stage.path(node), route, done.signal)
@@ -27,13 +30,20 @@ describe('registers, topics and schemas in a mesh', () => {
   before(async () => {
     mesh = await Operators.open()
     await mesh.found(['alpha', 'beta'])
-    await Promise.all([mesh.runApart('alpha', SILENT), mesh.run('beta', SILENT)])
+    source = await startSource()
+    await Promise.all([
+      mesh.runApart('alpha', SILENT),
+      mesh.run('beta', { ...SILENT, KAIROS_IPFS_GATEWAYS: source.url }),
+    ])
     await mesh.join('guest', 'alpha', 'light')
     await mesh.run('guest', SILENT)
   })
   beforeEach(() => void (done = new AbortController()))
   afterEach(() => done.abort())
-  after(() => mesh.close())
+  after(async () => {
+    await mesh.close()
+    source.close()
+  })
 
   it('load nothing before they are used', async () => {
     expect(await mesh.metrics('beta')).not.to.match(/kairos_(register|topic|schema)_/)
@@ -110,6 +120,21 @@ describe('registers, topics and schemas in a mesh', () => {
     expect(await refused('beta', 'schema', 'rm', 'order')).to.include('E_SCHEMA_BOUND')
     await did('beta', 'schema', 'unbind', 'order', 'reg:crew/ö')
     await did('beta', 'reg', 'set', 'crew/ö1', 'anything')
+  })
+
+  it('do not let a cell publish what another cell or a light node got from outside', async () => {
+    const secret = { cid: CID.parse(await did('alpha', 'add', '-Q', await file('secret', 'private'), '--pin')) }
+    const [fetched, imported] = [await directory({ fetched: secret }), await directory({ imported: secret })]
+    source.offer(fetched)
+    await did('beta', 'pin', 'add', `${fetched.cid}`, '--outside', '--wait')
+    await mesh.stage.kairos('guest', ['add', '--car', '-'], { input: carOf([imported]) })
+    for (const [{ cid }, node] of [
+      [fetched, 'beta'],
+      [imported, 'guest'],
+    ]) {
+      expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to ${node}, ${cid}`)
+      expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to alpha, ${cid}`)
+    }
   })
 
   it('keep both sides of a partition through kill -9, until somebody observes', async () => {
