@@ -1,5 +1,5 @@
 import { featureMapKeys } from '../../consensus/cell-state/index.ts'
-import { messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { Actor } from './actor.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, type AgentRecord } from './records.ts'
@@ -7,6 +7,7 @@ import { moved } from './stepper.ts'
 
 const RECORDS = featureMapKeys('agents')
 const MAIL = featureMapKeys('agent-mail')
+const TOKENS = ['tokens', 'token-stolen'].map(featureMapKeys)
 const MAX_LOG_LINES = 200
 const MAX_LOG_CHARS = 16_384
 /** An agent that has done nothing and is younger than this has missed nothing. */
@@ -35,6 +36,8 @@ export interface HostInit {
   self: string
   ports: Omit<Ports, 'skills' | 'log'>
   skillsOf(name: string, record: AgentRecord): Ports['skills']
+  /** Says why the agent may no longer use its grants. */
+  suspensionOf?(record: AgentRecord): string | undefined
   /** Feeds an agent with its triggers, and resolves when they are subscribed. */
   subscribe(name: string, actor: Actor, signal: AbortSignal, log: (line: string) => void): Promise<void>
 }
@@ -62,7 +65,7 @@ export class Host {
   /** @param keys - the keys of the agreed state that have changed; omit them after a snapshot */
   update(keys?: readonly string[]): void {
     const { tree } = this.#init.ports.cell
-    if (keys === undefined)
+    if (keys === undefined || keys.some((key) => TOKENS.some((start) => key.startsWith(start))))
       for (const name of new Set([...this.#residents.keys(), ...agentRecords.keys(tree)])) this.#sync(name)
     for (const key of keys ?? []) {
       if (key.startsWith(RECORDS)) this.#sync(key.slice(RECORDS.length))
@@ -70,14 +73,19 @@ export class Host {
     }
   }
 
-  /** Confirms with the cell that this node owns the agent. @throws {CodedError} E_AGENT_MOVED, E_NO_QUORUM */
+  /** Confirms with the cell that this node owns the agent. @throws {CodedError} E_AGENT_MOVED, E_AGENT_SUSPENDED, E_NO_QUORUM */
   async own(name: string): Promise<Pick<Resident, 'actor' | 'ready' | 'logs'>> {
     await this.#init.ports.barrier()
     const record = agentRecords.get(this.#init.ports.cell.tree, name)
     if (record?.generation !== this.#residents.get(name)?.actor.record.generation) this.#sync(name)
     const resident = this.#residents.get(name)
-    if (resident === undefined) throw moved(name)
-    return resident
+    if (resident !== undefined) return resident
+    const suspension = record && this.#init.suspensionOf?.(record)
+    if (suspension === undefined) throw moved(name)
+    const [owner, member] = name.split('.')
+    throw new CodedError('E_AGENT_SUSPENDED', `${name} is ${suspension}`, {
+      hint: `check its grants, and run \`kairos ${member ? 'collective' : 'agent'} update ${owner} FILE\` to resume it`,
+    })
   }
 
   /** The agents that are not simply asleep. */
@@ -107,9 +115,12 @@ export class Host {
   #sync(name: string): void {
     const record = agentRecords.get(this.#init.ports.cell.tree, name)
     const before = this.#residents.get(name)
-    if (before !== undefined && before.actor.record.generation === record?.generation) return before.actor.wake()
+    const suspension = record?.owner === this.#init.self ? this.#init.suspensionOf?.(record) : undefined
+    const isSame = before !== undefined && before.actor.record.generation === record?.generation
+    if (isSame && suspension === undefined) return before.actor.wake()
     this.#evict(name)
     if (record?.owner !== this.#init.self || this.#isStopped) return
+    if (suspension !== undefined) return void this.#broken.set(name, suspension)
     try {
       this.#admit(name, record, before?.actor.record.born === record.born ? before.logs : [])
     } catch (error) {

@@ -17,6 +17,7 @@ type Program = Pick<AgentRecord, 'code' | 'settings'>
 type Request = { params: ProgramParams; caller: Caller; signal: AbortSignal }
 
 const MAX_CHECKED = 256
+const NEED_RIGHTS = ['allow', 'on', 'keys', 'topics']
 const METHOD_OF = { on: 'event', keys: 'key', topics: 'topic', everyMs: 'tick', cron: 'cron' } as const
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -83,6 +84,8 @@ export async function prepare(context: Context, request: Request, before?: Progr
   }
   await checkSettings(context, settings, caller)
   settings.grantedBy = caller.name
+  if (caller.tokenName !== undefined && NEED_RIGHTS.some((key) => key in settings)) settings.token = caller.tokenName
+  else delete settings.token
   context.supervisor.placement().require(settings)
   const { script } = params
   if (script !== undefined && !Object.hasOwn(script.files, script.main))

@@ -43,6 +43,7 @@ export type ProgramParams = z.output<z.ZodObject<typeof changes>>
 const shownSettings = z.object({
   methods: z.array(z.string()),
   grantedBy: z.string().exactOptional().describe('Who last started or updated it'),
+  token: z.string().exactOptional().describe('SUBJECT/ID of the token whose revocation suspends it'),
   ...settings,
 })
 

@@ -15,7 +15,7 @@ import { Engine } from './engine.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, data, mail, vaultKeys } from './records.ts'
+import { agentRecords, collectives, data, mail, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
 import { settingsOf } from './settings.ts'
@@ -51,6 +51,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   }
   const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })
   measure(context, own)
+  tokens.retain(() => tokensInUse(context))
   return {
     async start() {
       await serveCalls({
@@ -108,8 +109,8 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   const steps = node.metrics.counter('kairos_agents_steps_total', 'Steps of agents on this node, by result', ['result'])
   let table: Promise<Map<string, Route>> | undefined
   let isStopped = false
-  const callerOf = (name: string, rights: Right[]) =>
-    tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights })
+  const callerOf = (name: string, rights: Right[], tokenName?: string) =>
+    tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights, tokenName })
   const after = (ms: number, run: () => void): (() => void) => {
     const timer = setTimeout(run, ms).unref()
     return () => clearTimeout(timer)
@@ -134,8 +135,11 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
     const host = new Host({
       self: node.membership.self.peerId,
       ports,
-      skillsOf: (name, record) =>
-        createSkills(node.api, routes, callerOf(name, parseRights(settingsOf(record).allow ?? []))),
+      skillsOf: (name, record) => {
+        const { allow = [], token } = settingsOf(record)
+        return createSkills(node.api, routes, callerOf(name, parseRights(allow), token))
+      },
+      suspensionOf: (record) => suspensionOf(tokens, record),
       subscribe: (name, actor, signal, log) =>
         subscribe({ node, actor, signal, log, caller: callerOf(name, triggerRights(actor.settings)) }),
     })
@@ -149,6 +153,16 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   }
   const hosting: { host?: Host; open: typeof open; stop: typeof stop } = { open, stop }
   return hosting
+}
+
+function tokensInUse({ cell: { tree } }: Context): string[] {
+  return [...agentRecords.entries(tree), ...collectives.entries(tree)].flatMap(([, one]) => settingsOf(one).token ?? [])
+}
+
+function suspensionOf(tokens: Context['tokens'], record: { settings: string }): string | undefined {
+  const { token } = settingsOf(record)
+  const withdrawal = token && tokens.withdrawalOf(token)
+  return withdrawal && `suspended, since its grants came from ${token} and ${withdrawal}`
 }
 
 function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {

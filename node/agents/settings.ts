@@ -7,8 +7,10 @@ import { MAX_VALUE_BYTES } from './limits.ts'
 export interface Settings {
   /** The names of the script's methods. */
   methods: string[]
-  /** Who last started or updated it, such as `token:deploy`. The grants outlive that token. */
+  /** Who last started or updated it, such as `token:deploy`. */
   grantedBy?: string
+  /** `SUBJECT/ID` of the token that its grants and triggers rest on. */
+  token?: string
   allow?: string[]
   on?: string[]
   keys?: string[]

@@ -13,6 +13,8 @@ export interface Caller {
   right: Policy
   /** The subject of a capability token. It owns what the caller creates, such as leases. */
   subject?: string
+  /** `SUBJECT/ID` of the token from which the caller has its rights, directly or as an agent. */
+  tokenName?: string
   /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
   may?(action: string, resource: Resource): boolean
   /**

@@ -11,8 +11,8 @@ export function admitTokens(load: () => Promise<Tokens>): Admit {
   const first = async (token: string) => {
     loaded = await load().catch((error: unknown) => {
       if (codeOf(error) !== 'E_NOT_IN_ROLE') throw error
-      throw new CodedError('E_UNAUTHORIZED', 'only the full nodes of a cell accept its capability tokens', {
-        hint: 'send the request to a full node',
+      throw new CodedError('E_UNAUTHORIZED', 'this node is not a full node, so it cannot check capability tokens', {
+        hint: 'call a full node of the token’s cell with --api URL (`kairos peers` shows the roles), or use this node’s own api.token',
       })
     })
     return loaded.authenticate(token)

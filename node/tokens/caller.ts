@@ -11,6 +11,7 @@ interface CallerInit {
   /** The rights before a token was narrowed. */
   issued?: readonly Right[]
   expires?: number
+  tokenName?: string | undefined
   /** Returns the cell's current policy. */
   policy(): Policy | undefined
   /** Returns the reason why the token is no longer valid. */
@@ -26,6 +27,7 @@ export function limitedCaller(init: CallerInit): Caller {
     subject,
     right: 'admin',
     ...(init.expires !== undefined && { expiresAtMs: init.expires }),
+    ...(init.tokenName !== undefined && { tokenName: init.tokenName }),
     may: (action, resource) =>
       end?.() === undefined &&
       covers(rights, action, resource) &&

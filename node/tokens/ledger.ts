@@ -126,10 +126,13 @@ export class Ledger {
     })
   }
 
-  async forgetExpired(): Promise<void> {
+  async forgetExpired(retained: readonly (() => Iterable<string>)[]): Promise<void> {
     if (!this.#cell.isLeader) return
     const now = this.#node.clock.now()
-    const expired = [...keys.entries(this.#cell.tree)].filter(([, all]) => lastExpiry(all) <= now).map(([name]) => name)
+    const kept = new Set(retained.flatMap((names) => [...names()]))
+    const expired = [...keys.entries(this.#cell.tree)]
+      .filter(([name, all]) => lastExpiry(all) <= now && !kept.has(name))
+      .map(([name]) => name)
     while (expired.length > 0)
       await this.#cell.submit(requestOf(tokenForget, { names: expired.splice(0, FORGET_BATCH) }))
   }

@@ -13,6 +13,7 @@ import { authorizeNames } from './named-paths.ts'
 import { agreedPolicy, type Policy } from './policy.ts'
 import { parseRights } from './rights.ts'
 import type { TokenRow } from './routes.ts'
+import { withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
 
@@ -31,6 +32,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
     verifier.onChange(keys)
   }
   const unsubscribe = cell.subscribe(onChange, onChange)
+  const retained: (() => Iterable<string>)[] = []
   const provides: Tokens = {
     authenticate: (token) => verifier.authenticate(token),
     callerOf: (holder) => limitedCaller({ ...holder, policy }),
@@ -39,6 +41,8 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
       for (const right of rights) checkAction(await actions(), right)
       return rights
     },
+    withdrawalOf: (name) => withdrawalOf(cell.tree, name),
+    retain: (tokenNames) => void retained.push(tokenNames),
     endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
     seal: async (purpose, secret) => node.use(names).secrets().sealSecret(purpose, secret),
     unseal: async (purpose, box) => node.use(names).secrets().unsealSecret(purpose, box),
@@ -57,7 +61,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
     handlers: [...tokenHandlers(parts), ...policyHandlers(parts)],
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
-      { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired() },
+      { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired(retained) },
     ],
     checks: () => [...checkTokens(ledger.rows()), ...checkPolicy(policy())],
   }

@@ -32,6 +32,15 @@ export function standingOf(tree: Tree, grant: Grant): Standing {
   return endOf(tree, record) ?? (stolen.get(tree, by) === undefined ? 'valid' : 'stolen')
 }
 
+/** Says why a token was ended by something other than its expiry. */
+export function withdrawalOf(tree: Tree, name: string): string | undefined {
+  const record = records.get(tree, name)
+  if (record === undefined) return REASONS.unknown
+  const isStolen = keys.get(tree, name)?.some(([, , by]) => stolen.get(tree, by) !== undefined) === true
+  const end = endOf(tree, record) ?? (isStolen ? 'stolen' : undefined)
+  return end && REASONS[end]
+}
+
 /** @returns the error for a token that is not valid at `now` */
 export function endError(standing: Standing, { expires }: Grant, now: number): CodedError | undefined {
   if (standing === 'valid' && now < expires) return undefined

@@ -8,6 +8,8 @@ interface Holder {
   /** The journal records this name, such as `agent:greeter`. */
   name: string
   rights: readonly Right[]
+  /** The `tokenName` of the caller that granted the rights. */
+  tokenName?: string | undefined
 }
 
 /** What other features get from `await node.load(tokens)`. */
@@ -18,6 +20,10 @@ export interface Tokens {
   callerOf(holder: Holder): Caller
   /** Parses rights, and checks that their actions exist. @throws {CodedError} E_INVALID_INPUT */
   checkedRights(texts: readonly string[]): Promise<Right[]>
+  /** Says why the rights that a token has passed on have ended. Its expiry does not end them. */
+  withdrawalOf(tokenName: string): string | undefined
+  /** Keeps the records of these tokens after their expiry, so that they can still be revoked. */
+  retain(tokenNames: () => Iterable<string>): void
   /** Ends every token that a member issued or renewed. */
   endIssuedBy(peerId: string): Promise<void>
   /** Encrypts a secret so that every member of the cell, and nobody else, can open it. It grows by 48 bytes. */

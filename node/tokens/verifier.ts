@@ -96,6 +96,7 @@ export class Verifier {
     const caller = limitedCaller({
       ...grant,
       name: `token:${grant.subject}`,
+      tokenName: recordName(grant),
       policy: this.#policy,
       end: () => this.#end(verified),
       ended: () => this.#signalOf(verified),

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { COUNTER, scriptOf } from '../helpers/agent-scripts.ts'
 import { RealCell } from '../helpers/cell.ts'
@@ -63,5 +64,40 @@ describe('agents in a cell', () => {
       const { code } = await cell.stage.kairos('a', ['--token', token, 'agent', 'update', 'hands', ...flags])
       expect(code, flags.join(' ')).to.equal(8)
     }
+  })
+
+  it('suspends an agent when its token is revoked, also after the token has expired', async () => {
+    const allow = ['agent.write', 'kv.read:own/']
+    const create = (subject, forSeconds) => cell.post('a', 'tokens/create', { subject, allow, forSeconds })
+    const { token } = await create('deploy', 8)
+    await create('idle', 1)
+    const source = `export default { read: async (_, me) => (await me.call('kv.get', { key: 'own/a' })).value,
+      note: (_, me) => void (me.state.isNoted = true), spawn: (params, me) => me.do('agents.start', params) }`
+    await writeFile(cell.stage.path('reader.js'), source)
+    await did(
+      '--token',
+      token,
+      'agent',
+      'start',
+      'reader',
+      cell.stage.path('reader.js'),
+      ...allow.flatMap((one) => ['--allow', one]),
+    )
+    await ask('reader', 'spawn', { name: 'child', script: scriptOf(source), allow: ['kv.read:own/'] })
+    await eventually('the child runs', async () => (await ask('child', 'read')) === '1')
+    await eventually('only the token without an agent is forgotten', async () => {
+      await cell.stage.did(await cell.leader(), ['tasks', 'run', 'forget expired tokens'])
+      const listed = await did('token', 'ls')
+      return /deploy.*expired/.test(listed) && !listed.includes('idle')
+    })
+    expect(await ask('reader', 'read')).to.equal('1')
+    await did('token', 'revoke', 'deploy')
+    for (const name of ['reader', 'child']) expect(await ask(name, 'read')).to.equal('E_AGENT_SUSPENDED')
+    await did('agent', 'send', 'reader', 'note')
+    const { agent, state } = await shown('reader')
+    expect([agent.state, agent.waiting, state]).to.deep.equal(['failing', 1, {}])
+    expect(agent.reason).to.match(/deploy.*revoked/)
+    await did('agent', 'update', 'reader', cell.stage.path('reader.js'))
+    expect([await ask('reader', 'read'), (await shown('reader')).state]).to.deep.equal(['1', { isNoted: true }])
   })
 })
