@@ -132,7 +132,7 @@ export const messages = z
   .array(z.looseObject({ role: z.string().min(1).max(32), content: z.unknown().optional() }))
   .min(1)
 
-/** Other fields of OpenAI's API, such as `temperature` and `tools`, go to the engine as they are. */
+/** Other fields of OpenAI's API, such as `temperature` and `tools`, are left to the engine. */
 export const chatRequest = z.looseObject({ model: askedModel, messages, stream: z.boolean().nullish() })
 export type ChatRequest = z.output<typeof chatRequest>
 

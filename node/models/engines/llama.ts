@@ -39,15 +39,25 @@ export const LLAMA_ADVICE =
   'install llama.cpp with `brew install llama.cpp` or `conda install -c conda-forge llama.cpp`; if its programs are not ' +
   'on the node’s PATH, run `kairos config set models.llama_path DIR` and restart the node'
 
-/** Starts a program of llama.cpp that ends with the node, even after `kill -9`. */
-export function spawnLlama(program: string, args: string[], extraEnv: NodeJS.ProcessEnv = {}): ChildProcess {
+/**
+ * Starts a program of llama.cpp that ends with the node, even after `kill -9`.
+ *
+ * @param socketPath - in that case it is removed too, with its directory
+ */
+export function spawnLlama(
+  program: string,
+  args: string[],
+  extraEnv: NodeJS.ProcessEnv = {},
+  socketPath = '',
+): ChildProcess {
   const child = spawn(program, args, {
     env: { ...engineEnvironment(), ...extraEnv },
     stdio: ['ignore', 'ignore', 'pipe'],
   })
   if (child.pid === undefined) return child
   // `read` returns when the node's end of the pipe closes.
-  const guard = spawn('/bin/sh', ['-c', 'read _; kill -9 "$0"', String(child.pid)], {
+  const script = 'read _; kill -9 "$0"; [ -n "$1" ] && rm -f "$1" && rmdir "${1%/*}"'
+  const guard = spawn('/bin/sh', ['-c', script, String(child.pid), socketPath], {
     stdio: ['pipe', 'ignore', 'ignore'],
   })
   guard.on('error', () => undefined)
@@ -68,7 +78,7 @@ export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<
   const directory = await mkdtemp(join(tmpdir(), 'kairos-llama-'))
   const [socketPath, key] = [join(directory, 'api.sock'), randomBytes(32).toString('hex')]
   const server: Server = { name: 'llama-server', url: 'http://localhost', socketPath, key }
-  const child = spawnLlama(init.program, [...args, '--host', socketPath], { LLAMA_API_KEY: key })
+  const child = spawnLlama(init.program, [...args, '--host', socketPath], { LLAMA_API_KEY: key }, socketPath)
   let failure: CodedError | undefined
   const ended = watchProcess(child, 'llama-server').then(async (error) => {
     failure = error

@@ -9,6 +9,12 @@ import { runOllama } from './ollama.ts'
 const LIST_TIMEOUT_MS = 1500
 const LIST_KEPT_MS = 5000
 const MAX_MODELS = 512
+/** OpenAI's fields, and those for sampling. An MLX server has others that name files and models to load. */
+const CHAT_FIELDS = [
+  'frequency_penalty logit_bias logprobs max_completion_tokens max_tokens n parallel_tool_calls presence_penalty',
+  'reasoning_effort response_format seed stop stream stream_options temperature tool_choice tools top_logprobs top_p user',
+  'min_p repetition_context_size repetition_penalty top_k',
+].flatMap((line) => line.split(' '))
 
 /** The Ollama and MLX servers that this node's configuration names. Their models have no CID, so nothing verifies them. */
 export class Servers {
@@ -36,7 +42,7 @@ export class Servers {
     const server = this.all.find((one) => one.name === served?.server)
     if (server === undefined) throw new CodedError('E_NO_MODEL', `no configured server has ${name}`)
     if (server.name === 'Ollama') yield* runOllama(server, { model: name, job, nowMs: this.#now() }, signal)
-    else yield* runOpenAi(server, name, job, signal)
+    else yield* runOpenAi(server, name, withKnownFields(job), signal)
   }
 
   async #list(server: Server): Promise<MemberState['served']> {
@@ -52,6 +58,17 @@ export class Servers {
       return []
     }
   }
+}
+
+function withKnownFields(job: Job): Job {
+  if (job.type !== 'chat') return job
+  const { model, messages } = job.request
+  // A part with an image or a sound can name a file or a URL, which the server would read.
+  const isText = (part: unknown): boolean => isObject(part) && part['type'] === 'text'
+  if (messages.some(({ content }) => content && typeof content === 'object' && ![content].flat().every(isText)))
+    throw new CodedError('E_MODEL_INPUT', 'messages to an MLX server can hold only text')
+  const known = Object.entries(job.request).filter(([field]) => CHAT_FIELDS.includes(field))
+  return { type: 'chat', request: { ...Object.fromEntries(known), model, messages } }
 }
 
 /** Ollama's users leave out the tag `latest`. */
