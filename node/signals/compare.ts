@@ -1,6 +1,7 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { compareLevels, compareRhythms, frequencyOf, type Pair, type Series } from './pairs.ts'
 import type { SignalComparison, SignalSite } from './routes.ts'
+import { DEFAULT_SIGNAL } from './settings.ts'
 import type { Shape } from './types.ts'
 
 /** With more sites than this, each is compared only with the reference. */
@@ -50,9 +51,11 @@ export function compareSites(name: string, sites: readonly Site[], wanted?: stri
     falseAlarm: lower?.falseAlarm ?? null,
     compared: new Set(found.flatMap(({ ends }) => ends)).size,
     reference: reference.name,
-    sites: [reference, ...sorted.filter((site) => site !== reference)].map((site) =>
-      rowOf(site, reference, toReference.get(site), frequencyHz),
-    ),
+    sites: [reference, ...sorted.filter((site) => site !== reference)].map((site) => ({
+      ...rowOf(site, reference, toReference.get(site), frequencyHz),
+      // The slots of `default` are made of phases alone.
+      ...(name === DEFAULT_SIGNAL && { value: null }),
+    })),
   }
 }
 

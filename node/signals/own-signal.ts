@@ -7,6 +7,8 @@ import { SlotSeries } from './sites.ts'
 import { SlotMaker } from './slots.ts'
 
 const STALLED_SLOTS = 3
+/** The operator gets this long to connect the sensor of a signal that was just added. */
+const SET_UP_MS = 300_000
 /** A reading may be stamped this far ahead of mesh time. */
 const MAX_AHEAD_S = 2
 /** A counted reading may seem to arrive this long before its time. */
@@ -46,6 +48,8 @@ export interface NamedSignalInit {
   /** Monotonic milliseconds. */
   now(): number
   onSlot(slot: Slot): void
+  /** It was just added, and not read from the store. */
+  isNew?: boolean
 }
 
 /** Gives each reading its mesh time (docs/signals.md, "Times"), and makes slots of the readings. */
@@ -83,7 +87,9 @@ export class NamedSignal implements OwnSignal {
   }
 
   get isStalled(): boolean {
-    return this.#init.now() - this.#heardAt > (STALLED_SLOTS * this.series.slotUs) / 1000
+    const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
+    const patienceMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
+    return this.#init.now() - this.#heardAt > patienceMs
   }
 
   get input(): SignalInput {

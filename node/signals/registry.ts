@@ -66,7 +66,7 @@ export class Registry {
       const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
       const stored: Stored = { settings, ...(secret !== null && { secretHash: hash('sha256', secret) }) }
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
-      await this.#run(stored)
+      await this.#run(stored, true)
       return secret
     })
   }
@@ -98,11 +98,12 @@ export class Registry {
     return [...this.#inputs].find(([, { secretHash }]) => secretHash === given)?.[0]
   }
 
-  async #run({ settings, secretHash }: Stored): Promise<void> {
+  async #run({ settings, secretHash }: Stored, isNew = false): Promise<void> {
     const { name } = settings
     const signal = new NamedSignal(settings, {
       meshTime: this.#node.meshTime,
       now: () => performance.now(),
+      isNew,
       onSlot: (slot) => this.#announce(name, slot),
     })
     const disconnect = settings.mqtt === undefined ? undefined : await subscribe(signal)

@@ -58,7 +58,7 @@ const site = z
     state: z.enum(['running', 'waiting', 'stalled', 'different']).describe('`different`: another rhythm or slot'),
     rhythmHz: z.number().nullable(),
     slotS: z.number(),
-    value: z.number().nullable().describe('The amplitude or the mean of the last slot'),
+    value: z.number().nullable().describe('The amplitude or the mean of the last slot; `default` has neither'),
     ...pair,
     lag: z
       .object({ degrees: z.number(), ms: z.number(), errorDegrees: z.number().describe('From the two clocks') })

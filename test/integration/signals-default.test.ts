@@ -40,6 +40,8 @@ describe('the signal default, from sensors without times', function () {
       return /^together: +(0\.9[5-9]|1\.0).* \(2 of 2 sites\)/m.test(said) && said
     })
     expect(text).to.match(/ANGLE[^]*\d°/)
+    const { sites } = await stage.json('one', ['signal', 'default'])
+    expect(sites.map(({ value }) => value)).to.deep.equal([null, null])
   })
 
   it('keeps its phase although one sensor started half a period late', async () => {

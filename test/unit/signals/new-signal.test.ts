@@ -1,0 +1,21 @@
+import { expect } from 'chai'
+import { NamedSignal } from '../../../node/signals/own-signal.ts'
+
+describe('a signal without readings', () => {
+  function stalledAt(seconds: number, { isNew = true, values = [] } = {}): boolean {
+    let ms = 0
+    const meshTime = { now: () => ms, fromHost: (time) => time, boundMs: () => 0 }
+    const signal = new NamedSignal({ name: 'heat', level: true }, { meshTime, now: () => ms, onSlot() {}, isNew })
+    signal.take({ values, times: [] })
+    ms = 1000 * seconds
+    return signal.isStalled
+  }
+
+  it('waits five minutes for its sensor if it was just added', () => {
+    expect([stalledAt(4), stalledAt(299), stalledAt(301)]).to.deep.equal([false, false, true])
+  })
+
+  it('stalls after three slots once it has had a reading, and after a restart', () => {
+    expect([stalledAt(4, { values: [1] }), stalledAt(4, { isNew: false })]).to.deep.equal([true, true])
+  })
+})
