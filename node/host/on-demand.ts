@@ -5,6 +5,11 @@ import type { NodeContext } from './node-context.ts'
 export interface OnDemand {
   /** The paths of all its routes begin with one of these. A request for such a path loads the feature. */
   paths: readonly string[]
+  /**
+   * Requests for these paths load the feature before they are authenticated, because its routes find the token or word the
+   * refusal themselves.
+   */
+  openPaths?: readonly string[]
   /** The names of feature maps. The feature is loaded as soon as one of them has an entry. */
   maps?: readonly string[]
   /**

@@ -74,6 +74,9 @@ export class App {
       let target = this.#table.find(url)
       if (this.#table.isPending(target.path)) {
         this.#checkNames(outgoing.req, isCors)
+        // A browser sends no token with a preflight request.
+        const isOpen = this.#table.isOpen(target.path) || (isCors && isPreflight(outgoing.req))
+        if (!isOpen) await this.#dispatcher.authenticate(outgoing.req)
         await this.#table.load(target.path)
         target = this.#table.find(url)
       }

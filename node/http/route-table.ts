@@ -12,6 +12,8 @@ export interface ServedRoutes {
 /** Routes that are loaded when the first of them is called. */
 export interface RouteGroup {
   has(path: string): boolean
+  /** Whether a request without a valid token may load the group. */
+  isOpen?(path: string): boolean
   load(): Promise<Required<Pick<ServedRoutes, 'routes' | 'handlers'>>>
 }
 
@@ -41,6 +43,10 @@ export class RouteTable {
 
   isPending(path: string): boolean {
     return this.#pending.some((group) => group.has(path))
+  }
+
+  isOpen(path: string): boolean {
+    return this.#pending.some((group) => group.isOpen?.(path) === true)
   }
 
   /** Loads the groups that may have a route at this path. @returns undefined if there is nothing to load */

@@ -6,5 +6,5 @@ export const kubo = defineFeature({
   roles: ['full', 'light'],
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v0/'] },
+  onDemand: { paths: ['/api/v0/'], openPaths: ['/api/v0/'] },
 })

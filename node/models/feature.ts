@@ -21,6 +21,7 @@ export const models = defineFeature<Models>({
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/models/', '/v1/'],
+    openPaths: ['/v1/'],
     isNeeded: async (node) => (await node.store('models').get('has-files')) !== undefined,
   },
 })

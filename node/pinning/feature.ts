@@ -7,5 +7,5 @@ export const pinning = defineFeature({
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/pinning/'] },
+  onDemand: { paths: ['/pinning/'], openPaths: ['/pinning/'] },
 })

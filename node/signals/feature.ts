@@ -14,7 +14,7 @@ export const signals = defineFeature<Signals>({
   errors: ERRORS,
   gossip: (meshId) => [signalsTopic(meshId)],
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], isNeeded },
+  onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], openPaths: ['/api/v2/write', '/write'], isNeeded },
 })
 
 async function isNeeded(node: NodeContext): Promise<boolean> {

@@ -62,7 +62,8 @@ export class Api {
         routes: await routesOf(feature),
         handlers: (await features.wake(feature))?.handlers ?? [],
       })
-      return [{ has: (path: string) => hasPath(onDemand, path), load }]
+      const isOpen = (path: string) => hasPath({ paths: onDemand.openPaths ?? [] }, path)
+      return [{ has: (path: string) => hasPath(onDemand, path), isOpen, load }]
     })
   }
 }

@@ -8,6 +8,6 @@ export const transports = defineFeature({
   routes: () => import('./routes.ts'),
   errors: ERRORS,
   service: () => import('./service.ts'),
-  onDemand: { paths: ['/api/v1/ws', '/api/v1/graphql'] },
+  onDemand: { paths: ['/api/v1/ws', '/api/v1/graphql'], openPaths: ['/api/v1/ws', '/api/v1/graphql'] },
   takesOver: 'lines',
 })
