@@ -1,12 +1,8 @@
 import { codeOf } from '../../protocols/shared/errors.ts'
-import type { CellState } from '../cell/index.ts'
-import { bindings, subjects } from './commands.ts'
 import { tooCostly, withDeadline } from './deadline.ts'
-import type { Registry } from './registry.ts'
-import { decodeTarget } from './targets.ts'
 import type { BindingKind, Written } from './types.ts'
 import { problemOfText, type Validator } from './validator.ts'
-import { validatorOf } from './version.ts'
+import { validatorOf, type Version } from './version.ts'
 
 /** A check of fewer steps ends within milliseconds. It runs without a deadline, which would cost more than the check. */
 const CHEAP_STEPS = 1_000_000
@@ -14,6 +10,12 @@ const CHECK_MS = 500
 /** After a check was stopped, costly checks of that schema are refused for this long, so that the node stays responsive. */
 const PAUSE_MS = 5000
 const MAX_VALIDATORS = 256
+
+export interface SchemaSource {
+  bindings(): (readonly [target: string, name: string])[]
+  /** The newest version of a bound schema. */
+  version(name: string): Version
+}
 
 interface Check {
   name: string
@@ -23,16 +25,14 @@ interface Check {
 
 /** Validates values against the newest version of the schema that is bound to their key. */
 export class Checker {
-  readonly #cell: CellState
-  readonly #registry: Registry
+  readonly #source: SchemaSource
   /** The longest prefix comes first. */
   #bindings: (readonly [target: string, name: string])[] | undefined
   readonly #validators = new Map<string, Validator>()
   readonly #pausedUntil = new Map<string, number>()
 
-  constructor(cell: CellState, registry: Registry) {
-    this.#cell = cell
-    this.#registry = registry
+  constructor(source: SchemaSource) {
+    this.#source = source
   }
 
   /** Call this when the agreed schemas or bindings have changed. */
@@ -42,9 +42,7 @@ export class Checker {
   }
 
   problems(kind: BindingKind, values: readonly Written[]): (string | undefined)[] {
-    this.#bindings ??= [...bindings.entries(this.#cell.tree)]
-      .map(([key, name]) => [decodeTarget(key), name] as const)
-      .sort(([a], [b]) => b.length - a.length)
+    this.#bindings ??= this.#source.bindings().sort(([a], [b]) => b.length - a.length)
     const keys = values.map(({ key }) => (typeof key === 'string' ? key : Buffer.from(key).toString()))
     const checks = values.map(({ value }, at) => {
       const target = `${kind}:${keys[at]}`
@@ -80,9 +78,8 @@ export class Checker {
     const known = this.#validators.get(name)
     if (known !== undefined) return known
     if (this.#validators.size >= MAX_VALIDATORS) this.#validators.clear()
-    for (const paused of this.#pausedUntil.keys())
-      if (subjects.get(this.#cell.tree, paused) === undefined) this.#pausedUntil.delete(paused)
-    const validator = validatorOf(this.#registry.version(name))
+    for (const [paused, until] of this.#pausedUntil) if (until <= performance.now()) this.#pausedUntil.delete(paused)
+    const validator = validatorOf(this.#source.version(name))
     this.#validators.set(name, validator)
     return validator
   }

@@ -18,9 +18,12 @@ export async function schemasOf(node: Node): Promise<Schemas | undefined> {
  * @throws {CodedError} E_SCHEMA_MISMATCH, E_SCHEMA_COSTLY
  */
 export async function checkValues(node: Node, kind: BindingKind, values: readonly Written[]): Promise<void> {
-  const problem = (await schemasOf(node))?.problems(kind, values).find((found) => found !== undefined)
+  const needsCopy = node.cellState === undefined && kind === 'reg' && values.length > 0
+  const known = await (needsCopy ? node.load(schemas) : schemasOf(node))
+  await known?.refresh?.()
+  const problem = known?.problems(kind, values).find((found) => found !== undefined)
   if (problem !== undefined)
     throw new CodedError('E_SCHEMA_MISMATCH', problem, {
-      hint: 'correct the value; `kairos schema get NAME` prints the schema',
+      hint: 'correct the value; `kairos schema get NAME` on a full node prints the schema',
     })
 }

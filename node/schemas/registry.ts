@@ -38,6 +38,15 @@ export class Registry {
     return [...subjects.keys(this.#cell.tree)]
   }
 
+  bindings(): (readonly [target: string, name: string])[] {
+    return [...bindings.entries(this.#cell.tree)].map(([key, name]) => [decodeTarget(key), name])
+  }
+
+  /** @returns the CID of the newest version */
+  newest(name: string): string {
+    return this.#subject(name).versions.at(-1)!
+  }
+
   /** @throws {CodedError} E_SCHEMA_UNKNOWN */
   row(name: string): SchemaRow {
     const { compatibility, versions } = this.#subject(name)

@@ -7,6 +7,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { Checker } from './checker.ts'
+import { answerCopies, SchemaCopy } from './copy.ts'
 import { Registry } from './registry.ts'
 import * as routes from './routes.ts'
 import type { Schemas } from './types.ts'
@@ -15,10 +16,10 @@ import { validatorOf } from './version.ts'
 const WATCHED = ['schemas', 'schema-bindings'].map(featureMapKeys)
 
 export function create(node: NodeContext): RunningFeature<Schemas> {
-  const cell = node.cellState!
+  const cell = node.cellState
+  if (cell === undefined) return createOnLightNode(node)
   const registry = new Registry(cell)
-  const checker = new Checker(cell, registry)
-  const refusals = node.metrics.counter('kairos_schema_refusals_total', 'Values that a schema refused', ['kind'])
+  const checker = new Checker(registry)
   const unsubscribe = cell.subscribe(
     (keys) => {
       if (keys.some((key) => WATCHED.some((prefix) => key.startsWith(prefix)))) checker.reset()
@@ -27,15 +28,29 @@ export function create(node: NodeContext): RunningFeature<Schemas> {
   )
   return {
     stop: async () => unsubscribe(),
-    provides: {
-      problems(kind, values) {
-        const problems = checker.problems(kind, values)
-        for (const problem of problems) if (problem !== undefined) refusals.inc({ kind })
-        return problems
-      },
-    },
+    provides: { problems: counted(node, checker) },
+    answers: { schemas: answerCopies(node, registry) },
     handlers: [...readHandlers(cell, registry, checker), ...writeHandlers(cell, registry)],
     checks: () => checksOf(registry),
+  }
+}
+
+function createOnLightNode(node: NodeContext): RunningFeature<Schemas> {
+  const copy = new SchemaCopy(node, () => checker.reset())
+  const checker: Checker = new Checker(copy)
+  return {
+    start: () => copy.open(),
+    provides: { refresh: () => copy.refresh(), problems: counted(node, checker) },
+    answers: { async *schemas() {} },
+  }
+}
+
+function counted({ metrics }: NodeContext, checker: Checker): Schemas['problems'] {
+  const refusals = metrics.counter('kairos_schema_refusals_total', 'Values that a schema refused', ['kind'])
+  return (kind, values) => {
+    const problems = checker.problems(kind, values)
+    for (const problem of problems) if (problem !== undefined) refusals.inc({ kind })
+    return problems
   }
 }
 

@@ -9,6 +9,8 @@ export interface Written {
 
 /** What schemas provides to other features. */
 export interface Schemas {
+  /** A light node brings its copy of the schemas up to date, if it can. */
+  refresh?(): Promise<void>
   /**
    * @returns for each value, why its schema refuses it, or undefined
    * @throws {CodedError} E_SCHEMA_COSTLY

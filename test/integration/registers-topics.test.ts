@@ -1,4 +1,4 @@
-import { cp, rm, writeFile } from 'node:fs/promises'
+import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { collectRows } from '../helpers/api-rows.ts'
@@ -45,7 +45,11 @@ describe('registers, topics and schemas in a mesh', () => {
     source.close()
   })
 
-  it('load nothing before they are used', async () => {
+  it('load nothing before they are used, not even for a request without a token', async () => {
+    const api = (await readFile(mesh.stage.path('beta', 'api'), 'utf8')).trim()
+    for (const route of ['spaces', 'schemas', 'topics/sub'])
+      for (const headers of [{}, { authorization: 'Bearer wrong' }])
+        expect((await fetch(`${api}/api/v1/${route}`, { headers })).status).to.equal(401)
     expect(await mesh.metrics('beta')).not.to.match(/kairos_(register|topic|schema)_/)
   })
 
@@ -135,6 +139,41 @@ describe('registers, topics and schemas in a mesh', () => {
       expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to ${node}, ${cid}`)
       expect(await refused('alpha', 'pin', 'add', `${cid}`, '--public')).to.include(`according to alpha, ${cid}`)
     }
+  })
+
+  it('check what a light node writes, also while it is offline', async () => {
+    const set = async (value) => (await mesh.call('guest', 'registers/set', { key: 'own/level', value })).code
+    await did(
+      'alpha',
+      'schema',
+      'add',
+      'level',
+      await file('level.json', { type: 'number' }),
+      '--bind',
+      'reg:own/level',
+    )
+    expect([await set('"high"'), await set('1')]).to.deep.equal(['E_SCHEMA_MISMATCH', undefined])
+    await did(
+      'alpha',
+      'schema',
+      'add',
+      'level',
+      await file('level.json', { type: 'integer' }),
+      '--compatibility',
+      'none',
+    )
+    let count = 0
+    await eventually('the new version applies', async () => (await set(`${count++}.5`)) === 'E_SCHEMA_MISMATCH')
+    await Promise.all([mesh.end('guest'), mesh.end('alpha')])
+    await mesh.run('guest', SILENT)
+    expect([await set('0.25'), await set('2')]).to.deep.equal(['E_SCHEMA_MISMATCH', undefined])
+    await mesh.runApart('alpha', SILENT)
+    await shows('alpha', 'own/level', '2')
+  })
+
+  it('tell the holder of a capability token to go from a light node to a full node', async () => {
+    const token = await did('alpha', 'token', 'create', 'app', '--allow', 'reg.read', '-q')
+    expect(await refused('guest', '--token', token, 'reg', 'get', 'own/door')).to.match(/not a full node[^]*--api URL/)
   })
 
   it('keep both sides of a partition through kill -9, until somebody observes', async () => {

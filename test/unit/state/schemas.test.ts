@@ -62,7 +62,7 @@ describe('schemas', () => {
 
   it('stop a check that takes too long, and go on with small values', () => {
     const validator = validatorOf(versionOf({ allOf: Array.from({ length: 300 }, () => ({ uniqueItems: true })) }))
-    const checker = new Checker(undefined, undefined)
+    const checker = new Checker(undefined)
     const check = (value) => checker.run([{ name: 'slow', validator, value: JSON.stringify(value) }])
     const large = Array.from({ length: 150_000 }, (_, n) => n)
     expect(() => check(large))
