@@ -4,6 +4,7 @@
 //   kairos agent start release release.ts --on name --every 1m \
 //     --allow name.read:site --allow name.set:site --allow content.read --allow notify:ops
 //
+// If a public pin follows `site`, add --allow pin.public.
 // Other names: --arg from=NAME --arg to=NAME --arg channel=NAME --arg needs=FILE
 import type { Agent, Me } from './kairos-agent.d.ts'
 

@@ -1,5 +1,8 @@
 import { expect } from 'chai'
 import { z } from 'zod'
+import { FEATURES } from '../../../node/features.ts'
+import { hasPath } from '../../../node/host/on-demand.ts'
+import { routesOf } from '../../../node/routes.ts'
 import { OWNER } from '../../../node/http/caller.ts'
 import { defineRoute } from '../../../node/http/route.ts'
 import { serve } from '../../../node/http/serve.ts'
@@ -31,7 +34,10 @@ describe('routes that are loaded on demand', () => {
       metrics: createMetrics(),
       log: createLog({ level: 'silent', format: 'structured' }),
     })
-    api = host.serve({ handlers: [], groups: [{ has: (path) => path.startsWith('/late'), load }] })
+    api = host.serve({
+      handlers: [],
+      groups: [{ has: (path) => path.startsWith('/late'), isOpen: (path) => path === '/late', load }],
+    })
     await api.start()
   })
   afterEach(() => api.stop())
@@ -40,6 +46,18 @@ describe('routes that are loaded on demand', () => {
     expect([(await fetch(`${api.url}/other`)).status, loads]).to.deep.equal([404, 0])
     expect(await (await fetch(`${api.url}/late`)).json()).to.deep.equal({ isHere: true })
     expect([(await fetch(`${api.url}/later`)).status, loads]).to.deep.equal([404, 1])
+  })
+
+  it('are loaded only for a valid token, unless the path is open', async () => {
+    const status = async (authorization) => (await fetch(`${api.url}/later`, { headers: { authorization } })).status
+    expect([await status('Bearer wrong'), loads]).to.deep.equal([401, 0])
+    expect([await status('Bearer t'), loads]).to.deep.equal([404, 1])
+  })
+
+  it('have an open path if they need no token', async () => {
+    for (const { onDemand, routes } of FEATURES.filter((one) => one.onDemand && one.routes))
+      for (const { path, policy } of await routesOf({ routes }))
+        if (policy === 'none') expect(hasPath({ paths: onDemand.openPaths ?? [] }, path), path).to.equal(true)
   })
 
   it('are loaded by concurrent calls within the process', async () => {
