@@ -13,7 +13,7 @@ import { heldAgainst, type Figure, type Report } from './figure.ts'
 /** The last commit before the mesh clock, named signals and the arithmetic `sites`. */
 const BASELINE = 'e8906e12'
 /** `BENCH_EPOCHS` sets how many epochs are watched under load. It takes 100 to tell 99 % from 100 %. */
-const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 20)
+const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 100)
 const SETTLE_MS = 3000
 const CPU_MS = 8000
 const READY_MS = 280_000

@@ -40,7 +40,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
 /** What is asked for by one name: blocks that move, and pins that hold them. */
 const COMPANIONS: Record<string, string> = { content: 'pins' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
-/** Of one group; on idle cores all take a few minutes. */
+/** The time limit of one group. */
 const LONGEST_MS = 900_000
 
 type Measured = Record<string, Report | { error: string }>
@@ -64,8 +64,6 @@ if (unknown !== undefined) {
   const measured = await measureAll(names)
   const page = resultsPage(measured)
   process.stdout.write(values.json === true ? `${JSON.stringify({ machine: machine(), measured }, null, 2)}\n` : page)
-  if (values.write === true)
-    await writeFile(RESULTS, withSummary(withGroupsOf(page, await readFile(RESULTS, 'utf8').catch(() => ''))))
   if (Object.values(measured).some((report) => 'error' in report)) process.exitCode = 1
 }
 
@@ -94,10 +92,21 @@ function withCompanions(groups: string[]): string[] {
 async function measureAll(groups: string[]): Promise<Measured> {
   const measured: Measured = {}
   for (const name of groups) {
-    process.stderr.write(`${name} …\n`)
-    measured[name] = await measure(name).catch((error: unknown) => ({ error: String(error) }))
+    const began = performance.now()
+    process.stderr.write(`${name} … `)
+    const report = await measure(name).catch((error: unknown) => ({ error: String(error) }))
+    measured[name] = report
+    const seconds = Math.round((performance.now() - began) / 1000)
+    process.stderr.write('error' in report ? `failed after ${seconds} s: ${report.error}\n` : `${seconds} s\n`)
+    // A whole run takes about an hour, so an interruption must not lose the groups that are done.
+    if (values.write === true) await writeResults(measured)
   }
   return measured
+}
+
+async function writeResults(measured: Measured): Promise<void> {
+  const old = await readFile(RESULTS, 'utf8').catch(() => '')
+  await writeFile(RESULTS, withSummary(withGroupsOf(resultsPage(measured), old)))
 }
 
 async function measure(name: string): Promise<Report> {
