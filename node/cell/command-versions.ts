@@ -86,14 +86,16 @@ export class CommandVersions {
   /**
    * Checks that all members know a command version. A member halts at a log entry that it does not understand.
    *
-   * @throws {CodedError} E_MEMBER_OUTDATED, naming the first member that does not know the version
+   * @throws {CodedError} E_MEMBER_OUTDATED, naming the members that do not know the version
    */
   async require(version: number, type: string): Promise<void> {
     if (version <= UNANNOUNCED) return
+    const lacks: Lack[] = []
     for (const { peerId } of this.#others()) {
       const known = await this.of(peerId)
-      if (known === undefined || known < version) throw this.#outdated(peerId, { type, version, known })
+      if (known === undefined || known < version) lacks.push({ peerId, known })
     }
+    if (lacks.length > 0) throw this.#outdated(lacks, type, version)
   }
 
   #others(): { id: number; peerId: string }[] {
@@ -114,26 +116,21 @@ export class CommandVersions {
     return reported.length === 0 ? undefined : Math.min(...reported)
   }
 
-  #outdated(peerId: string, { type, version, known }: Lack): CodedError {
-    const name = certifiedName(this.#init.tree(), peerId) || peerId
-    const remove = `or remove it: \`kairos members rm ${name}\``
-    if (known === undefined)
-      return new CodedError(
-        'E_MEMBER_OUTDATED',
-        `${name} may not know the command ${type}: it has not told this node which version of the cell's commands it knows`,
-        { hint: `start ${name} with this release and try again, ${remove}` },
-      )
-    return new CodedError(
-      'E_MEMBER_OUTDATED',
-      `${name} does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`,
-      { hint: `install this release on ${name} and start it, ${remove}` },
-    )
+  #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
+    const names = lacks.map(({ peerId }) => certifiedName(this.#init.tree(), peerId) || peerId)
+    const { known } = lacks[0]!
+    const why =
+      known === undefined
+        ? `may not know the command ${type}: it has not told this node which version of the cell's commands it knows`
+        : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
+    return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
+      hint: `start ${names.join(', ')} with this release and try again; \`kairos members rm NAME\` removes a member that is gone for good`,
+    })
   }
 }
 
 interface Lack {
-  type: string
-  version: number
+  peerId: string
   known: number | undefined
 }
 

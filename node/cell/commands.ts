@@ -80,6 +80,11 @@ export class Commands {
     }
   }
 
+  /** @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK */
+  async requireKnown(type: string): Promise<void> {
+    await this.#conditions?.require(this.#table.versionOf(type), type)
+  }
+
   async #propose(request: Request | FeatureRequest, deadline: number): Promise<Result> {
     const { session, sequence } = await this.#begin(deadline)
     const { client, opened } = session

@@ -51,6 +51,10 @@ export class StateView implements CellState {
     return this.#init.running().commands.submit(request)
   }
 
+  async requireKnown(type: string): Promise<void> {
+    await this.#init.running().commands.requireKnown(type)
+  }
+
   subscribe(onChanged: Listener['onChanged'], onReplaced: () => void): () => void {
     const listener = { onChanged, onReplaced }
     this.#listeners.add(listener)

@@ -76,6 +76,12 @@ export interface CellState {
    */
   submit(request: Request | FeatureRequest): Promise<unknown>
   /**
+   * Checks that `submit` would propose a command of this type. Call it before work that is useless without the command.
+   *
+   * @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK
+   */
+  requireKnown(type: string): Promise<void>
+  /**
    * Calls the listener with the changed keys after each turn.
    *
    * @param onReplaced - called when a snapshot is installed; any key may have changed, and none is reported

@@ -103,6 +103,7 @@ export function readHandlers(parts: Parts): Handler[] {
   return [
     serve(planJob, async ({ params, caller, signal }) => {
       await cell.read()
+      await cell.requireKnown(jobSubmit.type)
       const { id, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), { caller, signal })
       const [need, nodes] = [{ terms, memoryBytes: parsed.memoryBytes }, await withOffers(parts, signal)]
       const [chosen, before] = [place(need, nodes), book.get(id)]

@@ -8,6 +8,7 @@ import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { ipfs } from '../ipfs/index.ts'
 import {
+  cellForMarks,
   claimsOn,
   editClaims,
   claimDocumentOf,
@@ -100,6 +101,7 @@ async function follow(
 ) {
   const { peerId: self } = node.membership.self
   await cell.read()
+  if (marks.public !== undefined || marks.outside === true) await cellForMarks(cell)
   const name = resolver.called(asked)
   if (marks.outside === true) {
     ;(await node.load(ipfs)).requireSources()

@@ -21,7 +21,7 @@ export async function addMarked(
   signal: AbortSignal,
 ): Promise<PinDocument> {
   const { pins } = node.operations
-  const proposer = { cell: cellForMarks(node.cellState), self: node.membership.self.peerId }
+  const proposer = { cell: await cellForMarks(node.cellState), self: node.membership.self.peerId }
   const { cell, self } = proposer
   if (marks.outside !== true) {
     const pin = await pins.add(marks.public === true ? await resolvePublic(node, path, signal) : path, options, signal)

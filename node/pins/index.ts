@@ -35,6 +35,7 @@ export {
   outsideMarkOf,
   publicRoots,
   publishesAll,
+  cellForMarks,
   setMarks,
   type PublicRoot,
 } from './public-marks.ts'

@@ -401,6 +401,7 @@ function asApplied(cell: CellState): CellState {
     },
     read: async () => {},
     submit: (request) => cell.submit(request),
+    requireKnown: (type) => cell.requireKnown(type),
     subscribe: (listener, onReplaced) => cell.subscribe(listener, onReplaced),
   }
 }

@@ -110,6 +110,32 @@ for (const release of RELEASES) {
       }
     })
 
+    it('refuse a public pin before they agree on the pin, and name the node to upgrade', async () => {
+      const input = 'not public yet'
+      const cid = (await stage.did('new', ['add', '-Q', '-'], { input })).trim()
+      const follow = release === '6a3f853' ? [] : [['pin', 'add', '@draft', '--follow', '--public']]
+      if (follow.length > 0) await did('new', 'name', 'set', 'draft', cid)
+      for (const args of [
+        ['add', '-', '--pin', '--public'],
+        ['pin', 'add', cid, '--public'],
+        ['pin', 'add', cid, '--outside'],
+        ...follow,
+        ['job', 'plan', cid],
+        ['kv', 'put', 'mode', 'fast'],
+        ['token', 'create', 'shop', '--allow', 'pin.read'],
+      ]) {
+        const { stderr } = await stage.kairos('new', args, { input })
+        expect(stderr, args.join(' ')).to.match(/E_MEMBER_OUTDATED: old .*\n +start old with this release/)
+      }
+      expect(await did('old', 'pin', 'ls')).not.to.include(cid)
+    })
+
+    it('tell today’s command line to restart the old node for a new verb or flag', async () => {
+      expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(/this command\n.*earlier release/)
+      const { stderr } = await stage.kairos('old', ['add', '-', '--pin', '--public'], { input: 'public' })
+      expect(stderr).to.match(/does not know --public\n.*earlier release/)
+    })
+
     it('have the same epochs, and answer each other', async () => {
       const [last] = await rows<EpochRow>('old', 'epoch', 'ls', '--limit', '1')
       const at = ['epoch', 'ls', '--from', String(last!.height), '--limit', '1']
