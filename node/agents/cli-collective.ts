@@ -4,7 +4,7 @@ import type { Io } from '../cli/io.ts'
 import { countArgument, examples, type Register } from '../cli/program.ts'
 import { readText } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { printable, table } from '../cli/text.ts'
+import { counted, printable, table } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import * as parts from './cli-parts.ts'
 import { MAX_MEMBERS } from './limits.ts'
@@ -12,7 +12,7 @@ import * as route from './routes.ts'
 
 const MAX_ITEMS_BYTES = 1_000_000
 
-const sizeText = ({ name, members }: route.CollectiveRow): string => `${name} has ${parts.counted(members, 'member')}`
+const sizeText = ({ name, members }: route.CollectiveRow): string => `${name} has ${counted(members, 'member')}`
 
 export const register: Register = (program, io) => {
   const group = program
@@ -52,7 +52,7 @@ export const register: Register = (program, io) => {
     description: 'stop all members, and delete their state',
     arguments: ['name'],
     examples: ['kairos collective stop jury'],
-    text: ({ name, members }) => `stopped ${name} and deleted the state of ${parts.counted(members, 'member')}`,
+    text: ({ name, members }) => `stopped ${name} and deleted the state of ${counted(members, 'member')}`,
   })
 }
 
@@ -75,7 +75,7 @@ function registerStart(parent: Command, io: Io): void {
     .argument('[file]', 'the new script')
     .action(async (name: string, file: string | undefined, flags: parts.SettingFlags) => {
       const updated = await createClient(io).ask(route.updateCollective, await parts.changesFrom(name, file, flags))
-      await io.document(updated, () => `updated ${parts.counted(updated.members, 'member')} of ${name}`)
+      await io.document(updated, () => `updated ${counted(updated.members, 'member')} of ${name}`)
     })
   examples(update, 'kairos collective update jury judge.ts')
 }

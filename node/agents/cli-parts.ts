@@ -3,8 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { Option, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Io } from '../cli/io.ts'
-import { durationArgument, pairArgument } from '../cli/program.ts'
+import { durationArgument, listArgument, pairArgument, repeatedArgument } from '../cli/program.ts'
 import { printable } from '../cli/text.ts'
+import { spelled } from '../cli/typed-words.ts'
 import type { ProgramParams } from './routes.ts'
 
 const SETTING_OF = {
@@ -22,15 +23,13 @@ const SETTING_OF = {
 type Flag = keyof typeof SETTING_OF
 export type SettingFlags = Partial<Record<Flag, unknown>> & { without?: Flag[] }
 
-const repeated = (text: string, before: readonly string[] = []): string[] => [...before, text]
-const listed = (text: string, before: readonly string[] = []): string[] => [...before, ...text.split(',')]
-
 export function settingFlags(command: Command): Command {
-  return command
-    .option('--allow <right>', 'grant a skill, such as name.set:site-; may be repeated', repeated)
-    .option('--on <events>', 'call `event` for these types of events', listed)
-    .option('--keys <prefix>', 'call `key` when a key with this prefix changes; may be repeated', repeated)
-    .option('--topic <subject>', 'call `topic` for these messages; may be repeated', repeated)
+  const spellings = Object.entries(SETTING_OF).map(([flag, setting]) => [setting, `--${flag}`] as const)
+  return spelled(command, Object.fromEntries(spellings))
+    .option('--allow <right>', 'grant a skill, such as name.set:site-; may be repeated', repeatedArgument)
+    .option('--on <events>', 'call `event` for these types of events', listArgument)
+    .option('--keys <prefix>', 'call `key` when a key with this prefix changes; may be repeated', repeatedArgument)
+    .option('--topic <subject>', 'call `topic` for these messages; may be repeated', repeatedArgument)
     .option('--every <duration>', 'call `tick` at this interval', (text) => Math.round(durationArgument(text) * 1000))
     .option('--cron <pattern>', 'call `cron` on this schedule, such as "30 2 * * *"')
     .option('--zone <zone>', 'the time zone of --cron; the default is UTC')
@@ -84,4 +83,3 @@ export function waitOf({ flags: { timeout } }: Io): { timeoutMs?: number } {
 }
 
 export const shown = (value: unknown): string => printable(JSON.stringify(value) ?? 'null')
-export const counted = (count: number, thing: string): string => `${count} ${thing}${count === 1 ? '' : 's'}`

@@ -4,7 +4,7 @@ import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { list, printable, table } from '../cli/text.ts'
+import { counted, list, printable, table } from '../cli/text.ts'
 import { registerNew, registerTest } from './cli-local.ts'
 import * as parts from './cli-parts.ts'
 import * as route from './routes.ts'
@@ -144,7 +144,7 @@ function registerChanges(parent: Command, io: Io): void {
     description: 'queue what was set aside again, or drop it',
     arguments: ['name', 'id'],
     examples: ['kairos agent retry counter', 'kairos agent retry counter 1f --drop'],
-    text: ({ count, isDropped }) => `${isDropped ? 'dropped' : 'queued'} ${parts.counted(count, 'message')}`,
+    text: ({ count, isDropped }) => `${isDropped ? 'dropped' : 'queued'} ${counted(count, 'message')}`,
   })
   routeVerb(parent, io, route.moveAgent, {
     name: 'move',
@@ -159,6 +159,6 @@ function registerChanges(parent: Command, io: Io): void {
     arguments: ['name'],
     examples: ['kairos agent stop counter'],
     text: ({ name, unhandled }) =>
-      `stopped ${name} and deleted its state${unhandled === 0 ? '' : ` and ${parts.counted(unhandled, 'waiting message')}`}`,
+      `stopped ${name} and deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`,
   })
 }

@@ -113,7 +113,7 @@ function watchedText(watched: number, learning: number): string {
 
 function paragraphOf([since, id, state, what, action]: string[], width: number): string {
   const lines = [what!, `Do: ${action}`].flatMap((text) => folded(printable(text), Math.max(20, width - 2)))
-  return `${id}, ${state} for ${since}\n${lines.map((line) => `  ${line}\n`).join('')}`
+  return `${printable(id!)}, ${state} for ${since}\n${lines.map((line) => `  ${line}\n`).join('')}`
 }
 
 function toText(to: readonly string[]): string {

@@ -1,4 +1,4 @@
-import { printable } from '../cli/text.ts'
+import { counted, printable } from '../cli/text.ts'
 import type { NamedNode, RecoveryPlan } from './recovery-plan.ts'
 
 /** What a person reads before agreeing to a recovery. */
@@ -41,8 +41,4 @@ export function nextStepsText({ cell, generation, leftBehind, revoked }: Recover
 
 function namesIn(nodes: readonly NamedNode[]): string {
   return printable(nodes.map(({ name }) => name).join(', '))
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`
 }

@@ -7,7 +7,7 @@ import type {
   RemovalDocument,
 } from './schemas.ts'
 import { narrowTable } from '../cli/narrow.ts'
-import { list, printable } from '../cli/text.ts'
+import { counted, list, printable } from '../cli/text.ts'
 
 /** The cell in one line of `status`. */
 export function summaryText(cell: CellSummary): string {
@@ -105,8 +105,4 @@ export function drainText({ name, draining, copies }: DrainDocument): string {
   if (!draining) return `${printable(name)} is drained no more`
   const left = `${copies} ${copies === 1 ? 'copy' : 'copies'}`
   return `${printable(name)} is drained: ${left} to move, as kairos members shows`
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`
 }

@@ -14,6 +14,7 @@ const TOPICS: Readonly<Record<string, readonly string[]>> = {
   Chain: ['epoch', 'validators', 'chain'],
   Coherence: ['coherence', 'glyph'],
   Journal: ['journal', 'memory', 'witness'],
+  State: ['kv', 'lock', 'reg', 'space', 'topic', 'schema'],
 }
 
 const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
@@ -67,7 +68,12 @@ function byTopic(program: Command, help: Help): [string, Command[]][] {
   const verbs = help.visibleCommands(program).filter((verb) => verb.name() !== 'help')
   const topicOf = (verb: Command) =>
     verb.helpGroup() || (Object.keys(TOPICS).find((topic) => TOPICS[topic]!.includes(verb.name())) ?? 'Other')
-  const groups = Map.groupBy(verbs, topicOf)
+  const listed = Object.values(TOPICS).flat()
+  const rankOf = (verb: Command) => (listed.includes(verb.name()) ? listed.indexOf(verb.name()) : listed.length)
+  const groups = Map.groupBy(
+    verbs.toSorted((a, b) => rankOf(a) - rankOf(b)),
+    topicOf,
+  )
   const order = new Set([...Object.keys(TOPICS), ...groups.keys()])
   return [...order].flatMap((topic) => (groups.has(topic) ? [[topic, groups.get(topic)!]] : []))
 }

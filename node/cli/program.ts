@@ -113,6 +113,11 @@ export function listArgument(text: string, before: readonly string[] = []): stri
   return [...before, ...parts.filter((part) => part !== '')]
 }
 
+/** commander's argument parser for a flag that may be repeated, and whose values may contain commas. */
+export function repeatedArgument(text: string, before: readonly string[] = []): string[] {
+  return [...before, text]
+}
+
 /** commander's argument parser for KEY=VALUE; the flag may be given again. */
 export function pairArgument(text: string, before: Record<string, string> = {}): Record<string, string> {
   const at = text.indexOf('=')

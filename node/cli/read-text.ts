@@ -1,17 +1,26 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { readInput } from './input.ts'
+import { readSource } from './input.ts'
 import type { Io } from './io.ts'
 import { humanSize } from './text.ts'
 
-/** Reads a small file, or stdin for `-`. @throws {CodedError} E_INVALID_INPUT as soon as the input exceeds the limit */
-export async function readBytes(io: Io, path: string, maxBytes: number): Promise<Buffer> {
+/**
+ * Reads a small file, or stdin for `-`.
+ *
+ * @throws {CodedError} E_INVALID_INPUT or the given code, as soon as the input exceeds the limit
+ */
+export async function readBytes(
+  io: Io,
+  path: string,
+  maxBytes: number,
+  { code = 'E_INVALID_INPUT', hint }: { code?: string; hint?: string } = {},
+): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   let length = 0
-  for await (const chunk of path === '-' ? io.stdin : readInput(path, io.signal)) {
-    chunks.push(Buffer.from(chunk as Uint8Array))
+  for await (const chunk of readSource(io, path)) {
+    chunks.push(Buffer.from(chunk))
     length += chunks.at(-1)!.length
     if (length > maxBytes)
-      throw new CodedError('E_INVALID_INPUT', `${nameOf(path)} is larger than the limit of ${humanSize(maxBytes)}`)
+      throw new CodedError(code, `${nameOf(path)} is larger than the limit of ${humanSize(maxBytes)}`, { hint })
   }
   return Buffer.concat(chunks)
 }

@@ -88,7 +88,8 @@ function optionOf(name: string, schema: z.ZodType, { value, short }: { value?: s
   const kind = kindOfParam(schema)
   if (kind === 'boolean') return new Option(`${prefix}${flag}`, describe(schema))
   const placeholder = value ?? { number: 'n', list: 'a,b', object: 'key=value', text: name }[kind]
-  return limited(new Option(`${prefix}${flag} <${placeholder}>`, describe(schema)), schema)
+  const option = new Option(`${prefix}${flag} <${placeholder}>`, describe(schema))
+  return limited(option.makeOptionMandatory(!isOptional(schema)), schema)
 }
 
 /** Refuses at the command line what the route would refuse. */
@@ -112,7 +113,8 @@ function isOptional(schema: z.ZodType): boolean {
 function describe(schema: z.ZodType): string {
   const { innerType } = schema.def as { innerType?: z.ZodType }
   const text = schema.description ?? (innerType === undefined ? '' : describe(innerType))
-  return text.charAt(0).toLowerCase() + text.slice(1)
+  // A word in capitals, such as CID, stays as it is.
+  return text.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase())
 }
 
 function innermost(schema: z.ZodType): z.ZodType {

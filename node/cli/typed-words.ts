@@ -38,7 +38,9 @@ export function inTypedWords(error: unknown, command: Command): unknown {
   if (error.code !== 'E_PARAMETER' || !error.hint?.endsWith(API_DOCUMENT)) return error
   const [, unknown] = /^Unrecognized keys?: "(\w+)"/.exec(error.message) ?? []
   if (unknown !== undefined)
-    return new CodedError(error.code, `the node does not know ${typedAs(unknown, command) ?? unknown}`, { hint: RESTART })
+    return new CodedError(error.code, `the node does not know ${typedAs(unknown, command) ?? unknown}`, {
+      hint: RESTART,
+    })
   const [, path, rest = ''] = /^([\w.]+)(: .*)$/s.exec(error.message) ?? []
   if (path === undefined) return error
   // In the sentence itself only names that are no words: `replicationMax`, not `name`.

@@ -4,11 +4,11 @@ import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/index.ts'
 import { createClient } from '../cli/client.ts'
-import { readInput } from '../cli/input.ts'
+import { readSource } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { STDOUT, writeOutput } from '../cli/output.ts'
 import { countArgument, examples } from '../cli/program.ts'
-import { list, printable } from '../cli/text.ts'
+import { counted, list, printable } from '../cli/text.ts'
 import { stampTime } from './routes.ts'
 import type { VerifiedStamp } from './stamp.ts'
 
@@ -56,13 +56,13 @@ async function hashOf(io: Io, file: string): Promise<Buffer> {
       hint: 'name a file, such as an archive of it',
     })
   const hash = createHash('sha256')
-  for await (const chunk of file === '-' ? io.stdin : readInput(file, io.signal)) hash.update(chunk as Uint8Array)
+  for await (const chunk of readSource(io, file)) hash.update(chunk)
   return hash.digest()
 }
 
 function verifiedText(stamp: VerifiedStamp, width: number | undefined): string {
   const { existedBy, isUtc, sha256, mesh, signers, power, checkpoint } = stamp
-  const signed = `${signers.length} ${signers.length === 1 ? 'validator' : 'validators'} with ${Math.floor(100 * power)} % of the voting power`
+  const signed = `${counted(signers.length, 'validator')} with ${Math.floor(100 * power)} % of the voting power`
   const facts: [string, string][] = [
     ['sha256', sha256],
     ['signed by', signed],

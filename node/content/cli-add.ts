@@ -1,6 +1,5 @@
 import { stat } from 'node:fs/promises'
 import { basename } from 'node:path'
-import { addAbortSignal } from 'node:stream'
 import { Option } from 'commander'
 import {
   addContent,
@@ -17,7 +16,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { writeTar } from './tar/write.ts'
 import type { AddRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
-import { readInput } from '../cli/input.ts'
+import { readInput, readStdin } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../http/route.ts'
 import { notUtf8 } from './file-names.ts'
@@ -203,14 +202,10 @@ async function bodyOf(io: Io, paths: string[], flags: Flags): Promise<Body> {
 
 /** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
 async function streamOf(io: Io, [path = '', ...others]: string[], { name }: Flags) {
-  if (path === '-') return { path: name ?? 'stdin', content: stdinOf(io) }
+  if (path === '-') return { path: name ?? 'stdin', content: readStdin(io) }
   const found = others.length === 0 ? await stat(path).catch(() => undefined) : undefined
   if (found === undefined || !(found.isFIFO() || (found.isFile() && found.size === 0))) return undefined
   return { path: name ?? basename(path), content: readInput(path, io.signal) }
-}
-
-async function* stdinOf(io: Io): AsyncIterable<Uint8Array> {
-  yield* addAbortSignal(io.signal, io.stdin) as AsyncIterable<Uint8Array>
 }
 
 function filesOf(io: Io, paths: string[], { name, recursive, hidden, dereference, wrapWithDirectory }: Flags) {

@@ -55,7 +55,7 @@ function shortHistory({ name, stepMs, values }: Subject, longest: number): Coded
       : 'a forecast needs at least 12 readings, and recent ones'
   return new CodedError(
     'E_SHORT_HISTORY',
-    `${name} has ${readings} readings, one for each ${spanText(stepMs)}${silence}`,
+    `${name} has ${readings} ${readings === 1 ? 'reading' : 'readings'}, one for each ${spanText(stepMs)}${silence}`,
     { hint },
   )
 }

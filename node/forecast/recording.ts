@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Io } from '../cli/io.ts'
-import { durationArgument } from '../cli/program.ts'
+import { durationArgument, repeatedArgument } from '../cli/program.ts'
 import { printable } from '../cli/text.ts'
 import { parseRate } from '../config/units.ts'
 
@@ -43,7 +43,7 @@ export function recordingFlags(command: Command): Command {
     .option('--time-column <name>', 'the column of times; by default one that is named like time or date')
     .option('--rate <hz>', 'rows per second, also as 1/3600, if the file has no times', rateArgument)
     .option('--step <duration>', 'use means over this time; by default 5m, or what suits the file', durationArgument)
-    .option('--missing <value>', 'a number or word that marks a missing value; repeatable', more)
+    .option('--missing <value>', 'a number or word that marks a missing value; repeatable', repeatedArgument)
     .addOption(onBadSample.choices(['stop', 'invalid']))
 }
 
@@ -90,10 +90,6 @@ function stepOf(times: readonly number[]): number {
   const [spacingMs, spanMs] = [spacingOf(times), 1000 * (times.at(-1)! - times[0]!)]
   if (spanMs >= ENOUGH_STEPS * USUAL_STEP_MS) return Math.max(spacingMs, USUAL_STEP_MS)
   return spacingMs * Math.max(1, Math.round(spanMs / spacingMs / SHORT_RECORDING_STEPS))
-}
-
-function more(text: string, before: readonly string[] = []): string[] {
-  return [...before, text]
 }
 
 function rateArgument(text: string): number {

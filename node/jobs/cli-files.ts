@@ -2,7 +2,7 @@ import { readFile, realpath, stat } from 'node:fs/promises'
 import { contentPath, isNamed } from '../../protocols/shared/content-path.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Client } from '../cli/client.ts'
-import { readInput } from '../cli/input.ts'
+import { readSource } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { localEntries, writeTar } from '../content/index.ts'
 import { BYTES_TYPE, TAR_TYPE } from '../http/route.ts'
@@ -51,7 +51,7 @@ export class Uploads {
   async input(given: string): Promise<string> {
     if (!(await isLocal(given))) return given
     const { signal } = this.#io
-    if (given === '-' || !(await stat(given)).isDirectory()) return this.#add(BYTES_TYPE, readInput(given, signal))
+    if (given === '-' || !(await stat(given)).isDirectory()) return this.#add(BYTES_TYPE, readSource(this.#io, given))
     const options = { recursive: true, wrap: false, hidden: true, dereference: false, signal, note: this.#io.note }
     return this.#add(TAR_TYPE, writeTar(localEntries([await realpath(given)], options)))
   }

@@ -3,9 +3,9 @@ import { lstat, mkdir, readdir, readlink, realpath, symlink, writeFile } from 'n
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { StringDecoder } from 'node:string_decoder'
-import { readInput } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
-import { printable } from '../cli/text.ts'
+import { readBytes } from '../cli/read-text.ts'
+import { printableLines } from '../cli/text.ts'
 import { Sandbox, type InputEntry, type Source } from '../sandbox/index.ts'
 import { invalid, isLocal, readProgram } from './cli-files.ts'
 import { resultCid, type Exited } from './results.ts'
@@ -24,19 +24,14 @@ class LocalSource implements Source {
     this.program = async () => program
   }
 
-  async input(name: string, path: string, signal: AbortSignal): Promise<InputEntry> {
+  async input(name: string, path: string, io: Io): Promise<InputEntry> {
     if (!(await isLocal(path)))
       throw invalid(`--local reads only local files, not ${path}`, 'fetch it with `kairos get`')
     const real = path === '-' ? undefined : await realpath(path).catch(() => {})
     const stats = real === undefined ? undefined : await lstat(real)
     if (stats?.isFile() || stats?.isDirectory()) return this.#entry(name, real!)
-    const chunks: Uint8Array[] = []
-    let size = 0
-    for await (const chunk of readInput(path, signal)) {
-      if ((size += chunk.length) > MAX_PIPED_BYTES) throw invalid('a pipe may deliver at most 256 MiB', 'use a file')
-      chunks.push(Buffer.from(chunk))
-    }
-    return { name, type: 'file', size, ref: `${this.#known.push(Buffer.concat(chunks))}` }
+    const bytes = await readBytes(io, path, MAX_PIPED_BYTES, { hint: 'use a file instead of a pipe' })
+    return { name, type: 'file', size: bytes.length, ref: `${this.#known.push(bytes)}` }
   }
 
   async list(ref: string): Promise<InputEntry[]> {
@@ -79,14 +74,12 @@ export async function runLocally(io: Io, request: JobRequest, directory: string 
   if (directory !== undefined && existsSync(directory))
     throw invalid(`${directory} exists already`, 'give a new directory')
   const source = new LocalSource(await readProgram(request.program))
-  const inputs = await Promise.all(
-    Object.entries(request.inputs).map(([name, path]) => source.input(name, path, signal)),
-  )
-  const stdin = request.stdin === undefined ? undefined : await source.input('', request.stdin, signal)
+  const inputs = await Promise.all(Object.entries(request.inputs).map(([name, path]) => source.input(name, path, io)))
+  const stdin = request.stdin === undefined ? undefined : await source.input('', request.stdin, io)
   if (stdin?.type === 'directory') throw invalid(`${request.stdin} is a directory`, 'give --stdin a file')
   const sandbox = new Sandbox()
   const decoder = new StringDecoder()
-  const onLog = (bytes: Uint8Array): unknown => io.stderr.write(decoder.write(bytes).replace(/[^\n\t]+/g, printable))
+  const onLog = (bytes: Uint8Array): unknown => io.stderr.write(printableLines(decoder.write(bytes)))
   const task = { programKey: '', args, env, stdin, inputs, memoryBytes, outputBytes, fuel }
   const options = { source, signal, onLog, timeLimitMs: 1000 * request.timeLimitSeconds }
   const outcome = await sandbox.run(task, options).finally(() => sandbox.stop())

@@ -39,6 +39,8 @@ interface Flags extends Partial<
 
 function jobFlags(command: Command): Command {
   return command
+    .argument('<program>', 'a .ts, .js or .wasm file, a CID or a @name')
+    .argument('[args...]', 'its arguments; put -- before those that begin with a hyphen')
     .option('-i, --input <name=source>', 'a file, directory, CID or @name, which appears as /in/NAME', pairArgument)
     .option('-e, --env <key=value>', 'an environment variable', pairArgument)
     .option('--stdin <source>', 'a file, CID or @name to read as stdin; - passes this command’s stdin')
@@ -61,6 +63,8 @@ function requestOf(program: string, args: string[], flags: Flags): JobRequest {
   const where = { after, region, idle, operators, agree, labels: flags.label }
   const name = printable(basename(program)).slice(0, 60)
   const given = { program, name, args, env, stdin, inputs: { ...flags.input, ...flags.each }, ...limits, ...where }
+  if ([stdin, ...Object.values(given.inputs)].filter((source) => source === '-').length > 1)
+    throw invalid('only one source can be -, because stdin is read once', 'give a file for the others')
   const parsed = planJob.params.safeParse(
     Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)),
   )
@@ -154,7 +158,7 @@ async function runInCell(io: Io, typed: JobRequest, flags: Flags): Promise<void>
 }
 
 export function registerRun(job: Command, io: Io): void {
-  const run = jobFlags(job.command('run <program> [args...]'))
+  const run = jobFlags(job.command('run'))
     .description('run a .ts, .js or .wasm file, or a program by its CID, and print its output')
     .option('--each <name=directory>', 'run one job for each entry, which appears as /in/NAME', pairArgument)
     .option('--rerun', 'run a job again that has a result, and compare the results')
@@ -173,7 +177,7 @@ export function registerRun(job: Command, io: Io): void {
       throw invalid('--output needs --local', 'save a result with `kairos get RESULT/out`')
     return runInCell(io, request, flags)
   })
-  const plan = jobFlags(job.command('plan <program> [args...]')).description('say where a job would run, and why')
+  const plan = jobFlags(job.command('plan')).description('say where a job would run, and why')
   examples(plan, 'kairos job plan count.ts --input book=./book.txt --label gpu=yes').action(
     async (program: string, args: string[], flags: Flags) => {
       const client = createClient(io)

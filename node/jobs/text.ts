@@ -1,5 +1,5 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
-import { list, printable, table } from '../cli/text.ts'
+import { list, printable, printableLines, table } from '../cli/text.ts'
 import type { JobDocument, NodeVerdict } from './routes.ts'
 
 const HINTS: Record<string, string> = {
@@ -17,8 +17,7 @@ export function failureOf({ state, cause, reason }: Pick<JobDocument, 'state' | 
   return new CodedError('E_JOB_FAILED', message, { hint: HINTS[cause ?? ''] })
 }
 
-export const logText = (log: string): string =>
-  log.replace(/[^\n\t]+/g, printable) + (log === '' || log.endsWith('\n') ? '' : '\n')
+export const logText = (log: string): string => printableLines(log) + (log === '' || log.endsWith('\n') ? '' : '\n')
 
 export const verdictsText = (nodes: readonly NodeVerdict[]): string =>
   table(

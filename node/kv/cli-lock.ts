@@ -18,6 +18,7 @@ export const register: Register = (program, io) => {
     .option('--ttl <duration>', 'how long the lock outlasts a holder that has died; 15s by default', durationArgument)
     .action(async (name: string, words: string[], { ttl = DEFAULT_TTL_SECONDS }: { ttl?: number }) => {
       if (name === '') throw new CodedError('E_USAGE', 'the name of the lock is empty')
+      if (words[0] === '') throw new CodedError('E_USAGE', 'the command is empty')
       const lock = await Lock.open(io, name, Math.ceil(ttl))
       try {
         const held = await lock.acquire(() => io.note(printable(`waiting for the lock ${name}`)))

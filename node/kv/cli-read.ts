@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { Option, type Command } from 'commander'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { countArgument, examples } from '../cli/program.ts'
@@ -85,7 +86,14 @@ async function listAll(client: Client, io: Io, prefix: string, flags: LsFlags): 
       await io.row(asText(entry), () => (flags.keysOnly ? shown(entry, 'key') : lineOf(entry)))
     left -= page.entries.length
     if (!page.more) return
-    if (isSorted && left > 0) return io.note(`only the first ${size} of ${page.count} keys are listed in this order`)
+    if (isSorted && left > 0)
+      throw new CodedError(
+        'E_INVALID_INPUT',
+        `only the first ${size} of ${page.count} keys can be listed in this order`,
+        {
+          hint: 'give --limit or a longer prefix, or list the keys in ascending order of their names',
+        },
+      )
     revision ??= page.revision
     after = page.entries.at(-1)!.key
   }

@@ -1,14 +1,13 @@
-import { addAbortSignal } from 'node:stream'
 import type { Command } from 'commander'
 import { MAX_VALUE_BYTES } from '../../consensus/kv/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
-import { readInput } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { countArgument, durationArgument, examples, type Register } from '../cli/program.ts'
+import { readBytes } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { staleFlag } from '../cli/stale.ts'
-import { humanSize, list, printable } from '../cli/text.ts'
+import { counted, humanSize, list, printable, printableLines } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { registerLeases } from './cli-lease.ts'
 import { bytesIn, lineOf, registerReading } from './cli-read.ts'
@@ -95,7 +94,7 @@ function registerGet(kv: Command, io: Io): void {
       const value = bytesIn(entry, 'value')
       if (raw || (entry.encoding !== undefined && !io.stdout.isTTY)) return io.write(value)
       const text = value.toString()
-      const shown = io.stdout.isTTY ? text.split('\n').map(printable).join('\n') : text
+      const shown = io.stdout.isTTY ? printableLines(text) : text
       await io.write(shown.endsWith('\n') ? shown : `${shown}\n`)
     })
   examples(command, 'kairos kv get app/mode', 'kairos kv get shared/price --cell alpha')
@@ -119,9 +118,7 @@ function registerRm(kv: Command, io: Io): void {
       const { deleted, revision } = document
       await io.document(document, () => {
         if (io.flags.quiet) return `${deleted}`
-        return deleted === 0
-          ? 'no key was deleted'
-          : `deleted ${deleted} key${deleted > 1 ? 's' : ''}, revision ${revision}`
+        return deleted === 0 ? 'no key was deleted' : `deleted ${counted(deleted, 'key')}, revision ${revision}`
       })
     })
   examples(command, 'kairos kv rm app/mode', 'kairos kv rm app/ --prefix')
@@ -163,23 +160,8 @@ function parseObject(bytes: Buffer): object {
 
 /** Reads a file, or stdin for none and for `-`. */
 async function readWhole(io: Io, file: string | undefined, limit: number): Promise<Buffer> {
-  const isStdin = file === undefined || file === '-'
   if (file === undefined && io.stdin.isTTY)
     throw new CodedError('E_USAGE', 'there is nothing to read', { hint: 'give an argument or a file, or pipe it in' })
-  const chunks: Uint8Array[] = []
-  let length = 0
-  try {
-    for await (const chunk of isStdin ? addAbortSignal(io.signal, io.stdin) : readInput(file, io.signal)) {
-      chunks.push(Buffer.from(chunk))
-      length += chunks.at(-1)!.length
-      if (length > limit) break
-    }
-  } catch (cause) {
-    io.signal.throwIfAborted()
-    throw new CodedError('E_INVALID_INPUT', `${file ?? 'stdin'} cannot be read: ${messageOf(cause)}`, { cause })
-  }
-  if (length <= limit) return Buffer.concat(chunks)
-  throw new CodedError('E_KV_TOO_LARGE', `the input is larger than ${humanSize(limit)}`, {
-    hint: 'store large data with `kairos add`, and put its CID',
-  })
+  const hint = 'store large data with `kairos add`, and put its CID'
+  return readBytes(io, file ?? '-', limit, { code: 'E_KV_TOO_LARGE', hint })
 }

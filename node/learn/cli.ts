@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { parseDocument, visit } from 'yaml'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import { confirm } from '../cli/confirm.ts'
 import { advise, widthOf, type Io } from '../cli/io.ts'
@@ -27,7 +27,12 @@ async function readPlan(io: Io, file: string): Promise<Record<string, unknown>> 
       if (key !== 'key' && isName) scalar.value = scalar.source ?? scalar.value
     },
   })
-  const settings: unknown = document.toJS()
+  let settings: unknown
+  try {
+    settings = document.toJS()
+  } catch (error) {
+    throw new CodedError('E_INVALID_INPUT', `${file}: ${messageOf(error)}`)
+  }
   if (settings !== null && typeof settings === 'object' && !Array.isArray(settings)) return { ...settings }
   throw new CodedError('E_INVALID_INPUT', `${file} is not a plan`, { hint: 'docs/learning.md has an example' })
 }

@@ -1,11 +1,11 @@
-import type { Command } from 'commander'
+import { InvalidArgumentError, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { countArgument, examples, type Register } from '../cli/program.ts'
 import { readBytes } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { printable } from '../cli/text.ts'
+import { printable, printableLines } from '../cli/text.ts'
 import { addPredict } from '../learn/index.ts'
 import { registerWriting } from './cli-registry.ts'
 import * as route from './routes.ts'
@@ -77,7 +77,7 @@ function registerRun(model: Command, io: Io): void {
     .argument('[prompt...]', 'the question; the default is stdin')
     .option('--system <text>', 'the system message')
     .option('-n, --max-tokens <n>', 'the most tokens to generate', countArgument(1))
-    .option('--temperature <t>', 'from 0, which takes the likeliest token, to 2', Number)
+    .option('--temperature <t>', 'from 0, which takes the likeliest token, to 2', temperatureArgument)
     .action(
       async (name: string, words: string[], flags: { system?: string; maxTokens?: number; temperature?: number }) => {
         const params = { model: name, prompt: isStdin(words) ? await stdinText(io) : words.join(' '), ...flags }
@@ -86,7 +86,7 @@ function registerRun(model: Command, io: Io): void {
         try {
           for await (const { text, finishReason } of createClient(io).rows(route.runModel, params)) {
             // A model's text must not control the terminal.
-            await io.write(text.replace(/[^\n\t]+/g, (line) => printable(line.replaceAll('\r', ''))))
+            await io.write(printableLines(text.replaceAll('\r', '')))
             ;[last, reason] = [text || last, finishReason ?? reason]
           }
         } finally {
@@ -120,6 +120,11 @@ function registerEmbed(model: Command, io: Io): void {
     'kairos model embed minilm "The weather is lovely today."',
     'kairos model embed minilm < sentences.txt',
   )
+}
+
+function temperatureArgument(text: string): number {
+  if (/^\d*\.?\d+$/.test(text) && Number(text) <= 2) return Number(text)
+  throw new InvalidArgumentError('Give a number from 0 to 2.')
 }
 
 function isStdin(words: readonly string[]): boolean {

@@ -5,7 +5,7 @@ import { EXIT } from '../host/error-kinds.ts'
 import type { PinImportRow } from './schemas.ts'
 import { createClient } from '../cli/client.ts'
 import { STDOUT, writeOutput } from '../cli/output.ts'
-import { readInput } from '../cli/input.ts'
+import { readInput, readStdin } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { exportedNames, NameImport } from '../names/index.ts'
 import { replicationFlags } from './cli-flags.ts'
@@ -85,7 +85,7 @@ async function importFile(io: Io, file: string, { rmin, rmax, allocations }: Imp
   const started = performance.now()
   const query = { replicationMin: rmin, replicationMax: rmax, allocations }
   if (file !== '-') await access(file)
-  const chunks = file === '-' ? (io.stdin as AsyncIterable<Uint8Array>) : readInput(file, io.signal)
+  const chunks = file === '-' ? readStdin(io) : readInput(file, io.signal)
   const client = createClient(io)
   const names = new NameImport(client)
   const body = { type: 'application/x-ndjson', chunks: names.take(chunks) }

@@ -6,7 +6,7 @@ import type { Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
 import { readText } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { printable } from '../cli/text.ts'
+import { printable, printableLines } from '../cli/text.ts'
 import * as routes from './routes.ts'
 
 const WAS = { was: { value: 'version' } }
@@ -31,6 +31,7 @@ export const register: Register = (program, io) => {
   routeVerb(reg, io, routes.listRegisters, {
     name: 'ls',
     arguments: ['prefix'],
+    flags: { after: { value: 'key' } },
     description: 'list the registers of a space, or those under a prefix',
     examples: ['kairos reg ls crew', 'kairos reg ls crew --conflicts'],
     text: lineOf,
@@ -64,7 +65,7 @@ function registerGet(parent: Command, io: Io): void {
       const document = await createClient(io).ask(routes.getRegister, { key })
       const only = document.values.length === 1 ? document.values[0]!.value : null
       // A single value goes to a pipe unchanged, so that scripts can use it.
-      const shown = (value: string) => (io.stdout.isTTY === true ? value.split('\n').map(printable).join('\n') : value)
+      const shown = (value: string) => (io.stdout.isTTY === true ? printableLines(value) : value)
       await io.document(document, () => (only === null ? printable(valuesText(document)) : shown(only)))
     })
   examples(command, 'kairos reg get crew/plan', 'kairos reg get crew/plan --json')

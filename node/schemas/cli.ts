@@ -2,11 +2,11 @@ import { Option, type Command } from 'commander'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
-import { examples, type Register } from '../cli/program.ts'
+import { examples, repeatedArgument, type Register } from '../cli/program.ts'
 import { readText } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { staleFlag } from '../cli/stale.ts'
-import { printable, table } from '../cli/text.ts'
+import { printable, printableLines, table } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { compatibility } from './commands.ts'
 import * as routes from './routes.ts'
@@ -33,7 +33,7 @@ export const register: Register = (program, io) => {
     flags: { at: { value: 'version' } },
     description: 'print a schema',
     examples: ['kairos schema get order', 'kairos schema get order --at 1'],
-    text: (document) => JSON.stringify(document.schema, null, 2).split('\n').map(printable).join('\n'),
+    text: (document) => printableLines(JSON.stringify(document.schema, null, 2)),
   })
   registerCheck(schema, io)
   routeVerb(schema, io, routes.bindSchema, {
@@ -70,11 +70,7 @@ function registerAdd(parent: Command, io: Io): void {
     .description('add a schema, or a new version that is compatible with the earlier ones')
     .argument('<name>', 'the name of the schema')
     .argument('<file>', 'a JSON Schema, draft 2020-12; - reads stdin')
-    .option(
-      '--bind <target>',
-      'kv:PREFIX, reg:PREFIX or topic:PREFIX; may be repeated',
-      (target: string, before: string[] = []) => [...before, target],
-    )
+    .option('--bind <target>', 'kv:PREFIX, reg:PREFIX or topic:PREFIX; may be repeated', repeatedArgument)
     .addOption(modeOption())
     .action(async (name: string, file: string, flags: { bind?: string[]; compatibility?: routes.Compatibility }) => {
       const row = await createClient(io).ask(routes.addSchema, { name, schema: await readSchema(io, file), ...flags })

@@ -1,9 +1,8 @@
-import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
-import { readInput } from '../cli/input.ts'
 import { examples, type Register } from '../cli/program.ts'
+import { readText } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { printable } from '../cli/text.ts'
+import { printable, printableLines } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { checkPolicy, MAX_POLICY_BYTES, setPolicy, showPolicy } from './routes.ts'
 
@@ -14,7 +13,7 @@ export const register: Register = (program, io) => {
     .command('set <file>')
     .description('replace the Cedar rules of the cell (- reads stdin); an empty file removes them')
     .action(async (file: string) => {
-      const text = await readPolicy(file === '-' ? io.stdin : readInput(file, io.signal))
+      const text = await readText(io, file, MAX_POLICY_BYTES)
       const document = await createClient(io).ask(setPolicy, { text })
       const { length } = document.rules
       await io.document(document, () => `the policy now has ${length || 'no'} ${length === 1 ? 'rule' : 'rules'}`)
@@ -24,7 +23,7 @@ export const register: Register = (program, io) => {
     name: 'show',
     description: 'print the rules of the cell',
     examples: ['kairos policy show'],
-    text: ({ text }) => (text === '' ? '// The cell has no policy.' : text.replace(/[^\r\n\t]+/g, printable)),
+    text: ({ text }) => (text === '' ? '// The cell has no policy.' : printableLines(text)),
   })
   routeVerb(policy, io, checkPolicy, {
     name: 'check',
@@ -34,18 +33,4 @@ export const register: Register = (program, io) => {
     text: ({ rule }) => (rule === null ? 'allowed: no rule forbids it' : printable(`forbidden by ${rule}`)),
     exitCode: ({ isAllowed }) => (isAllowed ? EXIT.ok : EXIT.denied),
   })
-}
-
-async function readPolicy(input: AsyncIterable<Uint8Array>): Promise<string> {
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of input) {
-    bytes = Buffer.concat([bytes, chunk])
-    if (bytes.length > MAX_POLICY_BYTES)
-      throw new CodedError('E_POLICY_INVALID', 'the policy is larger than the limit of 64 KiB', { hint: 'shorten it' })
-  }
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    throw new CodedError('E_POLICY_INVALID', 'the policy is not UTF-8 text', { hint: 'save the file as UTF-8' })
-  }
 }

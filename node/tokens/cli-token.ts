@@ -2,18 +2,15 @@ import type { Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
-import { durationArgument, examples, type Register } from '../cli/program.ts'
+import { durationArgument, examples, repeatedArgument, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
-import { printable, table } from '../cli/text.ts'
+import { counted, printable, table } from '../cli/text.ts'
 import { spelled } from '../cli/typed-words.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { machineTime } from '../host/wall-clock.ts'
 import { covers, describeRights, parseRights, rightText } from './rights.ts'
 import { createToken, listActions, listTokens, refreshToken, revokeToken, type IssuedToken } from './routes.ts'
 import { narrowToken, readToken } from './token.ts'
-
-/** A prefix may hold commas, so each right has its own flag. */
-const collect = (text: string, before: readonly string[] = []): string[] => [...before, text]
 
 export const register: Register = (program, io) => {
   const token = program.command('token').description('give programs limited access to the cell').helpGroup('Cluster')
@@ -52,15 +49,20 @@ export const register: Register = (program, io) => {
     examples: ['kairos token revoke shop', 'kairos token revoke 5f0c2a9e41d7b368'],
     meant: async ({ name }) => ({ name: name.length > 150 ? readToken(name.trim()).id : name }),
     text: ({ subject, revoked }) =>
-      `revoked ${revoked} ${revoked === 1 ? 'token' : 'tokens'} of ${subject}, with all narrowed and renewed copies`,
+      `revoked ${counted(revoked, 'token')} of ${subject}, with all narrowed and renewed copies`,
   })
 }
 
 function registerCreate(token: Command, io: Io): void {
   const command = token
-    .command('create <subject>')
+    .command('create')
+    .argument('<subject>', 'a name for the program that gets the token')
     .description('issue a token for a program, and print it')
-    .requiredOption('--allow <right>', 'ACTION or ACTION:PREFIX; repeat it (see `kairos token actions`)', collect)
+    .requiredOption(
+      '--allow <right>',
+      'ACTION or ACTION:PREFIX; repeat it (see `kairos token actions`)',
+      repeatedArgument,
+    )
     .option('--for <duration>', 'how long the token is valid; one day by default', durationArgument)
     .option('--renew-for <duration>', 'for how long its holder can renew it', durationArgument)
     .action(async (subject: string, options: { allow: string[]; for?: number; renewFor?: number }) => {
@@ -80,7 +82,7 @@ function registerNarrow(token: Command, io: Io): void {
   const command = token
     .command('narrow [token]')
     .description('make a token with fewer rights or an earlier expiry; this needs no node')
-    .option('--only <right>', 'keep only this ACTION or ACTION:PREFIX; repeat it', collect)
+    .option('--only <right>', 'keep only this ACTION or ACTION:PREFIX; repeat it', repeatedArgument)
     .option('--for <duration>', 'let it expire after this time', durationArgument)
     .action(async (given: string | undefined, options: { only?: string[]; for?: number }) => {
       if (options.only === undefined && options.for === undefined)

@@ -3,10 +3,11 @@ import { Option, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { MAX_MESSAGE_BYTES } from '../../protocols/topics/index.ts'
 import { createClient } from '../cli/client.ts'
+import { readStdin } from '../cli/input.ts'
 import type { Io } from '../cli/io.ts'
 import { countArgument, examples, type Register } from '../cli/program.ts'
 import { readBytes } from '../cli/read-text.ts'
-import { printable } from '../cli/text.ts'
+import { counted, printable } from '../cli/text.ts'
 import { MAX_BATCH, publishMessages, subscribe } from './routes.ts'
 
 /** A request stays below the API's limit of 1 MiB, even with one more message in which every byte is escaped. */
@@ -32,7 +33,7 @@ function registerPub(parent: Command, io: Io): void {
       if (lines && message !== undefined) throw new CodedError('E_USAGE', 'give either a message or --lines')
       const client = createClient(io)
       const batches = lines
-        ? linesOf(io.stdin)
+        ? linesOf(readStdin(io))
         : [[message === undefined ? await readBytes(io, '-', MAX_MESSAGE_BYTES) : Buffer.from(message)]]
       let published = 0
       try {
@@ -43,7 +44,7 @@ function registerPub(parent: Command, io: Io): void {
         if (published > 0) io.note(`the first ${published} lines were published`)
         throw error
       }
-      const text = `published ${published} ${published === 1 ? 'message' : 'messages'}`
+      const text = `published ${counted(published, 'message')}`
       await io.document({ published }, () => (io.flags.quiet ? '' : text))
     })
   examples(command, 'kairos topic pub sensors.kitchen 21.5', 'kairos topic pub logs.web --lines --local')

@@ -26,4 +26,11 @@ describe('jobs in a cell', () => {
     expect((await run('next', '--after', first.id)).stdout).to.equal('4\n')
     expect(await cell.stage.did('a', ['pin', 'ls', first.result, '--json'])).to.include('"kind": "job"')
   })
+
+  it('reads the source - from stdin, and only once', async () => {
+    const args = ['job', 'run', path('count.ts'), '-i', 'book=-']
+    for (const where of [[], ['--local']])
+      expect(await cell.stage.did('a', [...args, ...where], { input: 'two words' })).to.equal('2\n')
+    expect((await cell.stage.kairos('a', [...args, '--stdin', '-'])).stderr).to.include('only one source can be -')
+  })
 })

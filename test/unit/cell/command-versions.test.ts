@@ -114,6 +114,8 @@ describe('cell: commands of a later version', () => {
     const newcomer = at(SELF, heard)
     const refused = await newcomer.require(3, 'greet').catch((error) => error)
     expect(refused.message).to.include('has not told this node')
+    const { hint } = await newcomer.require(4, 'later').catch((error) => error)
+    expect(hint).to.include(OTHER).and.include(LOST)
     Object.assign(heard[OTHER], older.heads())
     await newcomer.require(3, 'greet')
     expect(await newcomer.require(4, 'later').catch(codeOf)).to.equal('E_MEMBER_OUTDATED')

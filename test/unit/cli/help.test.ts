@@ -20,6 +20,10 @@ describe('kairos help', () => {
     expect(stdout).to.contain('KAIROS_TOKEN').and.contain('Exit codes:\n  0   done\n')
   })
 
+  it('keeps the capitals of a word such as CID at the start of a description', async () => {
+    expect((await kairosHere(['help', 'gateway', 'url'])).stdout).to.match(/cid +CID/)
+  })
+
   it('lists a new verb under the topic that it names, or under Other', () => {
     const program = createProgram()
     useOverview(program)

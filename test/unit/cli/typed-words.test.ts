@@ -20,6 +20,13 @@ describe('what a person typed', () => {
     }
   })
 
+  it('is refused without a node if a flag is missing, or a value or a plan cannot be read', async () => {
+    const refusal = async (line: string, input = '') => (await kairosHere(line.split(' '), { input })).stderr
+    expect(await refusal('tally open faults')).to.match(/E_USAGE: required option '--counters/)
+    expect(await refusal('model run smol hi --temperature warm')).to.include('Give a number from 0 to 2')
+    expect(await refusal('learn propose - --with a,b', 'name: *other')).to.match(/E_INVALID_INPUT: .*alias/)
+  })
+
   it('may be a verb of another program: ours is named', async () => {
     const hint = async (line: string) => (await kairosHere(line.split(' '))).stderr.split('\n')[1]?.trim()
     expect(await hint('swarm peers')).to.equal('Run `kairos peers`.')
