@@ -23,6 +23,8 @@ export interface CommandVersionsInit {
   headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
   tree: () => Tree
   self: string
+  /** The name of a known peer. The tree lacks the names of founders. */
+  nameOf?: (peerId: string) => string | undefined
 }
 
 /**
@@ -117,7 +119,8 @@ export class CommandVersions {
   }
 
   #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
-    const names = lacks.map(({ peerId }) => certifiedName(this.#init.tree(), peerId) || peerId)
+    const { tree, nameOf } = this.#init
+    const names = lacks.map(({ peerId }) => nameOf?.(peerId) || certifiedName(tree(), peerId) || peerId)
     const { known } = lacks[0]!
     const why =
       known === undefined

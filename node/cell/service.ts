@@ -85,6 +85,7 @@ export class NodeCell implements CellService {
       headsOf,
       tree: () => this.#machine.tree,
       self: membership.self.peerId,
+      nameOf: (peerId) => membership.member(peerId)?.name,
     })
     this.#memberDialer = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
   }

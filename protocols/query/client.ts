@@ -42,6 +42,11 @@ export async function* query(
     stream?.abort(error instanceof Error ? error : new Error(String(error)))
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
     if (deadline.aborted) throw new CodedError('E_TIMEOUT', `no full answer within ${timeoutMs} ms`, { cause: error })
+    // The peer's own message says "this node", which would mislead whoever reads it here.
+    if (error instanceof CodedError && error.code === 'E_QUERY_UNKNOWN')
+      throw new CodedError(error.code, `the peer does not know the query "${request.what}" and may need an upgrade`, {
+        hint: error.hint,
+      })
     throw error instanceof CodedError ? error : failure(error, stream !== undefined)
   }
 }

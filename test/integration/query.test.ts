@@ -96,6 +96,7 @@ describe('/kairos/query/1.0.0', () => {
     await answerWith(async function* () {})
     const failure = await collectAll(ask({ what: 'weather', params: {} })).catch((error: unknown) => error)
     expect(failure).to.have.property('code', 'E_QUERY_UNKNOWN')
+    expect(failure).to.have.property('message').that.includes('may need an upgrade')
     expect(failure)
       .to.have.property('hint')
       .that.matches(/^it answers status, peers, coherence, pins, epochs/)
