@@ -15,12 +15,12 @@ export async function readBytes(
   { code = 'E_INVALID_INPUT', hint }: { code?: string; hint?: string } = {},
 ): Promise<Buffer> {
   const chunks: Uint8Array[] = []
+  const limit = humanSize(maxBytes).replace('.0 ', ' ')
   let length = 0
   for await (const chunk of readSource(io, path)) {
     chunks.push(Buffer.from(chunk))
     length += chunks.at(-1)!.length
-    if (length > maxBytes)
-      throw new CodedError(code, `${nameOf(path)} is larger than the limit of ${humanSize(maxBytes)}`, { hint })
+    if (length > maxBytes) throw new CodedError(code, `${nameOf(path)} is larger than the limit of ${limit}`, { hint })
   }
   return Buffer.concat(chunks)
 }

@@ -49,6 +49,17 @@ describe('command line: the node that is asked', () => {
     expect((await kairosHere(['id', '--path', path, '--api', other.url, '--token', TOKEN])).code).to.equal(0)
   })
 
+  it('lists only a part of many sorted keys, which fails unless --limit asks for no more', async () => {
+    const page = { revision: 2, count: 20_000, more: true, entries: [{ key: 'a', value: 'b' }] }
+    const server = createServer((_request, response) => response.end(JSON.stringify(page)))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    cleanups.push(async () => void server.close())
+    const api = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const args = ['kv', 'ls', '--descending', '--json', '--api', api, '--token', TOKEN]
+    expect(codeOf(await kairosHere(args))).to.deep.equal([3, 'E_INVALID_INPUT'])
+    expect((await kairosHere([...args, '--limit', '1'])).code).to.equal(0)
+  })
+
   it('is asked where its certificate names only the host that others know; any other must prove itself', async () => {
     const [cert, key] = ['cert.pem', 'key.pem'].map((name) => join(ROOT, 'test/fixtures/tls', name)) as [string, string]
     const api = await startApi(fakeOperations(), { tls: { cert, key } })
