@@ -32,6 +32,7 @@ const LEFT_OUT = [
   // Messages of zod in forty languages, and its JSON schemas.
   '../locales/index.js',
   '../core/json-schema-processors.js',
+  '../core/to-json-schema.js',
   // To ask the router for a port.
   './port-mapping.ts',
   // To be a relay.
@@ -75,6 +76,8 @@ async function bundled(build, folder) {
     write: false,
     metafile: true,
     plugins: [inBrowser],
+    // Noise would bring a second copy, of which it uses only the encodings of text.
+    alias: { multiformats: 'multiformats' },
     inject: [join(LIGHT, 'platform/buffer.ts')],
     define: { VERSION: JSON.stringify(version) },
   })
@@ -89,6 +92,7 @@ const inBrowser = {
     build.onResolve({ filter: /^(node:|@libp2p\/tcp$)/ }, ({ path }) => ({
       path: join(LIGHT, 'platform', IN_PLACE_OF[path] ?? path),
     }))
+    build.onResolve({ filter: /\/schema-parser\.ts$/ }, () => ({ path: join(LIGHT, 'platform/schema-parser.ts') }))
     build.onResolve({ filter: /\/helia-class\.ts$/ }, () => ({
       path: join(root, 'node_modules/helia/dist/src/helia.js'),
     }))
