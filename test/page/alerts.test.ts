@@ -24,6 +24,7 @@ describe('the page: alerts and forecasts', () => {
   it('shows an alert at the top of the first room, and silences it', async () => {
     const list = looking.page.locator('alert-list')
     await list.getByText('heat: no readings arrive from one').waitFor()
+    await looking.page.getByRole('heading', { level: 1, name: /nearly all is well|something is wrong/ }).waitFor()
     await looking.inspect('mesh-alert')
     await list.getByRole('button', { name: 'Silence for two hours' }).click()
     await list.getByText('It is silenced.').waitFor()
@@ -36,5 +37,13 @@ describe('the page: alerts and forecasts', () => {
     await page.getByText(/about [\d.]+, between/).waitFor()
     await page.locator('forecast-chart canvas').waitFor()
     await looking.inspect('coherence-forecast')
+  })
+
+  it('says why a forecast has failed', async () => {
+    const { page } = looking
+    const json = { error: { code: 'E_INTERNAL', message: 'the series cannot be read' } }
+    await page.route('**/api/v1/forecast?*', (route) => route.fulfill({ status: 500, json }))
+    await page.getByLabel('Series').selectOption('heat')
+    await page.locator('forecast-chart').getByText('The series cannot be read.').waitFor()
   })
 })

@@ -1,4 +1,5 @@
 import { writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 
@@ -32,5 +33,15 @@ describe('the programs on the page', () => {
     await button('jury').click()
     await button('jury.1').waitFor()
     await looking.inspect('programs')
+  })
+
+  it('show a job with the command that prints its output', async () => {
+    const jobs = looking.page.locator('job-list')
+    await jobs.getByText('kairos job new').waitFor()
+    await writeFile(stage.path('answer.js'), 'export default () => 42')
+    await stage.did('one', ['job', 'run', stage.path('answer.js')])
+    const command = await jobs.getByText('kairos job logs').innerText()
+    expect(await stage.did('one', command.split(' ').slice(1))).to.include('42')
+    await looking.inspect('jobs')
   })
 })

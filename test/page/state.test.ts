@@ -42,4 +42,11 @@ describe('keys and registers on the page', () => {
     await page.getByText('2 concurrent values').waitFor({ state: 'detached' })
     expect(await did('alpha', 'reg', 'get', 'crew/plan')).to.equal('south\n')
   })
+
+  it('are no longer watched once the room is left', async () => {
+    const { page } = looking
+    const ended = page.waitForEvent('requestfailed', (request) => request.url().includes('kv/watch'))
+    await page.getByRole('link', { name: 'Mesh', exact: true }).click()
+    expect((await ended).failure()?.errorText).to.equal('net::ERR_ABORTED')
+  })
 })

@@ -28,6 +28,8 @@ describe('the tokens on the page', () => {
     await press('Issue the token')
     const token = (await page.locator('token-dialog pre').textContent())!
     await stage.did('one', ['--token', token, 'pin', 'ls'])
+    await press('Copy')
+    await page.getByRole('button', { name: 'Copied' }).waitFor()
     await press('Close')
     await press('Revoke…')
     await looking.inspect('tokens')

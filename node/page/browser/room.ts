@@ -1,5 +1,5 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
-import type { ApiError } from './api.ts'
+import { isAway, type ApiError } from './api.ts'
 import { t } from './words.ts'
 
 /** One view of the page. Its element is there while somebody looks at it, and no longer. */
@@ -26,6 +26,16 @@ export function problem(error: ApiError | undefined): TemplateResult | typeof no
     <p>${sentence(error.message)}</p>
     ${error.hint === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(error.hint))}</p>`}
   </div>`
+}
+
+/** For a part that is left out while it is empty. A role without that part is no problem, and the frame reports an absent node. */
+export function problemOfPart(error: ApiError | undefined): TemplateResult | typeof nothing {
+  return isAway(error) || error?.code === 'E_NOT_IN_ROLE' ? nothing : problem(error)
+}
+
+/** In place of an empty list: the command with which to begin. */
+export function noneYet(command: string): TemplateResult {
+  return html`<p class="none">${withCommands(t('There are none yet. Begin with `{0}`.', command))}</p>`
 }
 
 /** Text of the node in which commands stand between backticks. */

@@ -21,4 +21,19 @@ export const deCoherence = {
   'Each tick at the bottom is an epoch.': 'Ein Strich unten ist eine Epoche.',
   '{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.':
     '{0}|T|² ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Getönt: ein Knoten war stetig. {1} Über das Bild ziehen, um näher hinzusehen.',
+  'Signal “{0}” by site': 'Signal „{0}“ nach Standort',
+  '{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.':
+    '{0} von {1} Standorten werden verglichen. Ihr Gleichtakt beträgt {2}; 1 ist vollkommen, 0 ist ohne Zusammenhang.',
+  'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
+  'Measured frequency: {0} Hz.': 'Gemessene Frequenz: {0} Hz.',
+  Site: 'Standort',
+  'Behind {0}': 'Hinter {0}',
+  'In step': 'Im Gleichtakt',
+  Sensor: 'Sensor',
+  reference: 'Bezug',
+  'unknown: clocks too coarse': 'unbekannt: Uhren zu ungenau',
+  'sends readings': 'sendet Messwerte',
+  'has not sent enough yet': 'hat noch nicht genug gesendet',
+  'has stalled': 'ist verstummt',
+  'uses another rhythm or slot': 'nutzt einen anderen Rhythmus oder Zeitschlitz',
 } as const

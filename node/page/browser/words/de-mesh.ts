@@ -28,7 +28,8 @@ export const deMesh = {
   'Search nodes': 'Knoten suchen',
   'Node or operator': 'Knoten oder Betreiber',
   None: 'Keine',
-  'No node has a signal: see signal.source': 'Kein Knoten hört etwas: siehe signal.source',
+  'No node reports a rhythm to the mesh. The configuration key signal.source sets one up.':
+    'Kein Knoten meldet dem Mesh einen Rhythmus. Der Konfigurationsschlüssel signal.source richtet einen ein.',
   '{0} % of the voting weight is steady and in the same phase; {1} % is needed.':
     '{0} % des Stimmgewichts sind stetig und in derselben Phase; {1} % sind nötig.',
   '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}':
@@ -77,7 +78,7 @@ export const deMesh = {
   'It keeps losing contact, so it gets no new copies and does not lead.':
     'Er verliert immer wieder den Kontakt, erhält deshalb keine neuen Kopien und führt nicht.',
   'Remove the label {0}': 'Das Label {0} entfernen',
-  Drop: 'Entfernen',
+  Remove: 'Entfernen',
   'Its copies are moving to other members, and it gets no new ones.':
     'Seine Kopien ziehen zu anderen um, und er bekommt keine mehr.',
   'Draining moves its copies to other members before you remove it.':

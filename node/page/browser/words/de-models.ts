@@ -2,8 +2,7 @@
 export const deModels = {
   Models: 'Modelle',
   Model: 'Modell',
-  'Kind of model': 'Art des Modells',
-  'State of the model': 'Zustand des Modells',
+  Kind: 'Art',
   Question: 'Frage',
   'Ask the model': 'Das Modell fragen',
   'Answered by {0}.': 'Beantwortet von {0}.',

@@ -2,6 +2,8 @@
 export const deState = {
   Data: 'Daten',
   Keys: 'Schlüssel',
+  'Applications store keys in the cell, whose members agree on every write.':
+    'Anwendungen speichern Schlüssel in der Zelle, deren Mitglieder sich auf jede Änderung einigen.',
   Key: 'Schlüssel',
   Value: 'Wert',
   Revision: 'Revision',
@@ -19,7 +21,8 @@ export const deState = {
   '{0} more characters are not shown.': '{0} weitere Zeichen werden nicht angezeigt.',
   Registers: 'Register',
   Space: 'Bereich',
-  'There is no space of registers yet.': 'Es gibt noch keinen Bereich für Register.',
+  'Several cells can write a register, even offline. Concurrent values stay until somebody chooses one.':
+    'Mehrere Zellen können ein Register schreiben, auch offline. Gleichzeitige Werte bleiben, bis jemand einen auswählt.',
   'There are no registers here.': 'Hier gibt es keine Register.',
   'Only registers with several values': 'Nur Register mit mehreren Werten',
   '{0} concurrent values': '{0} gleichzeitige Werte',

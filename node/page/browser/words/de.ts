@@ -7,7 +7,7 @@ import { deJournal } from './de-journal.ts'
 import { deLearn } from './de-learn.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
-import { programs } from './de-programs.ts'
+import { dePrograms } from './de-programs.ts'
 import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
 
@@ -19,7 +19,7 @@ export const de = {
   ...deModels,
   ...deLearn,
   ...deTokens,
-  ...programs,
+  ...dePrograms,
   ...deMesh,
   ...deCoherence,
   ...deContent,
@@ -39,6 +39,8 @@ export const de = {
   'Forget it': 'Verwerfen',
   'A newer version of this page is available.': 'Der Knoten hat eine neuere Seite.',
   'Open it': 'Öffnen',
+  'There are none yet. Begin with `{0}`.': 'Es gibt noch keine. Der erste Schritt ist `{0}`.',
+  State: 'Zustand',
   Close: 'Schließen',
   '{0} and {1}': '{0} und {1}',
   '1 in {0}': '1 zu {0}',
@@ -107,7 +109,8 @@ export const de = {
   'The light node could not be loaded.': 'Der leichte Knoten konnte nicht geladen werden.',
 
   // Node
-  '{0} of {1}, version {2}, up for {3}, {4} of memory': '{0} von {1}, Version {2}, läuft seit {3}, {4} Speicher',
+  'Role {0}, cell {1}, version {2}, up for {3}, {4} of memory':
+    'Rolle {0}, Zelle {1}, Version {2}, läuft seit {3}, {4} Speicher',
   Addresses: 'Adressen',
   Health: 'Zustand',
   'If this machine died now': 'Wenn dieser Rechner jetzt ausfiele',
@@ -210,20 +213,6 @@ export const de = {
   'Open the page by https, or through `ssh -L`': 'Die Seite über https öffnen, oder durch `ssh -L`',
   'Wear the strap, with its electrodes wet, and see that no other program is connected to it':
     'Den Gurt mit feuchten Elektroden tragen; kein anderes Programm darf mit ihm verbunden sein',
-  'Signal {0}': 'Signal {0}',
-  'Together: {0}, at {1} of {2} sites.': 'Gemeinsam: {0}, an {1} von {2} Standorten.',
-  'There are not yet two sites to compare.': 'Es gibt noch keine zwei Standorte zum Vergleichen.',
-  'Measured frequency: {0} Hz.': 'Gemessene Frequenz: {0} Hz.',
-  Site: 'Standort',
-  'Behind {0}': 'Hinter {0}',
-  'In step': 'Im Gleichtakt',
-  Sensor: 'Sensor',
-  reference: 'Bezug',
-  'unknown: clocks too coarse': 'unbekannt: Uhren zu ungenau',
-  'sends readings': 'sendet Messwerte',
-  'has not sent enough yet': 'hat noch nicht genug gesendet',
-  'has stalled': 'ist verstummt',
-  'uses another rhythm or slot': 'nutzt einen anderen Rhythmus oder Zeitschlitz',
   'No strap was chosen.': 'Es wurde kein Gurt gewählt.',
   'The browser was not allowed to use Bluetooth.': 'Der Browser darf Bluetooth nicht benutzen.',
   'Allow it in its settings': 'In seinen Einstellungen erlauben',

@@ -1,11 +1,14 @@
 import type uPlot from 'uplot'
 import type { Forecast, showForecast } from '../../../../forecast/routes.ts'
-import { get } from '../../api.ts'
+import { get, type ApiError } from '../../api.ts'
 import { t } from '../../words.ts'
 
-/** @returns undefined while the series is too short for a forecast, or if the node cannot give one */
+/** @returns undefined while the series is too short for a forecast */
 export function forecastOf(series: string, signal: AbortSignal): Promise<Forecast | undefined> {
-  return get<typeof showForecast>('/api/v1/forecast', { series }, signal).catch(() => undefined)
+  return get<typeof showForecast>('/api/v1/forecast', { series }, signal).catch((error: ApiError) => {
+    if (error.code !== 'E_SHORT_HISTORY' && error.code !== 'E_NO_SERIES') throw error
+    return undefined
+  })
 }
 
 export function endOf({ startMs, stepS, point }: Forecast): number {
@@ -15,7 +18,11 @@ export function endOf({ startMs, stepS, point }: Forecast): number {
 export function coverageText({ coverage: { held, of } }: Forecast): string {
   return of === 0
     ? t('The band is a forecast. The history is too short to check it.')
-    : t('The band is a 95 % forecast. Such bands held {0} % of {1} times.', Math.round((100 * held) / of), of)
+    : t(
+        'The band is a 95 % forecast. In {1} checks against the past, {0} % of the values fell within it.',
+        Math.round((100 * held) / of),
+        of,
+      )
 }
 
 /** Draws the interval as a band, and the expected values as a dashed line. Each value holds for its whole step. */

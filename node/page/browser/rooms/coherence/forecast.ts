@@ -2,21 +2,23 @@ import { html, LitElement, nothing, type TemplateResult } from 'lit'
 import uPlot from 'uplot'
 import type { listSeries } from '../../../../alerts/routes.ts'
 import type { Forecast } from '../../../../forecast/routes.ts'
-import { numberText, spanText } from '../../../../forecast/text.ts'
+import { numberText } from '../../../../forecast/text.ts'
 import { get } from '../../api.ts'
-import { shortTime } from '../../format.ts'
+import { duration, shortTime } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { withCommands } from '../../room.ts'
+import { problemOfPart, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 import { coverageText, drawBand, endOf, forecastOf } from './band.ts'
 
 const MIB = 2 ** 20
+const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The recent means of any watched series, with its forecast as a band. */
 class ForecastChart extends LitElement {
   #chosen: string | undefined
   #plot: uPlot | undefined
-  readonly #resized = new ResizeObserver(() => this.updated())
+  readonly #redraw = (): void => this.updated()
+  readonly #resized = new ResizeObserver(this.#redraw)
   readonly #shown = new Live(
     this,
     async (signal) => {
@@ -35,18 +37,20 @@ class ForecastChart extends LitElement {
   override connectedCallback(): void {
     super.connectedCallback()
     this.#resized.observe(this)
+    scheme.addEventListener('change', this.#redraw)
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback()
     this.#resized.disconnect()
+    scheme.removeEventListener('change', this.#redraw)
     this.#plot?.destroy()
     this.#plot = undefined
   }
 
   override render(): TemplateResult | typeof nothing {
     const { names = [], name, forecast } = this.#shown.value ?? {}
-    if (name === undefined) return nothing
+    if (name === undefined) return problemOfPart(this.#shown.error)
     return html`<section>
       <header class="head">
         <h2>${t('Forecast')}</h2>
@@ -54,8 +58,11 @@ class ForecastChart extends LitElement {
           ${names.map((one) => html`<option ?selected=${one === name}>${one}</option>`)}
         </select>
       </header>
-      <p>${forecast === undefined ? t('This series has too few readings for a forecast.') : summaryOf(forecast)}</p>
-      <div class="forecast-plot"></div>
+      ${problemOfPart(this.#shown.error)}
+      <p class="quiet">
+        ${forecast === undefined ? t('This node has not watched the series long enough for a forecast.') : summaryOf(forecast)}
+      </p>
+      ${forecast === undefined ? nothing : html`<div class="chart"><div class="forecast-plot"></div></div>`}
     </section>`
   }
 
@@ -90,7 +97,7 @@ function summaryOf(forecast: Forecast): TemplateResult {
   const { point, lower, upper, stepS, unit, action } = forecast
   const text = (path: number[]): string =>
     numberText(path.at(-1)!, upper.at(-1)! - lower.at(-1)!) + (unit === 'bytes' ? ' MiB' : '')
-  return html`${t('In {0}: about {1}, between {2} and {3}.', spanText(1000 * stepS * point.length), text(point), text(lower), text(upper))}
+  return html`${t('In {0}: about {1}, between {2} and {3}.', duration(stepS * point.length), text(point), text(lower), text(upper))}
   ${coverageText(forecast)} ${action === null ? nothing : html`<strong>${withCommands(action)}</strong>`}`
 }
 

@@ -6,14 +6,14 @@ import type { showId } from '../../../../status/routes.ts'
 import { get } from '../../api.ts'
 import { save } from '../../save.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, Room } from '../../room.ts'
+import { missing, problem, problemOfPart, Room } from '../../room.ts'
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
 import './forecast.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
 import { recordedPart } from './recorded.ts'
-import { signalsView } from './signals.ts'
+import { signalView } from './signals.ts'
 import { t } from '../../words.ts'
 
 const SPANS = [
@@ -86,7 +86,8 @@ export default class CoherenceRoom extends Room {
         </div>
       </header>
       ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
-      ${signalsView(this.#signals.value?.signals ?? [])} <forecast-chart></forecast-chart>`
+      ${problemOfPart(this.#signals.error)} ${this.#signals.value?.signals.map(signalView)}
+      <forecast-chart></forecast-chart>`
   }
 
   #choices(): TemplateResult {

@@ -1,50 +1,39 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { SignalComparison, SignalSite } from '../../../../signals/routes.ts'
 import { lagText } from '../../../../signals/text.ts'
-import { t } from '../../words.ts'
+import { decimal } from '../../format.ts'
+import { tableOf } from '../../table.ts'
+import { locale, t } from '../../words.ts'
 
 const STATES = {
   running: t('sends readings'),
   waiting: t('has not sent enough yet'),
-  stalled: t('has stalled'),
-  different: t('uses another rhythm or slot'),
+  stalled: html`<span class="bad">${t('has stalled')}</span>`,
+  different: html`<span class="watch">${t('uses another rhythm or slot')}</span>`,
 }
 
-/** Each signal of the mesh, with its sites and their lags. */
-export function signalsView(signals: readonly SignalComparison[]): TemplateResult[] {
-  return signals.map((signal) => {
-    const { name, kind, together, compared, sites, reference, frequencyHz } = signal
-    return html`<section>
-      <h2>${t('Signal {0}', name)}</h2>
-      <p>
-        ${together === null ? t('There are not yet two sites to compare.') : t('Together: {0}, at {1} of {2} sites.', together.toFixed(3), compared, sites.length)}
-        ${frequencyHz === null ? nothing : t('Measured frequency: {0} Hz.', Number(frequencyHz.toPrecision(5)))}
-      </p>
-      <table>
-        <thead>
-          <tr>
-            <th>${t('Site')}</th>
-            ${kind === 'rhythm' ? html`<th>${t('Behind {0}', reference)}</th>` : nothing}
-            <th>${t('In step')}</th>
-            <th>${t('Sensor')}</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${sites.map(
-            (site, at) =>
-              html`<tr>
-                <td>${site.name}</td>
-                ${kind === 'rhythm' ? html`<td>${at === 0 ? t('reference') : lagOf(site)}</td>` : nothing}
-                <td>${site.inStep?.toFixed(3) ?? '-'}</td>
-                <td>${STATES[site.state]}</td>
-              </tr>`,
-          )}
-        </tbody>
-      </table>
-    </section>`
-  })
+/** A signal of the mesh, with its sites and their lags. */
+export function signalView(signal: SignalComparison): TemplateResult {
+  const { name, kind, together, compared, sites, reference, frequencyHz } = signal
+  const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
+  const titles = [t('Site'), ...ofRhythm(t('Behind {0}', reference)), t('In step'), t('Sensor')]
+  const rows = sites.map((site, at) => [
+    site.name,
+    ...ofRhythm(at === 0 ? t('reference') : lagOf(site)),
+    site.inStep === null ? '' : decimal(site.inStep, 3),
+    STATES[site.state],
+  ])
+  return html`<section>
+    <h2>${t('Signal “{0}” by site', name)}</h2>
+    <p class="quiet">
+      ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.', compared, sites.length, decimal(together, 3))}
+      ${frequencyHz === null ? nothing : t('Measured frequency: {0} Hz.', frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
+    </p>
+    ${tableOf(titles, rows)}
+  </section>`
 }
 
 function lagOf(site: SignalSite): string {
-  return site.clocksTooCoarse ? t('unknown: clocks too coarse') : lagText(site)
+  if (site.lag !== null) return lagText(site)
+  return site.clocksTooCoarse ? t('unknown: clocks too coarse') : ''
 }

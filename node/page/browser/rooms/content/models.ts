@@ -4,7 +4,7 @@ import type { ModelRow, PsDocument } from '../../../../models/schemas.ts'
 import { get, post } from '../../api.ts'
 import { bytes, shortCid } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { problem, Room } from '../../room.ts'
+import { problem, problemOfPart, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 
 const MAX_TOKENS = 256
@@ -22,7 +22,7 @@ class ModelList extends Room {
 
   override render(): TemplateResult | typeof nothing {
     const { models = [], members = [] } = this.#found.value ?? {}
-    if (models.length === 0) return nothing
+    if (models.length === 0) return problemOfPart(this.#found.error)
     const chats = models.filter(({ cid, task, format }) => cid === null || (task === 'chat' && format === 'gguf'))
     return html`<h2>${t('Models')}</h2>
       ${problem(this.#found.error)}
@@ -30,8 +30,8 @@ class ModelList extends Room {
         <thead>
           <tr>
             <th>${t('Name')}</th>
-            <th class="wide">${t('Kind of model')}</th>
-            <th>${t('State of the model')}</th>
+            <th class="wide">${t('Kind')}</th>
+            <th>${t('State')}</th>
             <th class="wide">CID</th>
           </tr>
         </thead>

@@ -3,7 +3,7 @@ import type { listPlans, PlanDocument } from '../../../../learn/routes.ts'
 import type { showStatus } from '../../../../status/routes.ts'
 import { get } from '../../api.ts'
 import { Live } from '../../live.ts'
-import { Room, sentence } from '../../room.ts'
+import { problemOfPart, Room, sentence } from '../../room.ts'
 import { t } from '../../words.ts'
 
 const STATES: Record<PlanDocument['state'], string> = {
@@ -52,8 +52,9 @@ class LearningPlans extends Room {
 
   override render(): TemplateResult | typeof nothing {
     const plans = this.#plans.value ?? []
-    if (plans.length === 0) return nothing
+    if (plans.length === 0) return problemOfPart(this.#plans.error)
     return html`<h2>${t('Learning plans')}</h2>
+      ${problemOfPart(this.#plans.error)}
       <ul class="findings">
         ${plans.map(itemOf)}
       </ul>`

@@ -5,7 +5,7 @@ import type { PinStatusDocument } from '../../../../pins/schemas.ts'
 import { get, list } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, Room } from '../../room.ts'
+import { missing, problem, problemOfPart, Room } from '../../room.ts'
 import './models.ts'
 import './pin.ts'
 import './plans.ts'
@@ -75,8 +75,8 @@ export default class ContentRoom extends Room {
 
   #links(): TemplateResult | typeof nothing {
     const sites = this.#sites.value?.slice(0, PAGE) ?? []
-    if (sites.length === 0) return nothing
-    return html`<p class="line">
+    if (sites.length === 0) return problemOfPart(this.#sites.error)
+    return html`<p class="line sites">
       ${t('Public on the gateway:')}
       ${sites.map(({ cid, name, url }) => html`<a href=${url} target="_blank" rel="noreferrer">${name || shortCid(cid)}</a>`)}
     </p>`

@@ -1,28 +1,24 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { Alert, listAlerts, silenceAlert } from '../../../../alerts/routes.ts'
-import { get, post } from '../../api.ts'
+import type { Alert, silenceAlert } from '../../../../alerts/routes.ts'
+import { post } from '../../api.ts'
 import { date } from '../../format.ts'
-import { Action, Live } from '../../live.ts'
-import { problem, Room, withCommands } from '../../room.ts'
+import { Action } from '../../live.ts'
+import { problem, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
 
 const SILENCE_S = 7200
 
 /** The alerts that fire, with what to do. It shows nothing while there are none. */
 class AlertList extends Room {
-  readonly #list = new Live(this, (signal) => get<typeof listAlerts>('/api/v1/alerts', {}, signal), {
-    on: ['alert'],
-    restMs: 2000,
-    everyMs: 60_000,
-  })
+  static override properties = { ...Room.properties, firing: { attribute: false } }
+  declare firing: readonly Alert[]
   readonly #silencing = new Action(this)
 
   override render(): TemplateResult | typeof nothing {
-    const firing = this.#list.value?.alerts.filter(({ state }) => state === 'firing') ?? []
-    if (firing.length === 0) return nothing
+    if (this.firing.length === 0) return nothing
     return html`<section aria-live="polite">
       <h2>${t('Alerts')}</h2>
-      ${firing.map((alert) => this.#item(alert))} ${problem(this.#silencing.error)}
+      ${this.firing.map((alert) => this.#item(alert))} ${problem(this.#silencing.error)}
     </section>`
   }
 
@@ -33,7 +29,7 @@ class AlertList extends Room {
       <p><strong>${text}</strong></p>
       <p class="quiet">
         ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
-        ${action.startsWith('kairos ') ? html`<code>${action}</code>` : withCommands(action)}
+        ${withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
       </p>
       ${this.canChange && !isSilenced ? html`<button @click=${silence}>${t('Silence for two hours')}</button>` : nothing}
     </div>`

@@ -6,6 +6,7 @@ import { Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../live.ts'
 import { problem, withCommands } from '../../room.ts'
+import '../../ticket.ts'
 import { t } from '../../words.ts'
 
 /** The largest QR code holds this many bytes. */
@@ -22,7 +23,6 @@ const ROLES = [
 class InviteDialog extends Dialog {
   readonly #asking = new Action(this)
   #ticket: InviteDocument | undefined
-  #isCopied = false
 
   heading = (): string => t('Invite a node')
 
@@ -76,10 +76,7 @@ class InviteDialog extends Dialog {
             </div>`
       }
       <p>${t('On the machine that is to join as {0}:', role)}</p>
-      <pre class="ticket" tabindex="0">kairos join ${ticket}</pre>
-      <button class="main" @click=${() => this.#copy(`kairos join ${ticket}`)}>
-        ${this.#isCopied ? t('Copied') : t('Copy')}
-      </button>
+      <ticket-text .text=${`kairos join ${ticket}`}></ticket-text>
       ${code(ticket)}
       <p class="quiet">${t('Valid {0} until {1}. Anyone who has the ticket can join.', good, date(expires))}</p>`
   }
@@ -91,15 +88,7 @@ class InviteDialog extends Dialog {
     const [uses, expiresInSeconds] = [Number(form.get('uses')), Number(form.get('expires'))]
     void this.#asking.run(async () => {
       this.#ticket = await post<typeof inviteMember>('/api/v1/invite', { role, uses, expiresInSeconds })
-      this.#isCopied = false
     })
-  }
-
-  async #copy(text: string): Promise<void> {
-    // Where a browser gives no clipboard, as over plain HTTP, the text can still be marked.
-    await navigator.clipboard?.writeText(text)
-    this.#isCopied = navigator.clipboard !== undefined
-    this.requestUpdate()
   }
 }
 

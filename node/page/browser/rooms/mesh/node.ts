@@ -66,7 +66,7 @@ class NodeDialog extends Dialog {
             html`<li>
               ${key}: ${value}
               <button class="link" aria-label=${t('Remove the label {0}', key)} @click=${() => this.#label(key, null)}>
-                ${t('Drop')}
+                ${t('Remove')}
               </button>
             </li>`,
         )}

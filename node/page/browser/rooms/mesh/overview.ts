@@ -1,3 +1,4 @@
+import type { Alert } from '../../../../alerts/routes.ts'
 import type { ValidatorsDocument } from '../../../../chain/schemas.ts'
 import type { CoherenceDocument } from '../../../../coherence/schemas.ts'
 import type { PeerRow } from '../../../../network/schemas.ts'
@@ -15,6 +16,7 @@ export interface Known {
   validators: ValidatorsDocument | undefined
   /** Pins with a copy that is not there. */
   lacking: readonly PinStatusDocument[] | undefined
+  firing: readonly Alert[]
   /** From where on this page has verified the epochs, where that is not the genesis. */
   believed: VerifiedEpoch['since']
   recovery?: VerifiedEpoch['recovery']
@@ -68,6 +70,7 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
 }
 
 const TONES = ['bad', 'watch', 'quiet'] as const
+const ALERT_TONES = { critical: 'bad', warning: 'watch', info: 'quiet' } as const
 
 export interface Note {
   /** `bad` needs somebody now, `watch` is worth a look, `quiet` is only good to know. */
@@ -99,10 +102,11 @@ export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
     plural(nodes.length, t('node'), t('nodes')),
     plural(operators, t('operator'), t('operators')),
   )
-  const bad = notes.filter(({ tone }) => tone === 'bad').length
-  const watch = notes.filter(({ tone }) => tone === 'watch').length
-  if (bad > 0) return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
-  if (watch > 0) return { tone: 'watch', notes, title: t('{0}, nearly all is well', who) }
+  // The alerts stand above this overview, so they need no note.
+  const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
+  const tones = new Set([...notes.map(({ tone }) => tone), ...alerts])
+  if (tones.has('bad')) return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
+  if (tones.has('watch')) return { tone: 'watch', notes, title: t('{0}, nearly all is well', who) }
   return { tone: 'good', notes, title: t('{0}, all is well', who) }
 }
 

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { listAlerts } from '../../../../alerts/routes.ts'
 import type { listMembers } from '../../../../cell/routes.ts'
 import type { showValidators } from '../../../../chain/routes.ts'
 import type { showCoherence } from '../../../../coherence/routes.ts'
@@ -9,7 +10,7 @@ import type { showStatus } from '../../../../status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
 import { chance, count, decimal, milliseconds } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { missing, Room, sentence } from '../../room.ts'
+import { missing, problemOfPart, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
 import './invite.ts'
@@ -65,6 +66,11 @@ export default class MeshRoom extends Room {
     on: ['epoch'],
     restMs: 1000,
   })
+  readonly #alerts = new Live(this, (signal) => get<typeof listAlerts>('/api/v1/alerts', {}, signal), {
+    on: ['alert'],
+    restMs: 2000,
+    everyMs: 60_000,
+  })
   #chosen: string | undefined
   #search = ''
 
@@ -77,12 +83,14 @@ export default class MeshRoom extends Room {
       peers: this.#peers.value?.peers,
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
+      firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
       believed: this.#epoch.value?.since ?? null,
       recovery: this.#epoch.value?.recovery,
     }
     const nodes = nodesOf(known)
     const chosen = nodes.find(({ peerId }) => peerId === this.#chosen)
-    return html`<alert-list .canChange=${this.canChange}></alert-list>
+    return html`<alert-list .firing=${known.firing} .canChange=${this.canChange}></alert-list>
+      ${problemOfPart(this.#alerts.error)}
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
         <mesh-picture .nodes=${nodes}></mesh-picture>
@@ -202,7 +210,12 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
 
 function phase({ status: { global } }: Known): TemplateResult {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
-  if (weightReporting === 0) return figure(t('Signals'), t('None'), t('No node has a signal: see signal.source'))
+  if (weightReporting === 0)
+    return figure(
+      t('Signals'),
+      t('None'),
+      t('No node reports a rhythm to the mesh. The configuration key signal.source sets one up.'),
+    )
   const agree = t(
     '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
     Math.round(weightAgreeing * 100),

@@ -5,6 +5,7 @@ import { decimal } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { measureTime } from '../../mesh-time.ts'
 import { missing, problem } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 
 const REFRESH_MS = 8000
@@ -46,29 +47,29 @@ class MeshClock extends LitElement {
       return html`<h2>${t('Mesh time')}</h2>
         ${missing(error)}`
     const { state, boundMs, utcBoundMs, hostAheadMs } = value.document
+    const sources = this.#sources.value?.sources ?? []
     const now = new Date(performance.now() + value.offsetMs).toISOString()
     return html`<h2>${t('Mesh time')}</h2>
-      ${problem(error)}
+      ${problem(error ?? this.#sources.error)}
       <p>
-        <time class="value" datetime=${now}>${now.slice(11, 19)}</time>
-        ${boundMs === null ? nothing : `± ${duration(boundMs)}`}
-        <span class=${state === 'in step' ? 'good' : 'watch'}>${STATES[state]}</span>
+        <time class="value" datetime=${now}>${now.slice(11, 19)} UTC</time>
+        ${boundMs === null ? nothing : `± ${duration(boundMs)}`} ${stateOf(state)}
       </p>
       <p class="quiet">
-        ${utcBoundMs === null ? t('Nobody vouches for its distance from UTC.') : t('It is within {0} of UTC.', duration(utcBoundMs))}
-        ${t('The node’s machine is {0}.', offset(hostAheadMs))}
+        ${t('All nodes of the mesh share this time.')}
+        ${utcBoundMs === null ? t('Its error against true UTC is unknown.') : t('It is within {0} of true UTC.', duration(utcBoundMs))}
+        ${t('The clock of this node’s machine is {0}.', offset(hostAheadMs))}
       </p>
-      <ul class="plain">
-        ${this.#sources.value?.sources.map(source)}
-      </ul>`
+      ${sources.length === 0 ? nothing : tableOf([t('Compared with'), t('State'), t('Its clock')], sources.map(rowOf))}`
   }
 }
 
-function source({ name, state, offsetMs }: TimeSource): TemplateResult {
-  return html`<li>
-    <bdi>${name}</bdi> <span class=${state === 'in step' ? 'good' : 'watch'}>${STATES[state]}</span>
-    <span class="quiet">${offsetMs === null ? nothing : offset(offsetMs)}</span>
-  </li>`
+function rowOf({ name, state, offsetMs }: TimeSource): unknown[] {
+  return [name, stateOf(state), offsetMs === null ? '' : offset(offsetMs)]
+}
+
+function stateOf(state: keyof typeof STATES): TemplateResult {
+  return html`<span class=${state === 'in step' ? 'good' : 'watch'}>${STATES[state]}</span>`
 }
 
 function duration(ms: number): string {

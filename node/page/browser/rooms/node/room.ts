@@ -8,8 +8,8 @@ import { bytes, clock, duration, plural } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import './clock.ts'
-import { t } from '../../words.ts'
 import './tokens.ts'
+import { t } from '../../words.ts'
 
 type Key = RowOf<typeof explainConfig>
 type LogLine = Record<string, unknown>
@@ -47,7 +47,7 @@ export default class NodeRoom extends Room {
     const { name, role, cell, version, uptimeSeconds, memory, peerId, addresses } = status
     return html`<h1>${name}</h1>
       <p class="quiet">
-        ${t('{0} of {1}, version {2}, up for {3}, {4} of memory', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
+        ${t('Role {0}, cell {1}, version {2}, up for {3}, {4} of memory', role, cell, version, duration(uptimeSeconds), bytes(memory.rssBytes))}
       </p>
       <section>${this.#health()}</section>
       ${this.#risks()}
@@ -165,7 +165,7 @@ export default class NodeRoom extends Room {
 
 function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
   return html`<li>
-    <span class=${tone}>${check}</span> ${sentence(message)}
+    <span class=${tone}>${check}</span> ${withCommands(sentence(message))}
     ${remedy === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(remedy))}</p>`}
   </li>`
 }

@@ -11,7 +11,8 @@ import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { missing, problem, Room } from '../../room.ts'
+import { missing, noneYet, problem, Room } from '../../room.ts'
+import '../../ticket.ts'
 import { t } from '../../words.ts'
 
 const STATES: Record<TokenRow['state'], string> = {
@@ -39,13 +40,13 @@ class TokenList extends Room {
         <h2>${t('Tokens')}</h2>
         ${this.canChange ? html`<button @click=${this.#create}>${t('Create a token')}</button>` : nothing}
       </header>
-      ${problem(this.#revoking.error)} ${value === undefined ? missing(error) : this.#list(value)}
+      <p class="quiet">${t('A token gives a program limited access to the cell.')}</p>
+      ${value === undefined ? missing(error) : html`${problem(this.#revoking.error ?? error)} ${this.#list(value)}`}
       <token-dialog @closed=${() => this.#tokens.refresh()}></token-dialog>`
   }
 
   #list(tokens: readonly TokenRow[]): TemplateResult {
-    if (tokens.length === 0)
-      return html`<p class="quiet">${t('A token gives a program limited access to the cell.')}</p>`
+    if (tokens.length === 0) return noneYet('kairos token create')
     return html`<ul class="findings">
       ${tokens.map(
         (token) =>
@@ -84,7 +85,6 @@ class TokenDialog extends Dialog {
   readonly #asking = new Action(this)
   #actions: string[] = []
   #issued: IssuedToken | undefined
-  #isCopied = false
 
   heading = (): string => t('Create a token')
 
@@ -100,8 +100,7 @@ class TokenDialog extends Dialog {
   content(): TemplateResult {
     if (this.#issued === undefined) return this.#form()
     const { token, expires } = this.#issued
-    return html`<pre class="ticket" tabindex="0">${token}</pre>
-      <button class="main" @click=${() => this.#copy(token)}>${this.#isCopied ? t('Copied') : t('Copy')}</button>
+    return html`<ticket-text .text=${token}></ticket-text>
       <p class="quiet">${t('The token is shown only once. It is valid until {0}.', date(expires))}</p>`
   }
 
@@ -112,7 +111,11 @@ class TokenDialog extends Dialog {
         ${t('Rights, one on each line')}
         <textarea name="allow" rows="3" placeholder="name.set:shop-" required></textarea>
       </label>
-      <p class="quiet">${this.#actions.join(', ')}</p>
+      <details>
+        <summary>${t('All rights')}</summary>
+        <p>${t('A right with [:…] can be limited to the names that begin with a prefix.')}</p>
+        <p class="quiet">${this.#actions.join(', ')}</p>
+      </details>
       <label>
         ${t('Valid for')}
         <select name="seconds">
@@ -136,15 +139,7 @@ class TokenDialog extends Dialog {
     const params = { subject: String(form.get('subject')).trim(), allow, forSeconds: Number(form.get('seconds')) }
     void this.#asking.run(async () => {
       this.#issued = await post<typeof createToken>('/api/v1/tokens/create', params)
-      this.#isCopied = false
     })
-  }
-
-  async #copy(text: string): Promise<void> {
-    // Over plain HTTP a browser offers no clipboard, but the text can still be selected.
-    await navigator.clipboard?.writeText(text)
-    this.#isCopied = navigator.clipboard !== undefined
-    this.requestUpdate()
   }
 }
 

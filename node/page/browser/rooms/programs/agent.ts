@@ -1,10 +1,11 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { listFailed, moveAgent, readAgentLogs, retryFailed, showAgent } from '../../../../agents/routes.ts'
 import { get, post } from '../../api.ts'
+import { clock } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
-import { tableOf } from './table.ts'
 
 /** The state, the log and the failed messages of one agent. */
 class AgentDetails extends Room {
@@ -33,6 +34,8 @@ class AgentDetails extends Room {
     if (value?.agent.name !== this.name) return missing(error)
     const { agent, state, failed, lines } = value
     const { name } = this
+    const { allow = [] } = agent.settings
+    const log = lines.map(({ time, text }) => `${clock(Date.parse(time))} ${text}`).join('\n')
     const button = (label: string, work: () => Promise<unknown>) =>
       this.canChange
         ? html`<button ?disabled=${this.#changing.isBusy} @click=${() => this.#changing.run(work)}>${label}</button>`
@@ -45,10 +48,12 @@ class AgentDetails extends Room {
         ${button(t('Move to another node'), () => post<typeof moveAgent>('/api/v1/agents/move', { name }))}
       </header>
       ${problem(this.#changing.error ?? error)}
-      <p class="quiet">${t('Grants: {0}', agent.settings.allow?.join(', ') ?? '–')}</p>
-      ${values.length === 0 ? nothing : tableOf([t('Key of the state'), 'JSON'], values)}
-      ${aside.length === 0 ? nothing : tableOf([t('Set aside'), t('Reason')], aside)}
-      ${lines.length === 0 ? nothing : html`<pre>${lines.map(({ time, text }) => `${time} ${text}`).join('\n')}</pre>`}`
+      <p class="quiet">
+        ${allow.length === 0 ? t('It has no rights outside its own state.') : t('Rights: {0}', allow.join(', '))}
+      </p>
+      ${values.length === 0 ? nothing : tableOf([t('Stored key'), t('Value')], values)}
+      ${aside.length === 0 ? nothing : tableOf([t('Failed message'), t('Reason')], aside)}
+      ${lines.length === 0 ? nothing : html`<pre tabindex="0">${log}</pre>`}`
   }
 }
 customElements.define('agent-details', AgentDetails)

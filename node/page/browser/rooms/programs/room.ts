@@ -2,11 +2,11 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { listAgents, listCollectives, AgentRow, CollectiveRow } from '../../../../agents/routes.ts'
 import { get } from '../../api.ts'
 import { Live } from '../../live.ts'
-import { missing, Room } from '../../room.ts'
+import { missing, noneYet, problem, Room } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import './agent.ts'
 import './jobs.ts'
-import { tableOf } from './table.ts'
 
 const STATES: Record<AgentRow['state'], string> = {
   awake: t('awake'),
@@ -40,17 +40,23 @@ export default class ProgramsRoom extends Room {
         ${missing(error)}`
     const { agents, members, collectives } = value
     return html`<h1>${t('Programs')}</h1>
+      ${problem(error)}
       <section>
         <h2>${t('Jobs')}</h2>
+        <p class="quiet">${t('A job runs a program once, in a sandbox on a node of the cell.')}</p>
         <job-list></job-list>
       </section>
       <section>
         <h2>${t('Agents')}</h2>
-        ${agents.length === 0 ? html`<p class="quiet">${t('None yet.')} <code>kairos agent new</code></p>` : this.#agents(agents)}
+        <p class="quiet">
+          ${t('An agent is a script that keeps its state and reacts to messages, events and timers.')}
+        </p>
+        ${agents.length === 0 ? noneYet('kairos agent new') : this.#agents(agents)}
       </section>
       <section>
         <h2>${t('Collectives')}</h2>
-        ${collectives.length === 0 ? html`<p class="quiet">${t('None yet.')} <code>kairos collective start</code></p>` : this.#collectives(collectives)}
+        <p class="quiet">${t('A collective is a group of agents that are asked together.')}</p>
+        ${collectives.length === 0 ? noneYet('kairos collective start') : this.#collectives(collectives)}
         ${members.length === 0 ? nothing : this.#agents(members)}
       </section>`
   }
@@ -61,15 +67,15 @@ export default class ProgramsRoom extends Room {
       this.requestUpdate()
     }
     const rows = agents.map(({ name, node, state, reason, steps, waiting, failed }) => [
-      html`<button aria-expanded=${this.#agent === name} @click=${() => open(name)}>${name}</button>`,
-      node,
+      html`<button class="link" aria-expanded=${this.#agent === name} @click=${() => open(name)}>${name}</button>`,
       html`<span class=${reason === null ? '' : 'bad'}>${STATES[state]}${reason === null ? '' : `: ${reason}`}</span>`,
+      node,
       steps,
       waiting,
       failed,
     ])
     const isOpen = agents.some(({ name }) => name === this.#agent)
-    return html`${tableOf([t('Name'), t('Node'), t('Condition'), t('Steps'), t('Mailbox'), t('Set aside')], rows)}
+    return html`${tableOf([t('Name'), t('State'), t('Node'), t('Steps'), t('Waiting messages'), t('Failed messages')], rows, [t('Steps'), t('Waiting messages')])}
     ${isOpen ? html`<agent-details .name=${this.#agent} .canChange=${this.canChange}></agent-details>` : nothing}`
   }
 
@@ -79,8 +85,8 @@ export default class ProgramsRoom extends Room {
       this.#all.refresh()
     }
     const rows = collectives.map(({ name, members, count, settings }) => [
-      html`<button aria-expanded=${this.#collective === name} @click=${() => open(name)}>${name}</button>`,
-      members === count ? members : `${members} → ${count}`,
+      html`<button class="link" aria-expanded=${this.#collective === name} @click=${() => open(name)}>${name}</button>`,
+      members === count ? members : t('{0} of {1}', members, count),
       settings.methods.join(', '),
     ])
     return tableOf([t('Name'), t('Members'), t('Methods')], rows)

@@ -4,8 +4,9 @@ import type { Entry, WatchRow } from '../../../../kv/schemas.ts'
 import { ApiError, get, queryOf, rowsIn, send } from '../../api.ts'
 import { count, date } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, Room } from '../../room.ts'
+import { missing, noneYet, problem, problemOfPart, Room } from '../../room.ts'
 import { t } from '../../words.ts'
+import { pager } from './pager.ts'
 import { valueText } from './value.ts'
 
 const PAGE = 50
@@ -18,6 +19,8 @@ class KeyList extends Room {
   /** For each page before the shown one, its last key in base64. */
   #cursors: string[] = []
   #changes: WatchRow[] = []
+  /** Why the watch has broken off, until it has resumed. */
+  #watchError: ApiError | undefined
   #watching = new AbortController()
   readonly #page = new Live(this, (signal) => {
     const after = this.#cursors.at(-1)
@@ -38,6 +41,7 @@ class KeyList extends Room {
   override render(): TemplateResult {
     const { value, error } = this.#page
     return html`<h2>${t('Keys')}</h2>
+      <p class="quiet">${t('Applications store keys in the cell, whose members agree on every write.')}</p>
       <input
         type="search"
         class="search"
@@ -51,15 +55,18 @@ class KeyList extends Room {
           ? nothing
           : html`<p class="line">
               <span class="quiet">${t('Keys: {0}. Revision: {1}.', count(value.count), value.revision)}</span>
-              ${this.#pager(value.more ? value.entries.at(-1)!.key : undefined)}
+              ${pager(this.#cursors, value.more ? value.entries.at(-1)!.key : undefined, this.#show)}
             </p>`
       }
       <h3>${t('Changes since you opened this view')}</h3>
+      ${error === undefined ? problemOfPart(this.#watchError) : nothing}
       ${this.#changes.length === 0 ? html`<p class="quiet">${t('No key has changed yet.')}</p>` : this.#log()}`
   }
 
   #table(entries: readonly Entry[]): TemplateResult {
-    if (entries.length === 0) return html`<p class="empty">${t('There are no keys here.')}</p>`
+    if (entries.length === 0 && this.#prefix === '' && this.#cursors.length === 0)
+      return noneYet('kairos kv put KEY VALUE')
+    if (entries.length === 0) return html`<p class="none">${t('There are no keys here.')}</p>`
     return html`<table>
       <thead>
         <tr>
@@ -85,21 +92,17 @@ class KeyList extends Room {
     </table>`
   }
 
-  #pager(last: string | undefined): TemplateResult {
-    const turn = (cursors: string[]) => (): void => {
-      this.#cursors = cursors
-      this.#page.refresh()
-    }
-    const back = html`<button @click=${turn(this.#cursors.slice(0, -1))}>${t('Previous page')}</button>`
-    const next = html`<button @click=${turn([...this.#cursors, last!])}>${t('Next page')}</button>`
-    return html`${this.#cursors.length > 0 ? back : nothing} ${last === undefined ? nothing : next}`
+  readonly #show = (cursors: string[]): void => {
+    this.#cursors = cursors
+    this.#page.refresh()
   }
 
   #log(): TemplateResult {
-    return html`<ol class="changes">
+    return html`<ol class="plain changes">
       ${this.#changes.map(
         ({ revision, key, value }) =>
-          html`<li value=${revision}>
+          html`<li>
+            <span class="quiet">${t('Revision')} ${revision}</span>
             <b>${textOf(key!)}</b> ${value === undefined ? t('was deleted') : html`= ${valueText(textOf(value))}`}
           </li>`,
       )}
@@ -108,8 +111,7 @@ class KeyList extends Room {
 
   #searched(event: InputEvent): void {
     this.#prefix = (event.target as HTMLInputElement).value
-    this.#cursors = []
-    this.#page.refresh()
+    this.#show([])
     this.#watch()
   }
 
@@ -118,9 +120,10 @@ class KeyList extends Room {
     this.#watching = new AbortController()
     this.#changes = []
     const prefix = base64Of(this.#prefix)
-    void follow(prefix, this.#watching.signal, (rows) => {
+    void follow(prefix, this.#watching.signal, (rows, error) => {
       const changes = rows.filter(({ type }) => type !== 'progress')
       this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, SHOWN_CHANGES)
+      this.#watchError = error
       this.#page.refresh()
       this.requestUpdate()
     })
@@ -128,13 +131,18 @@ class KeyList extends Room {
 }
 
 /** Watches a prefix until the signal aborts. After a failure it resumes, unless the history that it needs is gone. */
-async function follow(prefix: string, signal: AbortSignal, onRows: (rows: WatchRow[]) => void): Promise<void> {
+async function follow(
+  prefix: string,
+  signal: AbortSignal,
+  tell: (rows: WatchRow[], error?: ApiError) => void,
+): Promise<void> {
   let from: number | undefined
   while (!signal.aborted) {
     try {
       const response = await send(`/api/v1/kv/watch${queryOf({ prefix, from, encoding: 'base64' })}`, { signal })
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
       let rest = ''
+      tell([])
       for (let read = await reader.read(); !read.done && !signal.aborted; read = await reader.read()) {
         rest += read.value
         const end = rest.lastIndexOf('\n') + 1
@@ -142,10 +150,13 @@ async function follow(prefix: string, signal: AbortSignal, onRows: (rows: WatchR
         rest = rest.slice(end)
         const complete = rows.findLast(({ more }) => !more)
         if (complete !== undefined) from = complete.revision + 1
-        if (rows.length > 0) onRows(rows)
+        if (rows.length > 0) tell(rows)
       }
     } catch (error) {
-      if (error instanceof ApiError && ['E_KV_COMPACTED', 'E_KV_SLOW'].includes(error.code)) from = undefined
+      if (error instanceof ApiError) {
+        if (['E_KV_COMPACTED', 'E_KV_SLOW'].includes(error.code)) from = undefined
+        tell([], error)
+      }
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
   }

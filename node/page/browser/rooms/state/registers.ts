@@ -3,8 +3,9 @@ import type { listRegisters, listSpaces, observeRegister, RegisterDocument } fro
 import { get, list, post } from '../../api.ts'
 import { date } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { missing, problem, Room } from '../../room.ts'
+import { missing, noneYet, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
+import { pager } from './pager.ts'
 import { valueText } from './value.ts'
 
 const PAGE = 50
@@ -29,24 +30,29 @@ class RegisterList extends Room {
 
   override render(): TemplateResult {
     const { value, error } = this.#found
-    const heading = html`<h2>${t('Registers')}</h2>`
+    const heading = html`<h2>${t('Registers')}</h2>
+      <p class="quiet">
+        ${t('Several cells can write a register, even offline. Concurrent values stay until somebody chooses one.')}
+      </p>`
     if (value === undefined) return html`${heading} ${missing(error)}`
     const { spaces, space, registers } = value
-    if (space === undefined)
-      return html`${heading}
-        <p class="quiet">${t('There is no space of registers yet.')} <code>kairos space create NAME</code></p>`
+    if (space === undefined) return html`${heading} ${noneYet('kairos space create NAME')}`
     const shown = registers.slice(0, PAGE)
+    const last = registers.length > PAGE ? shown.at(-1)!.key : undefined
     return html`${heading}
       <p class="line">
-        <select aria-label=${t('Space')} @change=${this.#choose}>
-          ${spaces.map(({ name }) => html`<option .selected=${name === space.name}>${name}</option>`)}
-        </select>
+        <label
+          >${t('Space')}
+          <select @change=${this.#choose}>
+            ${spaces.map(({ name }) => html`<option .selected=${name === space.name}>${name}</option>`)}
+          </select></label
+        >
         <label><input type="checkbox" @change=${this.#filter} /> ${t('Only registers with several values')}</label>
       </p>
       ${problem(this.#resolving.error ?? error)}
-      ${shown.length === 0 ? html`<p class="empty">${t('There are no registers here.')}</p>` : nothing}
+      ${shown.length === 0 ? html`<p class="none">${t('There are no registers here.')}</p>` : nothing}
       ${shown.map((register) => this.#register(register, this.canChange && space.isWritable))}
-      ${this.#pager(registers.length > PAGE ? shown.at(-1)!.key : undefined)}`
+      <p class="line">${pager(this.#cursors, last, (cursors) => this.#show(cursors))}</p>`
   }
 
   #register(register: RegisterDocument, mayResolve: boolean): TemplateResult {
@@ -70,12 +76,6 @@ class RegisterList extends Room {
           </div>`,
       )}
     </article>`
-  }
-
-  #pager(last: string | undefined): TemplateResult {
-    const back = html`<button @click=${() => this.#show(this.#cursors.slice(0, -1))}>${t('Previous page')}</button>`
-    const next = html`<button @click=${() => this.#show([...this.#cursors, last!])}>${t('Next page')}</button>`
-    return html`<p class="line">${this.#cursors.length > 0 ? back : nothing} ${last === undefined ? nothing : next}</p>`
   }
 
   /** The node refuses the choice if a value has arrived that the person has not seen. */
