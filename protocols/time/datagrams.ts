@@ -1,4 +1,4 @@
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { createHmac, randomBytes, timingSafeEqual, type Hmac } from 'node:crypto'
 import type { RemoteInfo, Socket } from 'node:dgram'
 import { TokenBuckets } from '../shared/token-bucket.ts'
 import type { DatagramAccess, Exchange } from './codec.ts'
@@ -48,9 +48,11 @@ export class TimeDatagrams {
     const { promise, resolve } = Promise.withResolvers<Omit<Exchange, 'asked'> | undefined>()
     const timer = setTimeout(resolve, TIMEOUT_MS, undefined).unref()
     this.#waiting.set(nonce, { key, resolve })
-    // Both ends read the clock just before they seal a packet, so sealing delays both directions equally.
+    // Both ends read the clock just before they seal a packet, so sealing delays both directions equally. Setting up the
+    // key takes much longer than sealing, and its time varies, so it comes first.
+    const seal = createHmac('sha256', key)
     const asked = performance.now()
-    this.#send(packet, key, { port, address })
+    this.#send(packet, seal, { port, address })
     const pong = await promise
     clearTimeout(timer)
     this.#waiting.delete(nonce)
@@ -63,8 +65,9 @@ export class TimeDatagrams {
       return
     packet[0] = PONG
     packet.writeDoubleBE(received, RECEIVED)
+    const seal = createHmac('sha256', key)
     packet.writeDoubleBE(performance.now(), SENT)
-    this.#send(packet, key, from)
+    this.#send(packet, seal, from)
   }
 
   #accept(packet: Buffer, answered: number): void {
@@ -74,8 +77,8 @@ export class TimeDatagrams {
     if (received >= 0 && sent <= 1e14) waiting.resolve({ received, sent, answered })
   }
 
-  #send(packet: Buffer, key: Uint8Array, { port, address }: { port: number; address: string }): void {
-    hmac(key, packet.subarray(0, MAC)).copy(packet, MAC)
+  #send(packet: Buffer, seal: Hmac, { port, address }: { port: number; address: string }): void {
+    seal.update(packet.subarray(0, MAC)).digest().copy(packet, MAC)
     try {
       this.#socket.send(packet, port, address)
     } catch {
