@@ -1,14 +1,17 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../protocols/shared/content-path.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
-import { isInline, type Content, type GetBlock } from '../content/index.ts'
+import { isInline, isLeaf, type Content, type GetBlock } from '../content/index.ts'
 import type { IpnsNames } from '../names/index.ts'
 import { headerOf, HttpError, notPublic, type Blocks, type Request } from './answer.ts'
 import type { PublicIndex } from './public-index.ts'
+import { RecentNodes } from './recent-nodes.ts'
 
 /** Kubo's limit. Anybody can write content into such a CID, so the gateway must not serve much of it. */
 const MAX_INLINE_BYTES = 128
 const DEFAULT_TTL_S = 60
+/** The store reads a block of this size into a buffer of its own. */
+const RELEASED_FROM_BYTES = 131_072
 
 export interface AccessInit {
   content: Pick<Content, 'stored' | 'fetching'>
@@ -21,6 +24,7 @@ export interface AccessInit {
 /** Decides what a request may read. It asks the index before the store, so a refusal reveals nothing about the store. */
 export class Access {
   readonly #init: AccessInit
+  readonly #recent = new RecentNodes()
 
   constructor(init: AccessInit) {
     this.#init = init
@@ -45,16 +49,21 @@ export class Access {
     const isPublic = await this.isPublic(root)
     if (!isPublic && (!servesAll || isFromOtherSite(request))) throw notPublic()
     let fetch: GetBlock | undefined
+    const unshared = new WeakSet<ArrayBufferLike>()
     const get: GetBlock = async (cid, signal) => {
       if (isInline(cid)) return cid.multihash.digest
       if (isPublic && !index().has(cid) && !(await index().find(cid))) throw notPublic()
-      let bytes = await content.stored(cid, 'checksum')
+      let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum'))
       if (bytes === undefined && headerOf(request, 'cache-control')?.includes('only-if-cached') === true)
         throw new HttpError(412, 'the content is not stored on this node')
+      if (bytes !== undefined && isLeaf(cid) && bytes.length >= RELEASED_FROM_BYTES) unshared.add(bytes.buffer)
       bytes ??= await (fetch ??= content.fetching())(cid, signal)
       index().noteRead(cid, bytes)
+      if (isPublic) this.#recent.keep(cid, bytes)
       return bytes
     }
+    // Left to V8, the blocks of a large file would cost as much CPU time in garbage collection as in sending.
+    get.release = ({ buffer }) => void (unshared.delete(buffer) && (buffer as ArrayBuffer).transfer(0))
     return { get, signal: request.signal, isPublic }
   }
 

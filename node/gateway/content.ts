@@ -117,7 +117,8 @@ async function answerFile(
   const headers = { 'content-type': typeByName(name) ?? (await sniff()), etag, ...dispositionOf(request) }
   if (isInBlock) return rangedBytes(request, node.data, headers)
   const read = (offset: number, length: number) => () => readFile(cid, { ...blocks, offset, length })
-  return ranged(request, { size: node.size, headers, read })
+  // A leaf is read for one chunk only, even if the file contains it several times.
+  return { ...ranged(request, { size: node.size, headers, read }), onSent: blocks.get.release }
 }
 
 async function answerDirectory(lookup: Lookup, cid: CID): Promise<Answer> {

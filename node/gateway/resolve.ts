@@ -1,5 +1,6 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import * as dagJson from '@ipld/dag-json'
+import * as dagPb from '@ipld/dag-pb'
 import { murmur364 } from '@multiformats/murmur3'
 import { CID } from 'multiformats/cid'
 import { decodeNode, type UnixFsNode } from '../content/index.ts'
@@ -52,8 +53,17 @@ function followFields(cid: CID, document: unknown, left: string[]): CID | undefi
 
 type Read = (cid: CID) => Promise<Uint8Array>
 
+/** `RecentNodes` gives the same bytes to every request, so a directory is decoded once while it is kept there. */
+const decoded = new WeakMap<Uint8Array, UnixFsNode>()
+
+function decodeOnce(cid: CID, bytes: Uint8Array): UnixFsNode {
+  if (cid.code !== dagPb.code) return decodeNode(cid, bytes)
+  if (!decoded.has(bytes)) decoded.set(bytes, decodeNode(cid, bytes))
+  return decoded.get(bytes)!
+}
+
 async function findEntry(cid: CID, bytes: Uint8Array, name: string, read: Read): Promise<CID> {
-  const node = decodeNode(cid, bytes)
+  const node = decodeOnce(cid, bytes)
   const found =
     node.type === 'directory' ? node.links.find((link) => link.name === name)?.cid : await findInShard(node, name, read)
   if (found === undefined) throw new NoLink(name, cid)
@@ -71,7 +81,7 @@ async function findInShard(top: UnixFsNode, name: string, read: Read): Promise<C
     const prefix = place.toString(16).toUpperCase().padStart(node.prefixLength, '0')
     const link = node.links.find((one) => one.name.startsWith(prefix))
     if (link?.name !== prefix) return link?.name === prefix + name ? link.cid : undefined
-    node = decodeNode(link.cid, await read(link.cid))
+    node = decodeOnce(link.cid, await read(link.cid))
   }
   return undefined
 }

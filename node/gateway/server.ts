@@ -155,7 +155,7 @@ class Exchange {
     this.#stall = setTimeout(() => this.#ended.abort(new HttpError(504, 'the content did not arrive in time')), stallMs)
   }
 
-  async send({ status, headers, body }: Answer): Promise<void> {
+  async send({ status, headers, body, onSent }: Answer): Promise<void> {
     const outgoing = this.#outgoing
     const isHead = this.request.method === 'HEAD'
     if (typeof body !== 'function') {
@@ -167,7 +167,7 @@ class Exchange {
       // The headers wait for the first chunk, so that a failure before it still gets its own status.
       for await (const chunk of body()) {
         if (!outgoing.headersSent) outgoing.writeHead(status, headers)
-        await this.#write(chunk)
+        await this.#write(chunk, () => onSent?.(chunk))
       }
       if (!outgoing.headersSent) outgoing.writeHead(status, headers)
     }
@@ -188,9 +188,10 @@ class Exchange {
     this.#outgoing.off('close', this.#onClose)
   }
 
-  async #write(chunk: string | Uint8Array): Promise<void> {
+  async #write(chunk: string | Uint8Array, onSent?: () => void): Promise<void> {
     this.sentBytes += chunk.length
-    if (!this.#outgoing.write(chunk)) await once(this.#outgoing, 'drain', { signal: this.request.signal })
+    const hasRoom = this.#outgoing.write(chunk, (error) => error ?? onSent?.())
+    if (!hasRoom) await once(this.#outgoing, 'drain', { signal: this.request.signal })
     this.#stall.refresh()
   }
 }

@@ -1,6 +1,6 @@
-import { createCipheriv } from 'node:crypto'
+import { createCipheriv, createSecretKey } from 'node:crypto'
 
-const [KEY, NONCE] = [new Uint8Array(16), new Uint8Array(12)]
+const [KEY, NONCE] = [createSecretKey(new Uint8Array(16)), new Uint8Array(12)]
 
 /**
  * 16 bytes that tell whether a file has changed by accident; not whether somebody has changed it, for the key is no secret.

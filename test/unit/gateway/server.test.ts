@@ -1,17 +1,22 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { setImmediate as turn } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
+import { UnixFS } from 'ipfs-unixfs'
 import { Access } from '../../../node/gateway/access.ts'
 import { GatewayApp } from '../../../node/gateway/app.ts'
 import { section } from '../../../node/gateway/config.ts'
 import { checkDomain } from '../../../node/gateway/hosts.ts'
 import { PublicIndex } from '../../../node/gateway/public-index.ts'
 import { matchRedirect, parseRedirects } from '../../../node/gateway/redirects.ts'
+import { RecentNodes } from '../../../node/gateway/recent-nodes.ts'
 import { GatewayServer } from '../../../node/gateway/server.ts'
 import { ask, block, directory } from '../../helpers/gateway.ts'
 import { freePort } from '../../helpers/ports.ts'
+import { eventually } from '../../helpers/processes.ts'
 
 const pem = (name) => fileURLToPath(new URL(`../../fixtures/tls/${name}.pem`, import.meta.url))
 
@@ -25,7 +30,13 @@ describe('the server of the gateway', () => {
   /** Only the first block is public. A block that is not held never arrives. */
   async function start(held, { limits, ...given } = {}) {
     const config = section.parse({ port: await freePort(), ...given })
-    const stored = async (cid) => held.find((one) => one.cid.equals(cid))?.bytes
+    const reads = []
+    const stored = async (cid) => {
+      const found = held.find((one) => one.cid.equals(cid))
+      if (found === undefined) return undefined
+      reads.push({ cid, bytes: new Uint8Array(found.bytes) })
+      return reads.at(-1).bytes
+    }
     const awaited = Promise.withResolvers()
     const fetching = () => async (cid, signal) =>
       (await stored(cid)) ?? (awaited.resolve(), once(signal, 'abort').then(() => signal.throwIfAborted()))
@@ -34,7 +45,7 @@ describe('the server of the gateway', () => {
     const access = new Access({ content: { stored, fetching }, index: () => index, servesAll: config.serve === 'all' })
     server = new GatewayServer({ ...config, limits, app: new GatewayApp(config, access, () => {}), onAnswered() {} })
     await server.start()
-    return { port: config.port, awaited: awaited.promise }
+    return { port: config.port, awaited: awaited.promise, reads }
   }
 
   it('answers 429 while an address has too many open requests', async () => {
@@ -60,6 +71,46 @@ describe('the server of the gateway', () => {
     expect(await read('car').catch(({ code }) => code)).to.equal('ERR_HTTP2_STREAM_ERROR')
     session.destroy()
     await turn()
+  })
+
+  for (const isTls of [false, true])
+    it(`frees the blocks of a large file only after sending them over HTTP/${isTls ? 2 : 1}`, async () => {
+      const [one, other] = [await block(randomBytes(2 ** 20)), await block(randomBytes(2 ** 20))]
+      const leaves = [one, other, one, one, other, one]
+      const Data = new UnixFS({ type: 'file', blockSizes: leaves.map(({ bytes }) => BigInt(bytes.length)) }).marshal()
+      const file = await block(dagPb.encode({ Data, Links: leaves.map(({ cid }) => ({ Hash: cid })) }), dagPb.code)
+      const { port, reads } = await start(
+        [file, one, other],
+        isTls ? { tls: { cert: pem('cert'), key: pem('key') } } : {},
+      )
+      const path = `/ipfs/${file.cid}?filename=a.txt`
+      const session = isTls ? connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false }) : undefined
+      const download = async () =>
+        session ? Buffer.concat(await session.request({ ':path': path }).toArray()) : (await ask(port, path)).body
+      const whole = Buffer.concat(leaves.map(({ bytes }) => bytes))
+      for (const body of await Promise.all([download(), download()])) expect(body.equals(whole)).to.equal(true)
+      const freed = () => reads.filter(({ bytes }) => bytes.buffer.detached).length
+      await eventually('all leaves are freed', () => freed() === 2 * leaves.length)
+      session?.destroy()
+    })
+
+  it('remembers a directory, but serves it only while it is public', async () => {
+    const page = await block('page')
+    const root = await directory({ page })
+    const { port, reads } = await start([root, page])
+    await ask(port, `/ipfs/${root.cid}/page`)
+    reads.length = 0
+    expect((await ask(port, `/ipfs/${root.cid}/page`)).text).to.equal('page')
+    expect(reads.map(({ cid }) => `${cid}`)).to.deep.equal([`${page.cid}`])
+    index.update([])
+    expect((await ask(port, `/ipfs/${root.cid}?format=raw`)).status).to.equal(404)
+  })
+
+  it('forgets the directory that was not used for longest', async () => {
+    const recent = new RecentNodes()
+    const blocks = await Promise.all([1, 2, 3].map((fill) => block(Buffer.alloc(200_000, fill), dagPb.code)))
+    for (const at of [0, 1, 0, 2]) recent.keep(blocks[at].cid, blocks[at].bytes)
+    expect(blocks.map(({ cid }) => recent.get(cid)?.[0])).to.deep.equal([1, undefined, 3])
   })
 
   it('lets no other origin read private content when it serves everything', async () => {
