@@ -148,8 +148,7 @@ export class ApiHost {
 
   async #call(route: Route, params: unknown, options: CallOptions): Promise<Content> {
     if (this.#table === undefined) throw stillStarting()
-    const loading = this.#table.load(route.path)
-    if (loading !== undefined) await loading
+    if (this.#table.handlerOf(route) === undefined) await this.#table.load(route.path)
     const call = new LocalCall(route, params, options, this.#stopping.signal)
     return this.#dispatcher.dispatch(this.#table.handlerOf(route), call)
   }

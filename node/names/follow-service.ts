@@ -107,7 +107,7 @@ async function follow(
     ;(await node.load(ipfs)).requireSources()
     await ipns.fetchOutside(asked, signal)
   }
-  const [[cid]] = await resolver.read(asked, signal)
+  const [[cid]] = await resolver.read(asked, { signal })
   await dropEndedMarks(cell, `@${name}`)
   const isPublic = marks.public ?? publishesAll(cell.tree, `@${name}`)
   if (isPublic && marks.outside !== true && !isForeignName(cell.tree, name)) await resolveOwn(node, cid, signal)

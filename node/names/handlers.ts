@@ -44,8 +44,9 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
         names: namesOf(authors, nameOf),
       }
     }),
-    serve(route.getName, async ({ params: { name, stale }, signal }) => {
-      const [newest] = await resolver.read(name, signal, stale)
+    serve(route.getName, async (call) => {
+      const { name, stale } = call.params
+      const [newest] = await resolver.read(name, call, stale)
       return {
         ...rowOf(plainName(name), newest),
         ...ipns.about(resolver.called(name)),
@@ -53,7 +54,7 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
       }
     }),
     serve(route.showNameHistory, async ({ params: { name, stale }, signal }) => {
-      const versions = await resolver.read(name, signal, stale)
+      const versions = await resolver.read(name, { signal }, stale)
       const rows = versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) }))
       return { name: plainName(name), versions: rows, names: namesOf(new Set(rows.map(({ by }) => by)), nameOf) }
     }),

@@ -60,14 +60,19 @@ export class Resolver {
     return (await this.#find(...this.parts(text), signal))?.[0][0]
   }
 
-  /** After all that was agreed in the own cell before. @throws {CodedError} E_NAME_UNKNOWN, E_CELL_UNKNOWN, E_NAME_UNPROVEN */
-  async read(text: string, signal: AbortSignal, stale = false): Promise<Versions> {
+  /**
+   * Sees all that the own cell has agreed on before.
+   *
+   * @param call - its signal is read only for names of others, because a call creates its signal on first use
+   * @throws {CodedError} E_NAME_UNKNOWN, E_CELL_UNKNOWN, E_NAME_UNPROVEN
+   */
+  async read(text: string, call: { readonly signal: AbortSignal }, stale = false): Promise<Versions> {
     const [key] = ipnsPath(text) ?? []
     if (key !== undefined)
-      return [[await this.#ipns.cid(text, signal, { isFresh: true }), keyIn(key).toString(), this.#now()]]
+      return [[await this.#ipns.cid(text, call.signal, { isFresh: true }), keyIn(key).toString(), this.#now()]]
     const [cell, name] = this.parts(text)
     if (cell === this.#cell && this.#own !== undefined) return this.#own.read(name, stale)
-    return (await this.#proofs.find(cell, name, signal)) ?? refuseUnknown(cell, name)
+    return (await this.#proofs.find(cell, name, call.signal)) ?? refuseUnknown(cell, name)
   }
 
   /**
