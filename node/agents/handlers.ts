@@ -51,6 +51,10 @@ async function current(context: Context, name: string, isStale = false) {
 
 async function placed(context: Context, name: string, signal: AbortSignal) {
   await awaitReady(context, [name], signal)
+  return placeOf(context, name)
+}
+
+async function placeOf(context: Context, name: string) {
   const { owner, code, generation } = await context.router.find(name)
   return { name, node: nameOfMember(context, owner), code, generation }
 }
@@ -114,9 +118,12 @@ function changingHandlers(context: Context): Handler[] {
       const { name } = call.params
       await requireFreeName(context, name)
       const program = await prepare(context, call)
-      const owner = supervisor.placement().require(settingsOf(program))
+      const settings = settingsOf(program)
+      const owner = supervisor.placement().require(settings)
       await cell.submit(requestOf(agentStart, { name, ...program, owner }))
-      return placed(context, name, call.signal)
+      // Waiting for the owner costs another round in the cell, and only an agent that listens could miss something.
+      const listens = (settings.on ?? settings.keys ?? settings.topics) !== undefined
+      return listens ? placed(context, name, call.signal) : placeOf(context, name)
     }),
     serve(route.updateAgent, async (call) => {
       await update(context, call, await current(context, call.params.name))
