@@ -6,7 +6,7 @@ import { DIGITS } from './hash-tree.ts'
 import type { Space, Spaces } from './spaces.ts'
 
 /** A node of the tree with no more ids than this is answered with its ids. */
-const FEW_IDS = 32
+const FEW_IDS = 128
 /** Fetched entries are merged whenever this much has arrived. */
 const BATCH_BYTES = 1_048_576
 

@@ -1,7 +1,8 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { ask } from '../shared/ask.ts'
+import { drained } from '../shared/drain.ts'
 import { CodedError, codeOf } from '../shared/errors.ts'
-import { writeFrame } from '../shared/frames.ts'
+import { sendFrames } from '../shared/frames.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
@@ -11,6 +12,8 @@ export const REGISTERS_PROTOCOL = '/kairos/registers/1.0.0'
 const SILENCE_MS = 10_000
 const ANSWER_MS = 60_000
 const MAX_STREAMS = 4
+/** Small answers are encrypted and written together, up to this size. */
+const WRITE_BYTES = 32_768
 const BROKEN = 'E_FRAME_MALFORMED'
 
 interface ReplicaPorts {
@@ -33,12 +36,24 @@ async function respond(stream: Stream, peer: PeerId, ports: ReplicaPorts): Promi
   const signal = AbortSignal.timeout(ANSWER_MS)
   try {
     const request = await readRequest(stream, requestCodec, { timeoutMs: SILENCE_MS, faultCode: BROKEN, signal })
-    for (const answer of ports.answer(request)) await writeFrame(stream, answerCodec.encode(answer), signal)
+    for (const frames of inWrites(ports.answer(request))) if (!sendFrames(stream, frames)) await drained(stream, signal)
     await stream.close({ signal })
   } catch (error) {
     if (codeOf(error).startsWith('E_FRAME_')) ports.judge(peer, reject(codeOf(error)))
     stream.abort(error instanceof Error ? error : new Error(String(error)))
   }
+}
+
+function* inWrites(answers: Iterable<ReplicaAnswer>): Iterable<Uint8Array[]> {
+  const frames: Uint8Array[] = []
+  let bytes = 0
+  for (const answer of answers) {
+    frames.push(answerCodec.encode(answer))
+    if ((bytes += frames.at(-1)!.length) < WRITE_BYTES) continue
+    yield frames.splice(0)
+    bytes = 0
+  }
+  if (frames.length > 0) yield frames
 }
 
 /** @throws {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_TIMEOUT, E_ABORTED, E_FRAME_* */
