@@ -31,7 +31,7 @@ function itemOf({
     ${state === 'running' ? html`<progress aria-label=${progress} max=${rounds} value=${round}></progress>` : nothing}
     <p class="quiet">
       ${participants.join(', ')} · ${progress} ·
-      ${privacy === null ? t('no differential privacy') : `ε = ${privacy.epsilon}, δ = ${privacy.delta}`}
+      ${privacy === null ? t('no differential privacy') : t('differential privacy with ε = {0}, δ = {1}', privacy.epsilon, privacy.delta)}
     </p>
     ${awaited.length === 0 ? nothing : html`<p>${t('Waiting for {0}', awaited.join(', '))}</p>`}
     ${reason === null || state === 'done' ? nothing : html`<p>${sentence(reason)}</p>`}
@@ -54,6 +54,7 @@ class LearningPlans extends Room {
     const plans = this.#plans.value ?? []
     if (plans.length === 0) return problemOfPart(this.#plans.error)
     return html`<h2>${t('Learning plans')}</h2>
+      <p class="quiet">${t('Several operators train one model together. Their rows never leave their nodes.')}</p>
       ${problemOfPart(this.#plans.error)}
       <ul class="findings">
         ${plans.map(itemOf)}
