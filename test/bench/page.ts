@@ -60,7 +60,7 @@ async function sizes(): Promise<Figure[]> {
   const sizeOf = async (wanted: string[]) =>
     (await Promise.all(wanted.map(async (name) => (await stat(BUILT + name)).size))).reduce((a, b) => a + b, 0) / 1000
   const index = await readFile(`${BUILT}index.html`, 'utf8')
-  const first = names.filter((name) => name === 'index.html.gz' || index.includes(`/page/${name.replace('.gz', '')}"`))
+  const first = names.filter((name) => name === 'index.html.gz' || index.includes(`page/${name.replace('.gz', '')}"`))
   return [
     {
       name: 'the page, compressed',
