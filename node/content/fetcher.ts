@@ -104,7 +104,7 @@ export class Fetcher {
   }
 
   #markUnshared(bytes: Uint8Array): void {
-    if (bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)) this.#unshared.add(bytes)
+    if (hasOwnBuffer(bytes)) this.#unshared.add(bytes)
   }
 
   async #local(cid: CID): Promise<Uint8Array | undefined> {
@@ -213,4 +213,9 @@ class Operation {
   problemOf(cid: CID): FetchProblem | undefined {
     return this.#problem?.missing === cid.toString() ? this.#problem : undefined
   }
+}
+
+/** Whether a block that was just read or received is large enough to be freed early. A smaller one may lie in Node's pool. */
+export function hasOwnBuffer(bytes: Uint8Array): boolean {
+  return bytes.byteLength >= Math.max(RELEASED_FROM_BYTES, Buffer.poolSize)
 }

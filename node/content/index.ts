@@ -34,3 +34,4 @@ export type {
   RepoOperations,
 } from './types.ts'
 export { decodeNode, type UnixFsNode } from './unixfs-node.ts'
+export { hasOwnBuffer } from './fetcher.ts'

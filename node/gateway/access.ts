@@ -1,7 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../protocols/shared/content-path.ts'
 import { codeOf } from '../../protocols/shared/errors.ts'
-import { isInline, isLeaf, type Content, type GetBlock } from '../content/index.ts'
+import { hasOwnBuffer, isInline, isLeaf, type Content, type GetBlock } from '../content/index.ts'
 import type { IpnsNames } from '../names/index.ts'
 import { headerOf, HttpError, notPublic, type Blocks, type Request } from './answer.ts'
 import type { PublicIndex } from './public-index.ts'
@@ -10,8 +10,6 @@ import { RecentNodes } from './recent-nodes.ts'
 /** Kubo's limit. Anybody can write content into such a CID, so the gateway must not serve much of it. */
 const MAX_INLINE_BYTES = 128
 const DEFAULT_TTL_S = 60
-/** The store reads a block of this size into a buffer of its own. */
-const RELEASED_FROM_BYTES = 131_072
 
 export interface AccessInit {
   content: Pick<Content, 'stored' | 'fetching'>
@@ -56,7 +54,7 @@ export class Access {
       let bytes = this.#recent.get(cid) ?? (await content.stored(cid, 'checksum'))
       if (bytes === undefined && headerOf(request, 'cache-control')?.includes('only-if-cached') === true)
         throw new HttpError(412, 'the content is not stored on this node')
-      if (bytes !== undefined && isLeaf(cid) && bytes.length >= RELEASED_FROM_BYTES) unshared.add(bytes.buffer)
+      if (bytes !== undefined && isLeaf(cid) && hasOwnBuffer(bytes)) unshared.add(bytes.buffer)
       bytes ??= await (fetch ??= content.fetching())(cid, signal)
       index().noteRead(cid, bytes)
       if (isPublic) this.#recent.keep(cid, bytes)
