@@ -45,12 +45,14 @@ class Model {
     const all = select(revision > 0 ? this.states[revision] : this.keys, request)
     const field = { create: 'createRevision', mod: 'modRevision' }[sortTarget] ?? sortTarget
     const sign = sortOrder === 'descend' ? -1 : 1
-    const kvs = all
+    const most = limit || Infinity
+    // Without an order or a filter, etcd reads one key more than the limit and sorts only those.
+    const isCutFirst = sortOrder === 'none' && !minModRevision && !maxCreateRevision
+    const kvs = (isCutFirst ? all.slice(0, most + 1) : all)
       .filter(
         (kv) => kv.modRevision >= minModRevision && (!maxCreateRevision || kv.createRevision <= maxCreateRevision),
       )
       .sort((a, b) => sign * (Number(a[field] > b[field]) - Number(a[field] < b[field])))
-    const most = limit || Infinity
     return { type: 'range', revision: this.now, count: all.length, more: kvs.length > most, kvs: kvs.slice(0, most) }
   }
 
@@ -218,6 +220,6 @@ describe('keys, against a model of etcd', () => {
       const bytes = present.reduce((sum, kv) => sum + (kv.key.length + kv.value.length) / 2, 0)
       expect(cell.store.view.meta).to.include({ keys: present.length, bytes, events: kept.length })
     })
-    await fc.assert(property, { seed: SEED, numRuns: rounds(25), endOnFailure: true })
+    await fc.assert(property, { seed: SEED, numRuns: rounds(25) })
   })
 })
