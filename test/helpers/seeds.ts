@@ -1,12 +1,12 @@
-/** Where the chance of a run of tests begins: another number each time, or the one that `TEST_SEED` gives. */
-export const SEED = Number(process.env['TEST_SEED'] ?? 1 + Math.floor(Math.random() * 2 ** 30))
+/** The seed of all random tests. It is fixed, so that one commit always gives one result. `test:long` draws a new one. */
+export const SEED = Number(process.env['TEST_SEED'] ?? 1)
 
-/** How often a test does what chance decides: `test:long` asks for a hundred times as much, by `TEST_ROUNDS`. */
+/** Returns how many random cases a test runs. `TEST_ROUNDS` multiplies the number, and `test:long` sets it to 100. */
 export function rounds(few: number): number {
   return few * Number(process.env['TEST_ROUNDS'] ?? 1)
 }
 
-/** So many seeds that hardly any run before has had, and says which. */
+/** Returns consecutive seeds, beginning with the seed of this run, and prints them. */
 export function newSeeds(count: number): number[] {
   console.log(`      seeds ${SEED} to ${SEED + count - 1}`)
   return Array.from({ length: count }, (_, at) => SEED + at)

@@ -1,4 +1,4 @@
-// What `npm test` does a hundredth as often.
+// These files run here with a hundred times as many cases as in `npm test`.
 process.env['TEST_ROUNDS'] ??= '100'
 await import('../property/admission/tampering.test.ts')
 await import('../property/cell-state/machine.test.ts')
@@ -7,6 +7,10 @@ await import('../property/cell-state/repair.test.ts')
 await import('../property/chain/codecs.test.ts')
 await import('../property/chain/states.test.ts')
 await import('../property/fuzz/decoders.test.ts')
+await import('../property/kv-model.test.ts')
 await import('../property/light-export.test.ts')
+await import('../property/mesh-clock.test.ts')
+await import('../property/registers.test.ts')
+await import('../property/tokens.test.ts')
 await import('../unit/content/pins/crash.test.ts')
 await import('../unit/wasm/traps.test.ts')

@@ -1,5 +1,12 @@
 const { appendFileSync } = require('node:fs')
+const { relative } = require('node:path')
 const { reporters } = require('mocha')
+
+/** Names a failed test and its error in one line, so that the end of a log is enough to find it. */
+function lineOf(test) {
+  const cause = String(test.err?.message ?? '').split('\n')[0]
+  return `FAILED ${relative('.', test.file ?? '.')}: ${test.title.slice(0, 100)}: ${cause.slice(0, 200)}`
+}
 
 /** mocha's own report, and one plain closing line that any reader of logs understands. */
 module.exports = class Reporter extends reporters.Spec {
@@ -7,8 +14,9 @@ module.exports = class Reporter extends reporters.Spec {
     super.epilogue()
     const { passes, failures, pending } = this.stats
     const { TEST_COUNTS: file } = process.env
+    const counts = { passes, failures, pending, failed: this.failures.map(lineOf) }
     // One of several runs, whose line comes after the last of them.
-    if (file !== undefined) return appendFileSync(file, `${JSON.stringify({ passes, failures, pending })}\n`)
+    if (file !== undefined) return appendFileSync(file, `${JSON.stringify(counts)}\n`)
     const skipped = pending === 0 ? '' : `, ${pending} skipped`
     process.stdout.write(`${passes} passed, ${failures} failed${skipped}\n`)
   }

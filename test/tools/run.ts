@@ -5,7 +5,6 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { bundle } from '../../bootstrap/bundle.js'
-import { SEED } from '../helpers/seeds.ts'
 
 /**
  * Runs the tests of the folders below `test/` that it is given: some files at a time, and then, one by one, those that
@@ -22,6 +21,8 @@ interface Counts {
   passes: number
   failures: number
   pending: number
+  /** One line for each failed test. */
+  failed: string[]
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'kairos-tests-'))
@@ -36,7 +37,7 @@ async function run(folders: string[], options: string[]): Promise<boolean> {
   if (folders.length === 0) return true
   const first = SLOWEST.filter((file) => folders.includes(file.split('/')[0]!)).map((file) => `test/${file}.test.ts`)
   const files = new Set([...first, ...folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).toSorted())])
-  const env = { ...process.env, TEST_SEED: String(SEED), TEST_COUNTS: countsFile }
+  const env = { ...process.env, TEST_COUNTS: countsFile }
   const child = spawn(process.execPath, [MOCHA, ...options, ...files], { stdio: 'inherit', env })
   const [code] = (await once(child, 'exit')) as [number | null]
   return code === 0
@@ -46,7 +47,6 @@ async function run(folders: string[], options: string[]): Promise<boolean> {
 await bundle()
 
 const folders = process.argv.slice(2)
-console.log(`TEST_SEED=${SEED} runs these tests again with the same chance`)
 const isWell = [
   await run(
     folders.filter((folder) => folder !== ALONE),
@@ -61,7 +61,8 @@ const isWell = [
 const counts = readFileSync(countsFile, 'utf8').trim().split('\n').filter(Boolean)
 rmSync(directory, { recursive: true })
 const all = counts.map((line) => JSON.parse(line) as Counts)
-const sum = (of: keyof Counts): number => all.reduce((total, each) => total + each[of], 0)
+const sum = (of: 'passes' | 'failures' | 'pending'): number => all.reduce((total, each) => total + each[of], 0)
 const skipped = sum('pending') === 0 ? '' : `, ${sum('pending')} skipped`
+for (const line of all.flatMap(({ failed }) => failed)) console.log(line)
 console.log(`${sum('passes')} passed, ${sum('failures')} failed${skipped}`)
 process.exitCode = isWell ? 0 : 1
