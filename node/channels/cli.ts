@@ -79,7 +79,7 @@ function registerAdd(parent: Command, io: Io): void {
       const params = { name, kind, url: (await read(flags[kind]))!, ...keys, room, number, recipients, replace }
       const added = await createClient(io).ask(addChannel, params)
       const secret = added.secret === null ? '' : `\nIts signing secret is shown only once: ${added.secret}`
-      await io.document(added, () => `added the channel ${name}${secret}`)
+      await io.document(added, () => (io.flags.quiet ? (added.secret ?? '') : `added the channel ${name}${secret}`))
     })
   examples(
     command,

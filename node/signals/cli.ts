@@ -97,7 +97,10 @@ function registerAdd(signal: Command, io: Io): void {
           ['url', url!],
           ['token', added.token!],
         ])
-      await io.document({ ...added, url }, () => (url === null ? head : head + access()))
+      await io.document({ ...added, url }, () => {
+        if (io.flags.quiet) return added.token ?? ''
+        return url === null ? head : head + access()
+      })
       if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
       else io.note(`\`kairos signal ${name}\` shows whether readings arrive.`)
     })

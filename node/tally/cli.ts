@@ -68,7 +68,7 @@ export const register: Register = (program, io) => {
     description: 'open a tally that only all its trustees together can decrypt',
     examples: ['kairos tally open incidents --counters phishing,malware --trustees beta,gamma'],
     text: ({ name, counters }) =>
-      `${name} is open; any node can run \`kairos tally add ${name} ${counters[0]}=NUMBER\``,
+      io.flags.quiet ? name : `${name} is open; any node can run \`kairos tally add ${name} ${counters[0]}=NUMBER\``,
   })
   addAdd(tally, io)
   routeVerb(tally, io, closeTally, {
