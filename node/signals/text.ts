@@ -20,19 +20,25 @@ export function rhythmText(hertz: number): string {
   return hertz >= 0.01 || hertz === 0 ? `${short(hertz)} Hz` : `a cycle of ${spanText(1000 / hertz)}`
 }
 
-export function lagText({ lag, clocksTooCoarse }: SignalSite): string {
+/** Writes a number with this many digits behind the point. The page passes one for its language. */
+type Decimal = (value: number, digits: number) => string
+const withPoint: Decimal = (value, digits) => value.toFixed(digits)
+
+export function lagText({ lag, clocksTooCoarse }: SignalSite, decimal = withPoint): string {
   if (lag === null) return clocksTooCoarse ? 'unknown: clocks too coarse' : '-'
-  const error = lag.errorDegrees < 1 ? lag.errorDegrees.toFixed(1) : Math.ceil(lag.errorDegrees)
-  return `${fixed(lag.degrees)}° ± ${error}°, ${spanText(lag.ms)}`
+  const error = lag.errorDegrees < 1 ? decimal(lag.errorDegrees, 1) : Math.ceil(lag.errorDegrees)
+  return `${tenths(lag.degrees, decimal)}° ± ${error}°, ${spanText(lag.ms, decimal)}`
 }
 
-export function spanText(ms: number): string {
+export function spanText(ms: number, decimal = withPoint): string {
+  const fixed = (value: number): string => tenths(value, decimal)
   const size = Math.abs(ms)
   if (size < 1000) return `${fixed(ms)} ms`
   if (size < 120_000) return `${fixed(ms / 1000)} s`
   return size < 7_200_000 ? `${fixed(ms / 60_000)} min` : `${fixed(ms / 3_600_000)} h`
 }
 
-function fixed(value: number): string {
-  return value.toFixed(1).replace(/^-(?=0\.0$)/, '')
+/** A value that rounds to zero has no sign. */
+function tenths(value: number, decimal: Decimal): string {
+  return decimal(Math.abs(value) < 0.05 ? 0 : value, 1)
 }

@@ -7,7 +7,7 @@ import { get } from '../../api.ts'
 import { duration, shortTime } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { problemOfPart, withCommands } from '../../room.ts'
-import { t } from '../../words.ts'
+import { locale, t } from '../../words.ts'
 import { coverageText, drawBand, endOf, forecastOf } from './band.ts'
 
 const MIB = 2 ** 20
@@ -96,7 +96,9 @@ function inMebibytes(forecast: Forecast): Forecast {
 function summaryOf(forecast: Forecast): TemplateResult {
   const { point, lower, upper, stepS, unit, action } = forecast
   const text = (path: number[]): string =>
-    numberText(path.at(-1)!, upper.at(-1)! - lower.at(-1)!) + (unit === 'bytes' ? ' MiB' : '')
+    Number(numberText(path.at(-1)!, upper.at(-1)! - lower.at(-1)!)).toLocaleString(locale, {
+      maximumSignificantDigits: 15,
+    }) + (unit === 'bytes' ? ' MiB' : '')
   return html`${t('In {0}: about {1}, between {2} and {3}.', duration(stepS * point.length), text(point), text(lower), text(upper))}
   ${coverageText(forecast)} ${action === null ? nothing : html`<strong>${withCommands(action)}</strong>`}`
 }

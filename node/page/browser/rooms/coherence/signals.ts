@@ -34,6 +34,6 @@ export function signalView(signal: SignalComparison): TemplateResult {
 }
 
 function lagOf(site: SignalSite): string {
-  if (site.lag !== null) return lagText(site)
+  if (site.lag !== null) return lagText(site, decimal)
   return site.clocksTooCoarse ? t('unknown: clocks too coarse') : ''
 }
