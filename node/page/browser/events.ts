@@ -1,4 +1,5 @@
 import { addressOf } from './address.ts'
+import { pauseUnseen } from './seen.ts'
 import type { NodeEvent } from '../../host/events.ts'
 
 export type EventType = (typeof TYPES)[number]
@@ -7,8 +8,6 @@ type Listener = (event: NodeEvent) => void
 const AGAIN_MS = 2000
 /** A machine that is gone does not even refuse. */
 const PATIENCE_MS = 6000
-/** A page that nobody looks at gives its connection back: a browser has only six to a node. */
-const UNSEEN_MS = 20_000
 const TYPES = [
   'peer.connected',
   'peer.disconnected',
@@ -60,12 +59,10 @@ class Events extends EventTarget {
     if (this.#isStarted) return
     this.#isStarted = true
     this.#open()
-    let timer = 0
-    document.addEventListener('visibilitychange', () => {
-      clearTimeout(timer)
-      if (document.visibilityState === 'visible') this.#open()
-      else timer = window.setTimeout(() => this.#close(), UNSEEN_MS)
-    })
+    pauseUnseen(
+      () => this.#close(),
+      () => this.#open(),
+    )
   }
 
   /** @returns what ends it */

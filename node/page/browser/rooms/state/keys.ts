@@ -1,17 +1,17 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { listKeys } from '../../../../kv/routes.ts'
 import type { Entry, WatchRow } from '../../../../kv/schemas.ts'
-import { ApiError, get, queryOf, rowsIn, send } from '../../api.ts'
+import { get, type ApiError } from '../../api.ts'
 import { count, date } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, noneYet, problem, problemOfPart, Room } from '../../room.ts'
 import { t } from '../../words.ts'
+import { watchKeys } from './key-watch.ts'
 import { pager } from './pager.ts'
 import { valueText } from './value.ts'
 
 const PAGE = 50
 const SHOWN_CHANGES = 20
-const RETRY_MS = 2000
 
 /** The keys under a prefix, a page at a time, and their changes as they happen. */
 class KeyList extends Room {
@@ -120,45 +120,13 @@ class KeyList extends Room {
     this.#watching = new AbortController()
     this.#changes = []
     const prefix = base64Of(this.#prefix)
-    void follow(prefix, this.#watching.signal, (rows, error) => {
+    watchKeys(prefix, this.#watching.signal, (rows, error) => {
       const changes = rows.filter(({ type }) => type !== 'progress')
       this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, SHOWN_CHANGES)
       this.#watchError = error
       this.#page.refresh()
       this.requestUpdate()
     })
-  }
-}
-
-/** Watches a prefix until the signal aborts. After a failure it resumes, unless the history that it needs is gone. */
-async function follow(
-  prefix: string,
-  signal: AbortSignal,
-  tell: (rows: WatchRow[], error?: ApiError) => void,
-): Promise<void> {
-  let from: number | undefined
-  while (!signal.aborted) {
-    try {
-      const response = await send(`/api/v1/kv/watch${queryOf({ prefix, from, encoding: 'base64' })}`, { signal })
-      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
-      let rest = ''
-      tell([])
-      for (let read = await reader.read(); !read.done && !signal.aborted; read = await reader.read()) {
-        rest += read.value
-        const end = rest.lastIndexOf('\n') + 1
-        const rows = rowsIn<WatchRow>(rest.slice(0, end))
-        rest = rest.slice(end)
-        const complete = rows.findLast(({ more }) => !more)
-        if (complete !== undefined) from = complete.revision + 1
-        if (rows.length > 0) tell(rows)
-      }
-    } catch (error) {
-      if (error instanceof ApiError) {
-        if (['E_KV_COMPACTED', 'E_KV_SLOW'].includes(error.code)) from = undefined
-        tell([], error)
-      }
-    }
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS))
   }
 }
 
