@@ -27,20 +27,25 @@ export function helpFor(verb: Command): string {
 }
 
 /** During an upgrade, this program is installed while the node still runs an earlier release. */
-const RESTART = 'the node may run an earlier release; restart it with this one'
+const RESTART =
+  'restart the node with this release; if it already runs this release, check the address and the arguments'
 
 /** Rewrites the API's refusal of a route or a parameter, so that it names the verb or the flag that was typed. */
 export function inTypedWords(error: unknown, command: Command): unknown {
   if (!(error instanceof CodedError)) return error
   if (error.code === 'E_NO_ROUTE' && error.hint?.includes(API_DOCUMENT))
-    return new CodedError(error.code, 'the node does not know this command', { hint: RESTART })
+    return new CodedError(error.code, 'this node does not know the command and needs an upgrade', { hint: RESTART })
   // Others of this code speak to people already.
   if (error.code !== 'E_PARAMETER' || !error.hint?.endsWith(API_DOCUMENT)) return error
   const [, unknown] = /^Unrecognized keys?: "(\w+)"/.exec(error.message) ?? []
   if (unknown !== undefined)
-    return new CodedError(error.code, `the node does not know ${typedAs(unknown, command) ?? unknown}`, {
-      hint: RESTART,
-    })
+    return new CodedError(
+      error.code,
+      `this node does not know ${typedAs(unknown, command) ?? unknown} and needs an upgrade`,
+      {
+        hint: RESTART,
+      },
+    )
   const [, path, rest = ''] = /^([\w.]+)(: .*)$/s.exec(error.message) ?? []
   if (path === undefined) return error
   // In the sentence itself only names that are no words: `replicationMax`, not `name`.

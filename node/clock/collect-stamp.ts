@@ -5,6 +5,7 @@ import { readSet } from '../../consensus/light/wire.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { peerIdOf, peerOf } from '../../protocols/shared/peer-of-key.ts'
 import { TimeLink, type SignedTime } from '../../protocols/time/index.ts'
+import { isOutdated } from '../cell/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { clock } from './feature.ts'
 import { signTime } from './service.ts'
@@ -45,14 +46,19 @@ export async function collectStamp(
   const missing = validators
     .filter(({ key }) => !signatures.some((one) => one.key === key))
     .map(({ key }) => peerIdOf(key))
-  const names = missing.map((peerId) => node.membership.member(peerId)?.name || peerId).join(', ')
-  throw new CodedError(
-    'E_STAMP_QUORUM',
-    `only ${share} % of the voting power signed, and a stamp needs more than two thirds; missing: ${names}`,
-    {
-      hint: '`kairos time sources` shows which validators are silent, still listening, or need an upgrade',
-    },
-  )
+  throw tooFewSigned(node, share, missing)
+}
+
+/** @param missing - the peer ids of the validators that did not sign */
+export function tooFewSigned({ membership, network }: NodeContext, percent: number, missing: string[]): CodedError {
+  const namesOf = (peerIds: string[]): string => peerIds.map((id) => membership.member(id)?.name || id).join(', ')
+  const outdated = missing.filter((peerId) => isOutdated(network.status(peerId)?.heads))
+  const hint =
+    outdated.length === 0
+      ? '`kairos time sources` shows which validators are silent or still listening'
+      : `upgrade ${namesOf(outdated)}: an earlier release cannot sign time stamps`
+  const message = `only ${percent} % of the voting power signed, and a stamp needs more than two thirds`
+  return new CodedError('E_STAMP_QUORUM', `${message}; missing: ${namesOf(missing)}`, { hint })
 }
 
 async function askUntilSigned(

@@ -26,14 +26,14 @@ export function inferenceHandlers(inference: Inference): Handler[] {
       models: (await inference.list(signal)).filter(({ name }) => mayAccess(caller, 'model.read', name)),
     })),
     serve(route.listLoadedModels, async ({ caller, signal }) => {
-      const { members, silent } = await inference.ps(signal)
+      const { members, ...others } = await inference.ps(signal)
       const isVisible = ({ name }: { name: string }): boolean => mayAccess(caller, 'model.read', name)
       const visible = members.map((one) => ({
         ...one,
         loaded: one.loaded.filter(isVisible),
         served: one.served.filter(isVisible),
       }))
-      return { members: visible, silent }
+      return { members: visible, ...others }
     }),
     serve(route.chatWithModel, async (call) => {
       const { origin, messages } = await chat(call, false)

@@ -1,6 +1,6 @@
 import { labelsOf, members, pinOf } from '../../consensus/cell-state/index.ts'
 import { memberId } from '../../protocols/shared/peer-id.ts'
-import type { CellState } from '../cell/index.ts'
+import { isOutdated, type CellState } from '../cell/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { checkRunnable } from './engines/installed.ts'
 import { isCalled } from './engines/servers.ts'
@@ -63,11 +63,13 @@ export class Router implements Inference {
 
   async ps(signal: AbortSignal): Promise<PsDocument> {
     const reports = await this.#gather(signal)
-    const silent = this.#members().filter((peerId) => !reports.some((report) => report.peerId === peerId))
+    const missing = this.#members().filter((peerId) => !reports.some((report) => report.peerId === peerId))
+    const isOld = (peerId: string): boolean => isOutdated(this.#node.network.status(peerId)?.heads)
     const answered = reports.map(({ peerId, state }) => ({ node: this.nameOf(peerId), ...state }))
     return {
       members: answered.sort((a, b) => a.node.localeCompare(b.node)),
-      silent: silent.map((id) => this.nameOf(id)),
+      silent: missing.filter((id) => !isOld(id)).map((id) => this.nameOf(id)),
+      outdated: missing.filter(isOld).map((id) => this.nameOf(id)),
     }
   }
 
