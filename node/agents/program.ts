@@ -84,8 +84,10 @@ export async function prepare(context: Context, request: Request, before?: Progr
   }
   await checkSettings(context, settings, caller)
   settings.grantedBy = caller.name
-  if (caller.tokenName !== undefined && NEED_RIGHTS.some((key) => key in settings)) settings.token = caller.tokenName
-  else delete settings.token
+  delete settings.token
+  delete settings.tokenSigner
+  if (caller.tokenName !== undefined && NEED_RIGHTS.some((key) => key in settings))
+    Object.assign(settings, { token: caller.tokenName, tokenSigner: caller.tokenSigner })
   context.supervisor.placement().require(settings)
   const { script } = params
   if (script !== undefined && !Object.hasOwn(script.files, script.main))

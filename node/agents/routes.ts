@@ -44,6 +44,7 @@ const shownSettings = z.object({
   methods: z.array(z.string()),
   grantedBy: z.string().exactOptional().describe('Who last started or updated it'),
   token: z.string().exactOptional().describe('SUBJECT/ID of the token whose revocation suspends it'),
+  tokenSigner: z.string().exactOptional().describe('The peer id of the member that issued or renewed that token'),
   ...settings,
 })
 

@@ -18,7 +18,7 @@ import type { Ports } from './ports.ts'
 import { agentRecords, collectives, data, mail, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
-import { settingsOf } from './settings.ts'
+import { settingsOf, type Settings } from './settings.ts'
 import { createSkills, skillsOf } from './skills.ts'
 import { agentSend, agentSteps } from './step-commands.ts'
 import { moved } from './stepper.ts'
@@ -109,8 +109,8 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   const steps = node.metrics.counter('kairos_agents_steps_total', 'Steps of agents on this node, by result', ['result'])
   let table: Promise<Map<string, Route>> | undefined
   let isStopped = false
-  const callerOf = (name: string, rights: Right[], tokenName?: string) =>
-    tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights, tokenName })
+  const callerOf = (name: string, rights: Right[], { token, tokenSigner }: Partial<Settings> = {}) =>
+    tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights, tokenName: token, tokenSigner })
   const after = (ms: number, run: () => void): (() => void) => {
     const timer = setTimeout(run, ms).unref()
     return () => clearTimeout(timer)
@@ -136,8 +136,8 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
       self: node.membership.self.peerId,
       ports,
       skillsOf: (name, record) => {
-        const { allow = [], token } = settingsOf(record)
-        return createSkills(node.api, routes, callerOf(name, parseRights(allow), token))
+        const settings = settingsOf(record)
+        return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings))
       },
       suspensionOf: (record) => suspensionOf(tokens, record),
       subscribe: (name, actor, signal, log) =>
@@ -160,8 +160,8 @@ function tokensInUse({ cell: { tree } }: Context): string[] {
 }
 
 function suspensionOf(tokens: Context['tokens'], record: { settings: string }): string | undefined {
-  const { token } = settingsOf(record)
-  const withdrawal = token && tokens.withdrawalOf(token)
+  const { token, tokenSigner } = settingsOf(record)
+  const withdrawal = token && tokens.withdrawalOf(token, tokenSigner)
   return withdrawal && `suspended, since its grants came from ${token} and ${withdrawal}`
 }
 

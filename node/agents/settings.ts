@@ -11,6 +11,8 @@ export interface Settings {
   grantedBy?: string
   /** `SUBJECT/ID` of the token that its grants and triggers rest on. */
   token?: string
+  /** The peer id of the member that issued or renewed that token. */
+  tokenSigner?: string
   allow?: string[]
   on?: string[]
   keys?: string[]

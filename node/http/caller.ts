@@ -15,6 +15,8 @@ export interface Caller {
   subject?: string
   /** `SUBJECT/ID` of the token from which the caller has its rights, directly or as an agent. */
   tokenName?: string
+  /** The peer id of the member that issued or renewed that token. */
+  tokenSigner?: string
   /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
   may?(action: string, resource: Resource): boolean
   /**

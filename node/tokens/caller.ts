@@ -12,6 +12,7 @@ interface CallerInit {
   issued?: readonly Right[]
   expires?: number
   tokenName?: string | undefined
+  tokenSigner?: string | undefined
   /** Returns the cell's current policy. */
   policy(): Policy | undefined
   /** Returns the reason why the token is no longer valid. */
@@ -28,6 +29,7 @@ export function limitedCaller(init: CallerInit): Caller {
     right: 'admin',
     ...(init.expires !== undefined && { expiresAtMs: init.expires }),
     ...(init.tokenName !== undefined && { tokenName: init.tokenName }),
+    ...(init.tokenSigner !== undefined && { tokenSigner: init.tokenSigner }),
     may: (action, resource) =>
       end?.() === undefined &&
       covers(rights, action, resource) &&

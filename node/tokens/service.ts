@@ -41,7 +41,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
       for (const right of rights) checkAction(await actions(), right)
       return rights
     },
-    withdrawalOf: (name) => withdrawalOf(cell.tree, name),
+    withdrawalOf: (name, signer) => withdrawalOf(cell.tree, name, signer),
     retain: (tokenNames) => void retained.push(tokenNames),
     endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
     seal: async (purpose, secret) => node.use(names).secrets().sealSecret(purpose, secret),

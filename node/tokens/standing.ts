@@ -21,22 +21,30 @@ export function keyHash(key: string): string {
   return hash('sha256', key, 'base64url').slice(0, 22)
 }
 
+/** The member that issued or renewed this copy of a token. */
+export function signerOf(tree: Tree, grant: Grant): string | undefined {
+  const wanted = keyHash(grant.key)
+  return keys.get(tree, recordName(grant))?.find(([known]) => known === wanted)?.[2]
+}
+
 /** Says what the agreed state holds about a token, apart from its expiry. */
 export function standingOf(tree: Tree, grant: Grant): Standing {
-  const name = recordName(grant)
-  const record = records.get(tree, name)
+  const record = records.get(tree, recordName(grant))
   if (record === undefined) return 'unknown'
-  const wanted = keyHash(grant.key)
-  const [, , by] = keys.get(tree, name)?.find(([known]) => known === wanted) ?? []
+  const by = signerOf(tree, grant)
   if (by === undefined) return 'replaced'
   return endOf(tree, record) ?? (stolen.get(tree, by) === undefined ? 'valid' : 'stolen')
 }
 
-/** Says why a token was ended by something other than its expiry. */
-export function withdrawalOf(tree: Tree, name: string): string | undefined {
+/**
+ * Says why a token was ended by something other than its expiry.
+ *
+ * @param signer - the caller must remember it, because the cell forgets who made a renewal once that has expired
+ */
+export function withdrawalOf(tree: Tree, name: string, signer: string | undefined): string | undefined {
   const record = records.get(tree, name)
   if (record === undefined) return REASONS.unknown
-  const isStolen = keys.get(tree, name)?.some(([, , by]) => stolen.get(tree, by) !== undefined) === true
+  const isStolen = signer !== undefined && stolen.get(tree, signer) !== undefined
   const end = endOf(tree, record) ?? (isStolen ? 'stolen' : undefined)
   return end && REASONS[end]
 }

@@ -8,8 +8,9 @@ interface Holder {
   /** The journal records this name, such as `agent:greeter`. */
   name: string
   rights: readonly Right[]
-  /** The `tokenName` of the caller that granted the rights. */
+  /** The `tokenName` and `tokenSigner` of the caller that granted the rights. */
   tokenName?: string | undefined
+  tokenSigner?: string | undefined
 }
 
 /** What other features get from `await node.load(tokens)`. */
@@ -21,7 +22,7 @@ export interface Tokens {
   /** Parses rights, and checks that their actions exist. @throws {CodedError} E_INVALID_INPUT */
   checkedRights(texts: readonly string[]): Promise<Right[]>
   /** Says why the rights that a token has passed on have ended. Its expiry does not end them. */
-  withdrawalOf(tokenName: string): string | undefined
+  withdrawalOf(tokenName: string, signer: string | undefined): string | undefined
   /** Keeps the records of these tokens after their expiry, so that they can still be revoked. */
   retain(tokenNames: () => Iterable<string>): void
   /** Ends every token that a member issued or renewed. */

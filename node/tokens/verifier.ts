@@ -6,7 +6,7 @@ import type { Caller } from '../http/caller.ts'
 import type { Grant } from './blocks.ts'
 import { limitedCaller } from './caller.ts'
 import type { Policy } from './policy.ts'
-import { endError, recordName, standingOf, type Standing } from './standing.ts'
+import { endError, recordName, signerOf, standingOf, type Standing } from './standing.ts'
 import { readToken } from './token.ts'
 
 const MAX_CACHED = 4096
@@ -79,12 +79,12 @@ export class Verifier {
   }
 
   async #verify(token: string): Promise<Caller> {
-    const verified = this.#verifiedOf(grantIn(token))
+    let verified = this.#verifiedOf(grantIn(token))
     const isUnrecorded = verified.standing === 'unknown' || verified.standing === 'replaced'
     if (isUnrecorded && this.#now() < verified.grant.expires) {
       // Another member may have issued the token a moment ago.
       await this.#cell.read()
-      verified.standing = standingOf(this.#cell.tree, verified.grant)
+      verified = this.#verifiedOf(verified.grant)
     }
     const caller = this.#callerOf(verified)
     if (this.#cache.size >= MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
@@ -97,6 +97,7 @@ export class Verifier {
       ...grant,
       name: `token:${grant.subject}`,
       tokenName: recordName(grant),
+      tokenSigner: signerOf(this.#cell.tree, grant),
       policy: this.#policy,
       end: () => this.#end(verified),
       ended: () => this.#signalOf(verified),

@@ -1,0 +1,76 @@
+import { expect } from 'chai'
+import { Draft } from '../../consensus/cell-state/draft.ts'
+import { initialState, nextGeneration, stateOf, type Tree } from '../../consensus/cell-state/index.ts'
+import { restoredState } from '../../node/backup/state.ts'
+import { tokenIssue, tokenRenew, tokenStolen } from '../../node/tokens/commands.ts'
+import { keyHash, withdrawalOf } from '../../node/tokens/standing.ts'
+import { mintToken } from '../../node/tokens/token.ts'
+import { Verifier } from '../../node/tokens/verifier.ts'
+import { ALPHA_1 as HONEST, ALPHA_2 as STOLEN } from '../helpers/fake-cell.ts'
+
+const ID = '0123456789abcdef'
+const NAME = `deploy/${ID}`
+const LIFETIME_MS = 10_000
+
+// test/long/agents-rights.test.ts does the same with real nodes and agents.
+describe('the rights that a token has passed on to an agent', () => {
+  let tree: Tree
+  let now: number
+
+  function apply(command, fields: object): void {
+    const draft = new Draft(tree, 1, now)
+    draft.room = 2
+    expect(command.apply(draft, fields)).to.include({ ok: true })
+    tree = draft.tree
+  }
+
+  /** Issues or renews the token, and uses it at a member that has yet to catch up. @returns why its grants have ended */
+  async function grant(command, by: string): Promise<() => string | undefined> {
+    const expires = now + LIFETIME_MS
+    const { token, key } = mintToken({
+      id: ID,
+      subject: 'deploy',
+      rights: [{ action: 'pin.read', prefix: '' }],
+      expires,
+    })
+    const member = { tree, read: async () => void (member.tree = tree) }
+    const terms = { rights: ['pin.read'], lifetimeMs: LIFETIME_MS, renewUntil: 10 * LIFETIME_MS }
+    apply(command, { name: NAME, key: [keyHash(key), expires, by], ...terms })
+    const { tokenName, tokenSigner } = await new Verifier(
+      member,
+      () => now,
+      () => undefined,
+    ).authenticate(token)
+    return () => withdrawalOf(tree, tokenName, tokenSigner)
+  }
+
+  beforeEach(() => {
+    tree = initialState().tree
+    now = 1000
+  })
+
+  it('end with a restore', async () => {
+    const withdrawal = await grant(tokenIssue, HONEST)
+    expect(withdrawal()).to.equal(undefined)
+    const id = new Uint8Array(16)
+    const restored = stateOf(restoredState(tree, { kind: 'same', peerId: HONEST }, true))
+    tree = nextGeneration(restored, { by: HONEST, cause: 'restore', time: now, id, incarnation: id }).tree
+    expect(withdrawal()).to.include('void')
+  })
+
+  it('end when the issuer is stolen, whoever has renewed the token', async () => {
+    const withdrawals = [await grant(tokenIssue, STOLEN), await grant(tokenRenew, HONEST)]
+    apply(tokenStolen, { peerId: STOLEN })
+    for (const withdrawal of withdrawals) expect(withdrawal()).to.include('stolen')
+  })
+
+  it('end for good when the member that renewed the token is stolen, and those of other copies stay', async () => {
+    const [honest, tainted] = [await grant(tokenIssue, HONEST), await grant(tokenRenew, STOLEN)]
+    apply(tokenStolen, { peerId: STOLEN })
+    expect(tainted()).to.include('stolen')
+    expect(honest()).to.equal(undefined)
+    now += LIFETIME_MS
+    await grant(tokenRenew, HONEST)
+    expect(tainted(), 'the cell has forgotten the expired renewal').to.include('stolen')
+  })
+})
