@@ -19,7 +19,9 @@ export async function untilIdle(signal: AbortSignal, withinMs: number, since?: U
   while (!signal.aborted && performance.now() < deadline) {
     if (before !== undefined && performance.eventLoopUtilization(before).utilization < IDLE_UTILISATION) return
     before = performance.eventLoopUtilization()
-    await delay(Math.min(LOOK_MS, deadline - performance.now()), undefined, { signal }).catch(() => undefined)
+    // The deadline may have passed just now, and Node prints a warning for a negative delay.
+    const leftMs = Math.max(0, deadline - performance.now())
+    await delay(Math.min(LOOK_MS, leftMs), undefined, { signal }).catch(() => undefined)
   }
 }
 
