@@ -4,7 +4,7 @@ import type { CID } from 'multiformats/cid'
 import { pinOf } from '../../consensus/cell-state/index.ts'
 import { createAudit, type Audit, type AuditInit, type AuditResult } from '../../node/pins/audit/index.ts'
 import type { PinCell } from '../../node/pins/ports.ts'
-import { AUDIT_PROTOCOL } from '../../protocols/audit/index.ts'
+import { AUDIT_PROTOCOL, deadlineMs } from '../../protocols/audit/index.ts'
 import { answerCodec, requestCodec, type AuditAnswer, type Challenge } from '../../protocols/audit/codec.ts'
 import { readFrames, writeFrame } from '../../protocols/shared/frames.ts'
 import { createLog } from '../../node/telemetry/log.ts'
@@ -37,8 +37,17 @@ interface Listener {
 /** Nodes of one cell whose agreed state a test changes as it likes. */
 export class AuditCell implements Pick<PinCell, 'tree' | 'subscribe'> {
   readonly nodes: AuditNode[] = []
+  /** Added to the protocol's deadline, which is under a second, so that a busy machine makes nobody miss it. */
+  graceMs = 60_000
+  /** The challenges so far, with the deadlines that the protocol gives them. */
+  readonly challenges: { blocks: number; deadlineMs: number }[] = []
   readonly #replica = new Replica()
   readonly #listeners = new Set<Listener>()
+
+  readonly deadlineOf: NonNullable<AuditInit['deadlineOf']> = (size) => {
+    this.challenges.push({ blocks: size.blocks, deadlineMs: deadlineMs(size) })
+    return deadlineMs(size) + this.graceMs
+  }
 
   get tree() {
     return this.#replica.tree
@@ -120,6 +129,7 @@ export class AuditCell implements Pick<PinCell, 'tree' | 'subscribe'> {
       log: createLog({ level: 'warn', format: 'structured', write: (line) => void log.push(line) }).forComponent(
         'test',
       ),
+      deadlineOf: this.deadlineOf,
       onResult: (result) => void results.push(result),
       onRefused: (_peer, code) => void refused.push(code),
       ...init,

@@ -60,6 +60,7 @@ describe('audit by the clock', () => {
       own: new OwnVerdicts(common),
       findings,
       precomputed: new Precomputed({ ...common, readBlock: read }),
+      deadlineOf: cell.deadlineOf,
       onResult: (result) => void one.results.push(result),
     })
   }

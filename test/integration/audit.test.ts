@@ -71,9 +71,12 @@ describe('audit of a cell', () => {
     ],
     [
       'fetches what it is asked for, too late',
-      () => async (asked) => {
-        await until(() => badAt(one).includes(liar.peerId))
-        return honest(asked, liar.peerId)
+      () => {
+        cell.graceMs = 0
+        return async (asked) => {
+          await until(() => badAt(one).includes(liar.peerId))
+          return honest(asked, liar.peerId)
+        }
       },
     ],
     ['claims nothing but does not answer', () => async () => undefined],
@@ -117,6 +120,8 @@ describe('audit of a cell', () => {
     }
     await until(() => isProven(one, two))
     expect(badAt(one)).to.deep.equal([])
+    expect(cell.challenges).to.not.have.length(0)
+    for (const { blocks: read, deadlineMs } of cell.challenges) expect(deadlineMs).to.be.above(read * two.readMs)
   })
 
   it('does not blame who is still fetching, nor who is away', async () => {

@@ -168,9 +168,9 @@ export class Auditor {
 
   /** @returns undefined where there was no valid answer */
   async #ask({ cid, peerId }: Retry, { salt, blocks, bytes }: Prepared, signal: AbortSignal) {
-    const { libp2p, claims, log } = this.#init
+    const { libp2p, claims, log, deadlineOf = deadlineMs } = this.#init
     try {
-      const limit = { signal, deadlineMs: deadlineMs({ blocks: blocks.length, bytes }) }
+      const limit = { signal, deadlineMs: deadlineOf({ blocks: blocks.length, bytes }) }
       const answer = await challenge(libp2p, peerIdFromString(peerId), { pin: cid, salt, blocks }, limit)
       if (answer.type !== 'unclaimed') return answer
       return (await claims?.(cid, peerId, signal)) === true ? undefined : answer

@@ -23,6 +23,8 @@ export interface AuditInit {
   log: Log
   /** In which each copy is challenged about once; 12 h unless told. */
   periodMs?: number
+  /** How long a holder has to answer a challenge of this size. The default is the protocol's deadline. */
+  deadlineOf?: (size: { blocks: number; bytes: number }) => number
   onResult?: (result: AuditResult) => void
   /** A request of a peer was refused: E_AUDIT_*, E_FRAME_*. */
   onRefused?: (peer: PeerId, code: string) => void
