@@ -124,7 +124,8 @@ describe('keys in a mesh of two cells and a light node', () => {
     for (const [name, lose] of Object.entries({ revoke, stop: () => mesh.end('beta') })) {
       const file = mesh.stage.path(name)
       const script = `trap "" TERM; echo $$ > ${file}.new; mv ${file}.new ${file}; exec sleep 600`
-      const holder = tried('beta', 'lock', 'job', '--ttl', '4s', '--', 'sh', '-c', script)
+      // A holder that is paused for half of the TTL gives up, which must not happen before `lose`.
+      const holder = tried('beta', 'lock', 'job', '--ttl', '12s', '--', 'sh', '-c', script)
       await eventually('the command runs', async () => existsSync(file))
       await lose()
       expect((await holder).stderr).to.include('E_LOCK_LOST')

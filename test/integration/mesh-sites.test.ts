@@ -23,6 +23,8 @@ describe('three sites of one cell that are 120° apart', () => {
       KAIROS_SIGNAL_PERIOD_S: '1',
       KAIROS_MASTER_TAU_MAX: '1',
       KAIROS_PHASE_RATE_S: '0.5',
+      // By default, a site that a busy machine holds up for 1.5 s would count as silent and could be removed.
+      KAIROS_PHASE_STALE_PERIODS: '16',
     }
   }
   const sites = async () =>

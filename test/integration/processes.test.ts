@@ -4,7 +4,6 @@ import { createHash, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { CoherenceDocument, PeerRow, QueryRow, StatusDocument } from '../../node/operations.ts'
 import { startKairos } from '../helpers/kairos.ts'
 import { freePort } from '../helpers/ports.ts'
@@ -13,8 +12,7 @@ import { document, eventually, isRunning, Stage } from '../helpers/processes.ts'
 const FILE_BYTES = 5 * 1024 * 1024
 /** More than pipes and sockets between two processes hold. */
 const ON_THE_WAY_BYTES = 32 * 1024 * 1024
-/** Two signals within half a second are one Ctrl-C that came twice. */
-const OTHER_SIGNAL_MS = 600
+const SIGNAL_EVERY_MS = 50
 
 const lines = <T>(ndjson: string): T[] =>
   ndjson
@@ -185,10 +183,9 @@ describe('nodes that a person runs', () => {
       const sending = stage.watch(sender)
       // More than fits between the two: the node is reading it.
       await new Promise((resolve) => sender.stdin.write(Buffer.alloc(ON_THE_WAY_BYTES), resolve))
-      node.child.kill('SIGINT')
-      await delay(OTHER_SIGNAL_MS)
-      const isLate = node.child.kill('SIGINT')
-      expect((await node.end).code).to.equal(isLate ? 130 : 0)
+      // The node takes signals that it sees within half a second for one, and a busy node sees the first one late.
+      const signals = setInterval(() => node.child.kill('SIGINT'), SIGNAL_EVERY_MS)
+      expect((await node.end.finally(() => clearInterval(signals))).code).to.equal(130)
       expect(await isRunning(node.child.pid!)).to.equal(false)
       // The node's last word, or that it is gone.
       expect((await sending.end).code).to.be.oneOf([2, 5])

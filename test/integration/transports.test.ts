@@ -49,7 +49,8 @@ describe('programs that call a real node', () => {
   })
 
   it('keep a stream beyond the expiry of their first token, until it is revoked', async () => {
-    const terms = { subject: 'shop', allow: ['event.read', 'name.read'], forSeconds: 4, renewForSeconds: 600 }
+    // The client has half of the lifetime for a renewal, and a busy machine can take several seconds of that.
+    const terms = { subject: 'shop', allow: ['event.read', 'name.read'], forSeconds: 12, renewForSeconds: 600 }
     const [url, { token }] = [await fileOf('api'), await mesh.tokens.create(terms)]
     const shop = await connect({ url, token })
     const events = shop.events()[Symbol.asyncIterator]()

@@ -65,6 +65,7 @@ describe('the scheduler', () => {
 
     it('waits while the event loop is busy, and runs when it is idle', async () => {
       const scheduler = open({ delayMs: 0, idleWithinMs: 600_000 })
+      await busyUntil(() => scheduler.states()[0].phase !== 'scheduled')
       const end = performance.now() + 350
       await busyUntil(() => performance.now() > end)
       expect(scheduler.states()[0]).to.include({ phase: 'waiting', runs: 0 })
@@ -76,6 +77,8 @@ describe('the scheduler', () => {
       async function run(_signal, slice) {
         const [before, end] = [turns, performance.now() + 50]
         while (performance.now() < end) await slice()
+        // If the process was paused for the whole time, no call above has seen a slice end.
+        await slice()
         turnsDuringRun = turns - before
       }
       const scheduler = open({ delayMs: 0, idleWithinMs: 50, run })
