@@ -76,7 +76,7 @@ export class Wire {
       called.destroy()
     }
     for (const socket of [caller, called]) socket.on('error', end).on('close', end)
-    const pair: Pair = { caller, called, callerPid: await ownerOf(caller.remotePort ?? 0), late: new Set() }
+    const pair: Pair = { caller, called, callerPid: await callerOf(caller), late: new Set() }
     if (caller.destroyed || called.destroyed) return end()
     this.#pairs.add(pair)
     caller.on('close', () => this.#pairs.delete(pair))
@@ -117,11 +117,13 @@ function lateness(bytes: number): number {
   }
 }
 
-/** @returns the process whose socket on loopback has this port */
-async function ownerOf(port: number): Promise<number | undefined> {
-  const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
+/** @returns the process at the other end of a connection on loopback */
+async function callerOf({ remotePort = 0, localPort = 0 }: Socket): Promise<number | undefined> {
+  const addressOf = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`
+  const [from, to] = [addressOf(remotePort), addressOf(localPort)]
   const rows = (await readFile('/proc/net/tcp', 'latin1')).split('\n').map((row) => row.trim().split(/\s+/))
-  const inode = rows.find((row) => row[1] === local)?.[9]
+  // Linux gives one port to connections with different destinations, and lists closed ones for another minute.
+  const inode = rows.find((row) => row[1] === from && row[2] === to)?.[9]
   if (inode === undefined) return undefined
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
     const files = await readdir(`/proc/${pid}/fd`).catch(() => [])
