@@ -43,7 +43,8 @@ describe('alerts of one node', function () {
   it('tells a stalled signal once, unless it is silenced', async () => {
     const now = Math.floor(Date.now() / 1000)
     await did('alerts silence stalled/door --for 1h')
-    for (const name of ['heat', 'door']) {
+    // The door falls silent first, so it has stalled by the time that the other alert is told.
+    for (const name of ['door', 'heat']) {
       const { url, token } = await json(`signal add ${name} --push --level --times utc`)
       const body = [3, 2, 1, 0].map((ago) => `t v=${ago} ${now - ago}000000000`).join('\n')
       await fetch(url, { method: 'POST', body, headers: { authorization: `Token ${token}` } })

@@ -132,9 +132,11 @@ describe('content between nodes', () => {
   it('sends no block over 2 MiB, and goes on serving', async () => {
     const { blocksPath, cids } = await storeWith(randomBytes(MAX_BLOCK_BYTES + 65_536))
     holder = await start({ blocksPath })
-    reader = await start({ limits: { quotaBytes: 2 ** 31, blockTimeoutMs: 500 } })
+    reader = await start()
     await connect(reader.libp2p, holder.libp2p)
-    expect(await codeThrown(() => bytesOf(reader.content.cat(cids[0]!, {}, signal)))).to.equal('E_CONTENT_NOT_FOUND')
+    // Only this read is impatient. A short timeout for all blocks would also fail the next read on a busy machine.
+    const brief = AbortSignal.timeout(500)
+    expect(await codeThrown(() => bytesOf(reader.content.cat(cids[0]!, {}, brief)))).to.equal('E_TIMEOUT')
     const [row] = await addFiles(holder, [{ path: 'small', bytes: Buffer.from('small') }])
     expect((await bytesOf(reader.content.cat(row!.cid, {}, signal))).toString()).to.equal('small')
   })
