@@ -44,6 +44,9 @@ describe('three sites of one cell that are 120° apart', () => {
     for (const name of SITES.slice(1)) await mesh.join(name, 'one', 'full')
     await Promise.all(SITES.slice(1).map(async (name) => mesh.runApart(name, await signalOf(name))))
     await eventually('the cell attests three sites', async () => (await sites()).length === 3)
+    // The epoch that carries the attestation is still weighed by the earlier sites.
+    const attested = await epochThat('is final', () => true)
+    await epochThat('follows the attestation', ({ height }) => height > attested.height)
   })
   after(() => mesh.close())
 
