@@ -131,9 +131,9 @@ for (const release of RELEASES) {
     })
 
     it('tell today’s command line to restart the old node for a new verb or flag', async () => {
-      expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(/this command\n.*earlier release/)
+      expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(/needs an upgrade\n.*restart the node/)
       const { stderr } = await stage.kairos('old', ['add', '-', '--pin', '--public'], { input: 'public' })
-      expect(stderr).to.match(/does not know --public\n.*earlier release/)
+      expect(stderr).to.match(/does not know --public and needs an upgrade\n.*restart the node/)
     })
 
     it('have the same epochs, and answer each other', async () => {
