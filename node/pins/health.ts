@@ -137,9 +137,11 @@ export async function findShort(
 ): Promise<Short> {
   const seen: Short = { looked: 0, count: 0, first: undefined }
   const byCid = new Map<string, AgreedPin>()
+  // The answer is the same for all pins, and asking the network for each copy would take most of the time.
+  const present = new Set(seats(tree).flatMap(({ peerId }) => (isThere(peerId) ? peerId : [])))
   const look = (): void => {
     const facts = {
-      isDown: (peerId: string) => (isThere(peerId) ? undefined : 0),
+      isDown: (peerId: string) => (present.has(peerId) ? undefined : 0),
       badCopies: () => [],
       pinnedCopies: (cid: string) => byCid.get(cid)!.allocations,
     }

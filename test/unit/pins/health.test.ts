@@ -1,6 +1,14 @@
 import { expect } from 'chai'
+import { pins } from '../../../consensus/cell-state/index.ts'
 import { checkPins } from '../../../node/pins/checks.ts'
-import { cellHealth, summaryOf, trackedHealth, type CellPinHealth, type PinHealth } from '../../../node/pins/health.ts'
+import {
+  cellHealth,
+  findShort,
+  summaryOf,
+  trackedHealth,
+  type CellPinHealth,
+  type PinHealth,
+} from '../../../node/pins/health.ts'
 import type { Tracked } from '../../../node/pins/tracker/index.ts'
 import { peer } from '../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin, space } from '../consensus/cell-state/pins.ts'
@@ -63,6 +71,15 @@ describe('the health of pins', () => {
     expect(health.short).to.deep.include({ looked: 2, count: 1 })
     expect(health.short.first).to.include({ cid: cidOf(1), name: 'films', wants: 3, has: 2 })
     expect(health).to.deep.include({ agreed: 2, unproven: 1, away: ['carol'], isRepairing: false, isSpaceKnown: true })
+  })
+
+  it('asks once whether a member is connected, however many pins it holds', async () => {
+    const replica = cellOf('ABC')
+    for (let n = 1; n <= 20; n++) pin(replica, n, { min: 3, max: 3 })
+    const asked: string[] = []
+    const isThere = (peerId: string) => asked.push(peerId) > 0 && peerId !== peer('C')
+    expect(await findShort(replica.tree, pins(replica.tree), isThere)).to.include({ looked: 20, count: 20 })
+    expect(asked).to.have.members(['A', 'B', 'C'].map(peer))
   })
 })
 
