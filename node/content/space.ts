@@ -10,10 +10,13 @@ import type { RepoStatDocument } from './schemas.ts'
 /** An archive without a limit is worth a warning once it takes this share of the disk space that is still free. */
 const ARCHIVE_WARNING = 0.5
 
+const chainDirectory = ({ data }: Paths): string => resolve(data, '../mesh')
+
 /** Measures the stores that lie beside the block store and do not count towards its quota. */
-export async function besideQuota({ data, memory }: Paths): Promise<NonNullable<RepoStatDocument['beside']>> {
+export async function besideQuota(paths: Paths): Promise<NonNullable<RepoStatDocument['beside']>> {
+  const { data, memory } = paths
   const [chainBytes, cellBytes, journalBytes, databaseBytes] = await Promise.all([
-    directorySize(resolve(data, '../mesh')),
+    directorySize(chainDirectory(paths)),
     directorySize(resolve(data, '../cell')),
     directorySize(memory),
     directorySize(data),
@@ -24,18 +27,18 @@ export async function besideQuota({ data, memory }: Paths): Promise<NonNullable<
 /** Warns of what the operator has told the node to keep for ever, while there is still time to act. */
 export async function checkGrowth(parts: Pick<Parts, 'paths' | 'config' | 'content'>): Promise<Finding[]> {
   const { paths, config, content } = parts
-  const { chainBytes, journalBytes } = await besideQuota(paths)
   const keepsAll = config.node.role === 'witness' || config.mesh.keep_epochs === 0
   const epochs = config.node.role === 'full' && keepsAll ? (await content.repo.stat()).uses?.epochBytes : undefined
   const findings = [
-    keepsAll && (await archive('epoch archive', paths.data, chainBytes, 'limit mesh.keep_epochs on a full node')),
-    await archive('journal size', paths.memory, journalBytes, 'limit journal.keep_s'),
+    keepsAll && (await archive('epoch archive', chainDirectory(paths), 'limit mesh.keep_epochs on a full node')),
+    await archive('journal size', paths.memory, 'limit journal.keep_s'),
     epochs !== undefined && pinnedEpochs(epochs, config.content),
   ]
   return findings.filter((finding) => finding !== false)
 }
 
-async function archive(check: string, directory: string, bytes: number, limit: string): Promise<Finding> {
+async function archive(check: string, directory: string, limit: string): Promise<Finding> {
+  const bytes = await directorySize(directory)
   const disk = await statfs(directory).catch(() => undefined)
   if (disk === undefined) return good(check, `takes ${humanSize(bytes)}`)
   const freeBytes = disk.bavail * disk.bsize
