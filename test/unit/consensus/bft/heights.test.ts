@@ -60,6 +60,18 @@ describe('mesh driver: one height after another', () => {
     expect(started(node)).to.deep.equal([1, 2, 3])
   })
 
+  it('begins almost at once when the application is complete only a little late', async () => {
+    node.pace = { epochMs: 1000, idleEpochMs: 1000 }
+    await begin()
+    node.application.isIncomplete = true
+    await decideHere(1)
+    await node.clock.pass(1001)
+    expect(started(node)).to.deep.equal([1])
+    node.application.isIncomplete = false
+    await node.clock.pass(2)
+    expect(started(node)).to.deep.equal([1, 2])
+  })
+
   it('a proposal of the next height by its proposer ends the wait, and the engine gets it', async () => {
     node.pace = { epochMs: 1000, idleEpochMs: 9000 }
     await begin()
