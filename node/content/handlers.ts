@@ -16,6 +16,7 @@ import type { AddEntry, PinningAddOptions, WalkEntry } from './types.ts'
 /** What a node answers about content, and about its block store. */
 export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
+  const beside = besideQuota(node.paths)
   return {
     handlers: [
       serve(addContent, (call) => {
@@ -29,7 +30,7 @@ export function create(node: NodeContext): RunningFeature {
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
       serve(route.statContent, ({ params, signal }) => content.stat(params.path, signal)),
-      serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await besideQuota(node.paths) })),
+      serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await beside() })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
       serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
     ],

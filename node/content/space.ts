@@ -9,11 +9,25 @@ import type { RepoStatDocument } from './schemas.ts'
 
 /** An archive without a limit is worth a warning once it takes this share of the disk space that is still free. */
 const ARCHIVE_WARNING = 0.5
+const MEASURE_EVERY_MS = 1000
 
 const chainDirectory = ({ data }: Paths): string => resolve(data, '../mesh')
 
-/** Measures the stores that lie beside the block store and do not count towards its quota. */
-export async function besideQuota(paths: Paths): Promise<NonNullable<RepoStatDocument['beside']>> {
+type Beside = NonNullable<RepoStatDocument['beside']>
+
+/**
+ * Returns a function that measures the stores that lie beside the block store and do not count towards its quota.
+ * A measurement visits every file, so callers that poll share one for a second.
+ */
+export function besideQuota(paths: Paths, now: () => number = () => performance.now()): () => Promise<Beside> {
+  let last: { at: number; sizes: Promise<Beside> } | undefined
+  return () => {
+    if (last === undefined || now() - last.at >= MEASURE_EVERY_MS) last = { at: now(), sizes: measureBeside(paths) }
+    return last.sizes
+  }
+}
+
+async function measureBeside(paths: Paths): Promise<Beside> {
   const { data, memory } = paths
   const [chainBytes, cellBytes, journalBytes, databaseBytes] = await Promise.all([
     directorySize(chainDirectory(paths)),
