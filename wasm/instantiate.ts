@@ -8,7 +8,9 @@ interface AnyGlue {
   initSync(module: { module: WebAssembly.Module }): { readonly memory: WebAssembly.Memory }
 }
 
-let instances = 0
+/** A process may hold two copies of this file, such as a bundled and a plain one. They share the glue, so they count together. */
+const INSTANCES = Symbol.for('kairos.wasm.instances')
+const shared = globalThis as { [INSTANCES]?: number }
 
 /**
  * A fresh instance, in memory of its own.
@@ -38,7 +40,8 @@ function modulesHere(): URL {
 /** In a page's bundle this file lies elsewhere than its glue, which then is where the module is. */
 async function importGlue<Glue>(file: string, modules: URL): Promise<Glue> {
   // The glue keeps its instance in its own scope: one evaluation an instance, told apart by the query.
-  const name = `${file}?instance=${++instances}`
+  shared[INSTANCES] = (shared[INSTANCES] ?? 0) + 1
+  const name = `${file}?instance=${shared[INSTANCES]}`
   // The comments tell bundlers that there is nothing to look for when they run.
   const load = (folder: URL): Promise<Glue> =>
     import(/* webpackIgnore: true */ /* @vite-ignore */ new URL(name, folder).href)
