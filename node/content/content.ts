@@ -24,6 +24,8 @@ import { addEntries } from './add.ts'
 import { importCar } from './import-car.ts'
 import { createBlockService, type BlockService } from './block-service.ts'
 import { BlockStore, collect } from './blocks/index.ts'
+import { isRecorded, markAsRecorded } from './blocks/records-mark.ts'
+import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
 import type { GetBlock } from './dag.ts'
 import { Fetcher, type FetchOptions } from './fetcher.ts'
@@ -50,6 +52,7 @@ class ContentService implements Content {
   readonly #init: ContentInit
   readonly local: LocalPins
   readonly repo: RepoOperations
+  readonly built: BuiltRoots
   readonly #store: BlockStore
   #blocks: BlockService | undefined
   #exchange: BlockExchange | undefined
@@ -87,6 +90,7 @@ class ContentService implements Content {
         if (isPinned) init.provide?.(root)
       },
     })
+    this.built = new BuiltRoots(init.builtIndex, this.#store)
     this.repo = createRepo({
       store: this.#store,
       pins: this.local,
@@ -101,6 +105,10 @@ class ContentService implements Content {
     if (this.#exchange !== undefined) return
     const { libp2p, datastore, log } = this.#init
     await this.#store.open()
+    if (!(await isRecorded(this.#init.blocksPath))) {
+      await this.built.inherit()
+      await markAsRecorded(this.#init.blocksPath)
+    }
     await this.local.open()
     await this.#store.checkIfNew(async () => {
       const broken = await this.local.recheck()
@@ -187,12 +195,16 @@ class ContentService implements Content {
     const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
     const target = { store, held, signal, isCopying: hooks.onBlock === undefined }
     let last: CID | undefined
+    const built: CID[] = []
     const made = options.car === true ? importCar : addEntries
     try {
       for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
         last = root
+        // An archive brings its own links, so its watch decides whether it is complete.
+        if (options.car !== true && built.push(root) === BUILT_BATCH) await this.built.add(built.splice(0))
         yield row
       }
+      await this.built.add(built)
     } finally {
       if (hooks.lease === undefined) lease.release()
     }
@@ -227,6 +239,13 @@ class ContentService implements Content {
 
   has(cid: CID): Promise<boolean> {
     return this.#store.has(cid)
+  }
+
+  async isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean> {
+    this.#running()
+    const take = async (bytes: Uint8Array): Promise<void> => void (await this.#store.put(cid, bytes))
+    const sent = await this.#blocks!.client.want(memberId(peerId), cid, { take, signal }).catch(() => undefined)
+    return sent !== undefined
   }
 
   async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {

@@ -13,6 +13,8 @@ import { cleanPath, readTar } from './tar/read.ts'
 import { writeTar, type TarEntry } from './tar/write.ts'
 import type { AddEntry, PinningAddOptions, WalkEntry } from './types.ts'
 
+const DAY_MS = 86_400_000
+
 /** What a node answers about content, and about its block store. */
 export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
@@ -33,6 +35,9 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await beside() })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
       serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
+    ],
+    tasks: [
+      { name: 'built roots', everyMs: DAY_MS, delayMs: DAY_MS / 24, run: (signal) => node.content.built.sweep(signal) },
     ],
     checks: () => checkGrowth(node),
   }
@@ -61,7 +66,11 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
   const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
   const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
   if (!pin) return added
-  const options: PinOptions = pinName === undefined ? given : { name: pinName, ...given }
+  const options: PinOptions = {
+    ...(pinName !== undefined && { name: pinName }),
+    ...given,
+    ...(isPublic && { publishes: true }),
+  }
   if (!wait) return { ...added, pin: options }
   const copies = waitCopies === undefined ? {} : { copies: waitCopies }
   const timeout = waitTimeoutMs === undefined ? {} : { timeoutMs: waitTimeoutMs }

@@ -7,6 +7,7 @@ import type { Service } from '../host/service.ts'
 import type { AddPinRow, PinOptions, PinWait } from '../pins/index.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { MemberPorts } from './block-service.ts'
+import type { BuiltRoots } from './built.ts'
 import type { GetBlock } from './dag.ts'
 import type { FetchOptions } from './fetcher.ts'
 import type { Layout } from './layout.ts'
@@ -20,6 +21,8 @@ export interface ContentInit {
   blocksPath: string
   /** Of the index of what is pinned here alone. */
   pinIndex: Sublevel
+  /** Holds the records of the roots that this node has built. */
+  builtIndex: Sublevel
   limits: ContentLimits
   log: ComponentLogger
   /** The disk of the blocks can no longer be trusted: stop the node. */
@@ -72,6 +75,8 @@ export interface Content extends Service, ContentOperations {
   /** What is pinned on this node. */
   readonly local: LocalPins
   readonly repo: RepoOperations
+  /** `add` records its own roots. Whoever builds a DAG from bytes with `put` records its root here. */
+  readonly built: Pick<BuiltRoots, 'add' | 'find' | 'sweep'>
   add(
     entries: AsyncIterable<AddEntry>,
     options: AddOptions,
@@ -88,6 +93,8 @@ export interface Content extends Service, ContentOperations {
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   /** Whether the block is in the store. */
   has(cid: CID): Promise<boolean>
+  /** Whether this peer sends the block when it is asked. A failure counts as no. */
+  isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
   /** Of the store alone: nothing is fetched. A `checksum` finds damage at a fraction of the cost of the hash. */
   stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
   /** For blocks that are pinned: within the quota, and on the disk. */

@@ -12,7 +12,7 @@ const MAX_INLINE_BYTES = 128
 const DEFAULT_TTL_S = 60
 
 export interface AccessInit {
-  content: Pick<Content, 'stored' | 'fetching'>
+  content: Pick<Content, 'stored' | 'fetching' | 'local'>
   /** Returns the index as of the agreed state that this node has applied. */
   index: () => PublicIndex
   names: IpnsNames
@@ -68,11 +68,29 @@ export class Access {
   /** Returns what an IPNS name stands for. The mesh is not searched for a name unless the gateway serves everything. */
   async resolveName(address: string, signal: AbortSignal) {
     const { names, servesAll } = this.#init
-    const known = names.known(address)
-    if (!servesAll && (known === undefined || !(await this.isPublic(parsePath(known).root)))) throw notPublic()
-    const path = known ?? (await names.path(`/ipns/${address}`, signal).catch(refuseUnknown))
+    const known = await this.versionOf(address)
+    if (!servesAll && known === undefined) throw notPublic()
+    const first = known ?? (await names.path(`/ipns/${address}`, signal).catch(refuseUnknown))
     const record = await names.record(address, signal)
+    // Finding the record takes time, in which the old version may have stopped being public.
+    const path = (await this.versionOf(address)) ?? first
     return { ...parsePath(path), record, ttlS: record?.ttlS ?? DEFAULT_TTL_S }
+  }
+
+  /** Returns the newest version of a name that is public and complete, so that a site stays up during an update. */
+  async versionOf(address: string): Promise<string | undefined> {
+    const { names, content, index, servesAll } = this.#init
+    const { versions = [], held } = names.known(address) ?? {}
+    if (servesAll) return versions[0]
+    const rootOf = (version: string): CID => parsePath(version).root
+    const isHeldPublic = held !== undefined && index().has(rootOf(held))
+    for (const version of versions) {
+      const root = rootOf(version)
+      if (version === held && isHeldPublic) return held
+      if (!isHeldPublic && (await this.isPublic(root))) return version
+      if (isHeldPublic && index().isWhole(root) && (await content.local.get(root))?.state === 'pinned') return version
+    }
+    return undefined
   }
 
   /** A record may be older than its name, so the content that the record itself names must be public too. */

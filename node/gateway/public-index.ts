@@ -72,6 +72,11 @@ export class PublicIndex {
     return this.#counts.has(blockKey(cid))
   }
 
+  /** Whether this is the root of a public pin of which no link is withheld. */
+  isWhole(cid: CID): boolean {
+    return this.#entries.get(String(cid.toV1()))?.root.withheld?.length === 0
+  }
+
   /** Like `has`, but gives new walks time to find the block. The time does not depend on what the node holds. */
   async find(cid: CID): Promise<boolean> {
     const deadline = performance.now() + WALK_WAIT_MS

@@ -65,12 +65,17 @@ function limitOf({ withheld }: PublicRoot): string | null {
 }
 
 /** The index is brought up to date before each use, so no request sees a pin that has stopped being public. */
-function followPublicPins({ cellState: cell, content }: NodeContext) {
+function followPublicPins({ cellState: cell, content, clock }: NodeContext) {
   const counted = new PublicIndex(() => content.fetching())
   let isStale = false
+  let changesAtMs = Infinity
   let unsubscribe: (() => void) | undefined
   const index = (): PublicIndex => {
-    if (isStale && cell !== undefined) counted.update(publicRoots(cell.tree))
+    if (cell !== undefined && (isStale || (changesAtMs !== Infinity && clock.now() >= changesAtMs))) {
+      const roots = [...publicRoots(cell.tree, clock.now())]
+      changesAtMs = roots.reduce((first, root) => Math.min(first, root.changesAtMs ?? Infinity), Infinity)
+      counted.update(roots)
+    }
     isStale = false
     return counted
   }
@@ -87,6 +92,7 @@ function followPublicPins({ cellState: cell, content }: NodeContext) {
     async stop(): Promise<void> {
       unsubscribe?.()
       isStale = false
+      changesAtMs = Infinity
       await counted.stop()
     },
   }
@@ -95,12 +101,12 @@ function followPublicPins({ cellState: cell, content }: NodeContext) {
 async function findUrls(node: NodeContext, config: GatewayConfig, access: Access, path: string, signal: AbortSignal) {
   const { resolvePath, ipns } = node.use(names)
   const { root, segments } = parsePath(isNamed(path) ? await resolvePath(path, signal) : path)
-  if (!access.servesAll && !(await access.isPublic(root)))
+  const address = ipns.addressIn(path)
+  const isStable = address !== undefined && (access.servesAll || (await access.versionOf(address)) !== undefined)
+  if (!isStable && !access.servesAll && !(await access.isPublic(root)))
     throw new CodedError('E_NOT_PUBLIC', `${root} is not public, so the gateway does not serve it`, {
       hint: `to let anybody read it, run \`kairos pin add ${root} --public\`; \`kairos gateway ls\` lists what is public`,
     })
-  const address = ipns.addressIn(path)
-  const isStable = address !== undefined && (access.servesAll || ipns.known(address) !== undefined)
   return { ...urlsOf(config, isStable ? address : root, segments), isStable }
 }
 

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import type { Log } from '../telemetry/log.ts'
 import { bytes, json, ndjson } from './answer.ts'
+import { withCaller } from './call-signals.ts'
 import type { Caller } from './caller.ts'
 import { Exchange } from './dispatcher.ts'
 import { Reply } from './reply.ts'
@@ -43,7 +44,7 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
 
   /** The signal is created on first use, because most calls never need it. */
   get signal(): AbortSignal {
-    return (this.#signal ??= signalOf(this.outgoing, this.#context.signal, this.caller.ended))
+    return (this.#signal ??= withCaller(signalOf(this.outgoing, this.#context.signal, this.caller.ended), this.caller))
   }
 
   readonly header = (name: string): string | undefined => this.outgoing.req.headers[name]?.toString()

@@ -1,4 +1,5 @@
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
+import { withCaller } from './call-signals.ts'
 import type { Caller } from './caller.ts'
 import { Exchange } from './dispatcher.ts'
 import { mediaTypeOf } from './media-type.ts'
@@ -39,7 +40,7 @@ export class LocalCall extends Exchange<Content> implements Call {
     this.#abandoned ??= new AbortController()
     const { controller, signal = controller?.signal } = this.#options
     const sources = [this.#abandoned.signal, this.#stopping, signal, this.caller.ended]
-    return (this.#signal ??= AbortSignal.any(sources.filter((source) => source !== undefined)))
+    return (this.#signal ??= withCaller(AbortSignal.any(sources.filter((source) => source !== undefined)), this.caller))
   }
 
   readonly header = (name: string): string | undefined =>

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineCommand, defineFeatureMap, peerIdSchema } from '../../consensus/cell-state/index.ts'
 
-/** The nodes that know of blocks from outside, by peer id. Only they know which blocks these are. */
+/** The nodes that know of blocks from outside, by peer id. Members of an earlier release ask them before they publish. */
 export const fetchers = defineFeatureMap('outside-fetchers', z.literal(true), { maxKeys: 4096, maxBytes: 1_048_576 })
 
 export const fetcherAdd = defineCommand({

@@ -12,6 +12,8 @@ import {
   outsideMarks,
   outsideSet,
   publicMarks,
+  publicSet,
+  unclaimedMarks,
   type OutsideMark,
 } from '../pins/index.ts'
 import { Job, type JobParts } from './job.ts'
@@ -71,7 +73,8 @@ export class Jobs {
     const live = marks.filter(([key, mark]) => current(tree, key, mark))
     const open = live.filter(([key, mark]) => !key.startsWith('@') && isOpen(mark, pinOf(tree, key)!))
     const versions = live.flatMap(([key, mark]) => (key.startsWith('@') ? this.#unmarkedVersions(key, mark) : []))
-    this.#isPending = ended.length + open.length + versions.length > 0
+    const unclaimed = unclaimedMarks(tree)
+    this.#isPending = unclaimed.length + ended.length + open.length + versions.length > 0
     for (const [cid, job] of this.#running) {
       const mark = outsideMarkOf(tree, cid)
       if (mark === undefined || job.request !== requestKey(mark, pinOf(tree, cid)!)) job.ended.abort()
@@ -80,6 +83,9 @@ export class Jobs {
     for (const [cid, mark] of [...versions, ...open.filter(([, { by }]) => by !== this.#self)])
       if (this.#isFetcher(mark.by, pinOf(tree, cid)!))
         await cell.submit(requestOf(outsideSet, { key: cid, mark: { by: this.#self, maxBytes: mark.maxBytes } }))
+    // A member of an earlier release leaves the mark when it ends the owner's claim, and its gateway goes by the mark.
+    if (cell.isLeader && unclaimed[0] !== undefined && unclaimedMarks(cell.tree).includes(unclaimed[0]))
+      await cell.submit(requestOf(publicSet, { key: unclaimed[0], mark: null }))
     if (ended.length > 0 && cell.isLeader)
       await cell.submit(requestOf(marksSweep, { keys: ended.slice(0, SWEPT_AT_ONCE).map(([key]) => key) }))
   }

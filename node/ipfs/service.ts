@@ -9,11 +9,12 @@ import { current, outsideMarks } from '../pins/index.ts'
 import { watchArchive } from './archives.ts'
 import type { IpfsConfig } from './config.ts'
 import { DagFetch } from './dag-fetch.ts'
-import { announceFetcher, answerOutside, refuseFromOutside } from './fetchers.ts'
+import { announceFetcher } from './fetchers.ts'
 import { noSources, type JobParts } from './job.ts'
 import { Jobs } from './jobs.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
 import { Origins } from './origins.ts'
+import { answerOutside, doubtAbout } from './provenance.ts'
 import { Sources, type SourceRecord } from './sources.ts'
 
 const HOUR_MS = 3_600_000
@@ -24,8 +25,8 @@ export interface Outside {
   requireSources(): void
   /** Returns the CID of `CID[/path]`. Blocks on the way that the mesh lacks come from outside. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
-  /** Throws if a node got one of these blocks from outside. It asks no source, and needs no right. */
-  refuseFromOutside(cids: readonly CID[], signal: AbortSignal): Promise<void>
+  /** Tells why a root does not count as built by the cell, or undefined if it does. It asks no source, and needs no right. */
+  doubtAbout(cid: CID, signal: AbortSignal): Promise<string | undefined>
   /** Records the blocks of one archive that is being imported. It needs no right. */
   watchArchive(): ArchiveWatch
   /** Asks every source for the record of an IPNS name. The caller must verify the records. */
@@ -37,12 +38,12 @@ function refuse(): never {
     hint: 'ask a full node of the cell: kairos --path DIR, or --api URL',
   })
 }
-const NO_CELL = { requireSources: refuse, resolve: refuse, refuseFromOutside: refuse, records: refuse }
+const NO_CELL = { requireSources: refuse, resolve: refuse, doubtAbout: refuse, records: refuse }
 
 export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Outside> {
   const origins = new Origins(node.content, node.store('outside-blocks'), node.store('suspect-blocks'))
   // An import must work without a quorum. This node is then still asked while it is connected.
-  const watch = () => watchArchive(origins, async () => void announceFetcher(node).catch(() => undefined))
+  const watch = () => watchArchive(node.content, origins, async () => void announceFetcher(node).catch(() => undefined))
   const answers = { outside: answerOutside(node, origins) }
   const run = (signal: AbortSignal) => origins.sweep(signal)
   const sweep = { name: 'origins of blocks', everyMs: 24 * HOUR_MS, delayMs: HOUR_MS, run }
@@ -62,7 +63,7 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
         if (sources.isEmpty) throw noSources()
       },
       resolve: (path, signal) => resolve(parts, path, signal),
-      refuseFromOutside: (cids, signal) => refuseFromOutside(node, origins, cids, signal),
+      doubtAbout: (cid, signal) => doubtAbout(node, cid, signal),
       watchArchive: watch,
       records: (address, signal) => sources.records(address, signal),
     },

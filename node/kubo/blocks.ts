@@ -13,6 +13,7 @@ import { json } from '../http/answer.ts'
 import { cutOnError, jsonLines } from '../http/imitation.ts'
 import { ALL_RESOURCES, demand } from '../http/rights.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
+import { ipfs } from '../ipfs/index.ts'
 import { names } from '../names/index.ts'
 import { addPin } from '../pins/index.ts'
 import * as route from './routes.ts'
@@ -98,27 +99,32 @@ function orMalformed<T>(convert: () => T): T {
 }
 
 async function putBlocks(
-  { content, api }: NodeContext,
+  node: NodeContext,
   call: Call<{ pin: boolean }>,
   version: 0 | 1,
   code: number,
   convert: (bytes: Uint8Array) => Uint8Array,
 ) {
+  const { content, api } = node
   const { params, caller, signal } = call
   if (params.pin) demand(caller, 'pin.write', ALL_RESOURCES)
   const stored: { cid: string; size: number }[] = []
+  // The blocks of one upload are judged like those of an archive.
+  const watch = (await node.load(ipfs)).watchArchive()
   const lease = content.local.hold()
   try {
     for await (const part of readMultipart(call.upload(), call.header('content-type'))) {
       if (part.content === undefined) continue
       const bytes = convert(await readAtMost(part.content, MAX_BLOCK_BYTES, 'a block'))
       const cid = CID.create(version, code, await sha256.digest(bytes))
+      await watch.beforeStore(cid, bytes)
       await content.put(cid, bytes, lease)
       if (params.pin) await api.call(addPin, { path: String(cid) }, { caller, signal })
       stored.push({ cid: String(cid), size: bytes.length })
     }
   } finally {
     lease.release()
+    await watch.end()
   }
   if (stored.length === 0) throw new CodedError('E_PARAMETER', 'the upload contains no block')
   call.answered(stored.at(-1))

@@ -2,8 +2,9 @@ import { pinOf, type Tree } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../cell/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
+import type { Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { mayAccess } from '../http/rights.ts'
+import { ALL_RESOURCES, demand, mayAccess } from '../http/rights.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { ipfs } from '../ipfs/index.ts'
@@ -14,15 +15,19 @@ import {
   claimDocumentOf,
   dropEndedMarks,
   follows,
+  liftLimit,
   markedPin,
+  marksAskedBy,
+  publicMarks,
   publishesAll,
-  resolveOwn,
+  requirePublishable,
   setMarks,
 } from '../pins/index.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import { imports } from './ipns/commands.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
+import { PublicGate } from './public-gate.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 
@@ -36,29 +41,27 @@ export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
   ipns: IpnsNames,
-): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> {
+): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> & { checks(): Finding[] } {
   const { cellState, membership, operations } = node
   const { pins } = operations
   const cell = () => {
     if (cellState === undefined) throw notInCell(node)
     return cellState
   }
+  const gate = new PublicGate(node)
   const follower =
     cellState &&
     new Follower({
       cell: cellState,
       self: membership.self.peerId,
       pins,
-      newest: async (name, signal) => {
-        const cid = await resolver.newest(name, signal)
-        if (cid !== undefined && publishesAll(cellState.tree, `@${name}`))
-          await refuseNewOutside(node, name, cid, signal)
-        return cid
-      },
+      newest: (name, signal) => resolver.newest(name, signal),
+      gate,
       log: node.log.forComponent('kairos:names'),
     })
   return {
     tasks: follower === undefined ? [] : [follower.task],
+    checks: () => (cellState === undefined ? [] : gate.findings()),
     handlers: [
       serve(route.listFollowed, async function* ({ params, caller }) {
         if (params.stale !== true) await cell().read()
@@ -89,17 +92,12 @@ export function createFollowing(
   }
 }
 
-/** A pin that publishes all of each version stays where it is when its name moves to content from outside. */
-async function refuseNewOutside(node: NodeContext, name: string, cid: string, signal: AbortSignal): Promise<void> {
-  const { held, next } = follows.get(node.cellState!.tree, name) ?? {}
-  if (cid !== held && cid !== next) await resolveOwn(node, cid, signal)
-}
-
 async function follow(
   { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
-  { params: { name: asked, pin: options, ...marks }, signal }: Call<ParamsOf<typeof route.followName>>,
+  { params: { name: asked, pin: options, ...given }, caller, signal }: Call<ParamsOf<typeof route.followName>>,
 ) {
   const { peerId: self } = node.membership.self
+  const marks = marksAskedBy(caller, given)
   await cell.read()
   if (marks.public !== undefined || marks.outside === true) await cellForMarks(cell)
   const name = resolver.called(asked)
@@ -108,12 +106,28 @@ async function follow(
     await ipns.fetchOutside(asked, signal)
   }
   const [[cid]] = await resolver.read(asked, { signal })
-  await dropEndedMarks(cell, `@${name}`)
-  const isPublic = marks.public ?? publishesAll(cell.tree, `@${name}`)
-  if (isPublic && marks.outside !== true && !isForeignName(cell.tree, name)) await resolveOwn(node, cid, signal)
+  const key = `@${name}`
+  await dropEndedMarks(cell, key)
+  const setsTerms = options.mode !== undefined || options.expiresInSeconds !== undefined
+  if (setsTerms && publicMarks.get(cell.tree, key) !== undefined) demand(caller, 'pin.public', ALL_RESOURCES)
+  const isForeign = isForeignName(cell.tree, name)
+  if (isForeign && marks.confirmPublic === true)
+    throw new CodedError('E_INVALID_INPUT', `${asked} is somebody else's name, so its versions cannot be confirmed`, {
+      hint: `follow it with --outside --public, or confirm one version: kairos pin add ${cid} --confirm-public`,
+    })
+  const wasWhole = publishesAll(cell.tree, key)
+  if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {
+    // The version that the name still holds becomes public too.
+    const held = wasWhole ? cid : (follows.get(cell.tree, name)?.held ?? cid)
+    for (const version of new Set([cid, held])) await requirePublishable(node, version, signal)
+  }
+  // A mark that ends or limits the publication goes first, because the name is about to claim an unchecked version.
+  if (wasWhole && (marks.public === false || marks.outside === true))
+    await setMarks({ cell, self }, key, { ...marks, isForeign })
   // The node that fetches from outside should hold a copy, since it has the blocks anyway.
   const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
-  const pin = await node.operations.pins.add(cid, { ...holder, ...options, follows: name }, signal)
-  await setMarks({ cell, self }, `@${name}`, { ...marks, isForeign: isForeignName(cell.tree, name) })
+  const pin = await node.operations.pins.add(cid, { ...holder, ...options, follows: name, publishes: true }, signal)
+  await setMarks({ cell, self }, key, { ...marks, isForeign })
+  if (marks.confirmPublic === true) await liftLimit(cell, cid)
   return markedPin(node, pin)
 }

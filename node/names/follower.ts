@@ -8,9 +8,11 @@ import {
   type PinStatusDocument,
   type PinOperations,
   follows,
+  publicRootOf,
   type Follow,
 } from '../pins/index.ts'
 import type { Log } from '../telemetry/log.ts'
+import type { PublicGate } from './public-gate.ts'
 
 const EVERY_MS = 2_000
 /** Another cell is asked for one of its names so often; names of the own cell are at hand. */
@@ -24,6 +26,8 @@ interface FollowerInit {
   pins: Pick<PinOperations, 'status'>
   /** What a name stands for now, undefined for nothing. */
   newest: (name: string, signal: AbortSignal) => Promise<string | undefined>
+  /** Keeps a name from claiming a version, or from giving up the held one for it. */
+  gate?: Pick<PublicGate, 'mayAim' | 'mayMove'>
   log: Log
 }
 
@@ -64,7 +68,7 @@ export class Follower {
   }
 
   async #step(name: string, { held, next }: Follow, signal: AbortSignal): Promise<void> {
-    const { cell, self, pins } = this.#init
+    const { cell, self, pins, gate } = this.#init
     // Somebody may have changed what is followed while this step was waiting.
     const change = (plan: (edit: ClaimEdit) => void) =>
       editClaims({ cell, self }, (edit) => {
@@ -72,12 +76,21 @@ export class Follower {
       })
     // Somebody has unpinned it, or it has expired.
     if (pinOf(cell.tree, held) === undefined) return change((edit) => edit.unfollow(name))
-    const cid = (await this.#newest(name, signal)) ?? held
+    const newest = (await this.#newest(name, signal)) ?? held
+    const isAllowed = newest === held || newest === next || (await gate?.mayAim(name, newest, signal)) !== false
+    const cid = isAllowed ? newest : (next ?? held)
     if (cid === held && next === null) return
+    // A gateway may serve the next version already, and must not go back when the name has moved on again.
+    const isOvertaken = next !== null && cid !== next && cid !== held && publicRootOf(cell.tree, next) !== undefined
+    if (isOvertaken && gate?.mayMove(name, held, next) && isHeld(await pins.status(next, { local: false }, signal)))
+      return change((edit) => {
+        edit.moveTo(name, next)
+        edit.aimAt(name, cid)
+      })
     const wasPinned = pinOf(cell.tree, cid) !== undefined
     if (cid !== next || !wasPinned) await change((edit) => edit.aimAt(name, cid))
-    if (cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, signal)))
-      await change((edit) => edit.moveTo(name, cid))
+    const isComplete = cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, signal))
+    if (isComplete && gate?.mayMove(name, held, cid) !== false) await change((edit) => edit.moveTo(name, cid))
   }
 }
 

@@ -1,10 +1,10 @@
-import { parsePath } from '../../protocols/shared/content-path.ts'
+import { isNamed, parsePath } from '../../protocols/shared/content-path.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { Caller } from '../http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
-import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins/index.ts'
+import { isWhollyPublic, namesOf, pinCidOf, publishesAll, requirePublishable, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'
@@ -12,8 +12,6 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 import { plainName } from './schemas.ts'
-
-type Node = Pick<NodeContext, 'cellState' | 'clock' | 'content' | 'events' | 'membership'>
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */
@@ -29,7 +27,7 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 }
 
 /** Routes of names. */
-export function createHandlers(node: Node, names: Names): Handler[] {
+export function createHandlers(node: NodeContext, names: Names): Handler[] {
   return [...reading(names), ...changing(node, names)]
 }
 
@@ -68,13 +66,19 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
 }
 
 /** Each change is an event, and so in the journal of this node. */
-function changing({ cellState, clock, content, events, membership }: Node, { own, ipns, nameOf }: Names): Handler[] {
+function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
+  const { cellState, clock, content, events, membership } = node
   const { peerId: by } = membership.self
   return [
     serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkPublishing(cellState!, caller, [[name, cid]])
+      if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
+        // The follower sees only the CID, and not the directory of a stranger that may have led to it.
+        const plain = isNamed(path) ? await resolver.path(path, signal) : path
+        if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
+      }
       const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was))
       await ipns.onSet(name)
       const version = own()
@@ -106,7 +110,7 @@ function changing({ cellState, clock, content, events, membership }: Node, { own
 
 /** Setting a name that a public pin follows publishes the new value. @throws {CodedError} E_FORBIDDEN */
 async function checkPublishing(
-  cell: NonNullable<Node['cellState']>,
+  cell: NonNullable<NodeContext['cellState']>,
   caller: Caller,
   changes: readonly (readonly [name: string, cid: string])[],
 ): Promise<void> {

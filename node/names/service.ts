@@ -2,6 +2,8 @@ import { notInCell } from '../cell/index.ts'
 import type { NameResolver } from '../content/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
+import { callerOf } from '../http/call-signals.ts'
+import { demandNameIn } from '../tokens/index.ts'
 import { AttestedStates } from './attested-states.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
@@ -15,7 +17,7 @@ import { Resolver } from './resolver.ts'
 
 /** What names provides to other features. */
 export interface Names {
-  /** Turns `@NAME[/path]` into `CID[/path]`. */
+  /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
   resolvePath: NameResolver
   /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
   isForeign(path: string): boolean
@@ -41,6 +43,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
   const ipns = createIpns(node, known)
   const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
   const resolvePath: NameResolver = async (path, signal) => {
+    demandNameIn(callerOf(signal), cell, path)
     try {
       return await resolver.path(path, signal)
     } catch (error) {
@@ -65,7 +68,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
       end()
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),
-    checks: () => ipns.checks?.() ?? [],
+    checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
     answers: {
       async *names({ name, root, limit, after }) {
         if (root !== undefined) yield* partsOf(states?.prove(String(name), rootIn(root)) ?? [])

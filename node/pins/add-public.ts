@@ -1,7 +1,7 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { AddRow } from '../content/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { cellForMarks, setMarks } from './public-marks.ts'
+import { cellForMarks, publishWhole } from './public-marks.ts'
 import type { AddPinRow } from './schemas.ts'
 
 /** Makes each pin of an `add` public before the row that reports it. */
@@ -19,7 +19,7 @@ export async function* addPublic(
       continue
     }
     const { cid } = 'pin' in row ? row.pin : row.status
-    if (!marked.has(cid)) await setMarks(proposer, cid, { public: true })
+    if (!marked.has(cid)) await publishWhole(proposer, cid)
     marked.add(cid)
     yield 'pin' in row ? { pin: { ...row.pin, public: true } } : { status: { ...row.status, public: true } }
   }

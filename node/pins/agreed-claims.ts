@@ -14,6 +14,7 @@ import {
   type PinRequest,
 } from './claims.ts'
 import { isEpochPin } from './marks.ts'
+import { guardPublicClaims } from './public-claims.ts'
 import type { PinRemoval, PinUpdate } from './schemas.ts'
 
 // What `pin add`, `pin rm`, `pin update` and expiry propose to a cell. A pin with one ordinary claim gets the commands of
@@ -31,6 +32,7 @@ export async function addClaim(proposer: Proposer, cid: string, request: PinRequ
   if (isPlain(cell.tree, cid) && isImplied(cid, wanted)) {
     // A person who pins the node's epochs takes the pin over, and the metadata must say so.
     const takenOver = isEpochPin(known()) && { metadata: wanted.metadata }
+    await guardPublicClaims(proposer, [[cid, known(), wanted]])
     await cell.submit({ type: 'pin-set', pins: [{ cid, owner: self, ...request, ...takenOver }] })
     // Another claim may have been agreed on just before this one.
     if (isPlain(cell.tree, cid) && claimOf(known(), by) !== undefined) return

@@ -119,7 +119,8 @@ export class ClaimEdit {
     if (source === undefined) return this.unfollow(name)
     const by = byName(name)
     if (cid !== follow.held && claimOf(this.get(cid), by) === undefined) {
-      const target = this.get(cid) ?? described(undefined, inherited(source), by)
+      const known = this.get(cid)
+      const target = described(known, known === undefined ? inherited(source) : {}, by)
       this.pins.set(cid, withAtLeast(target, by, termsOf(claimOf(source, by) ?? strongestTerms(source.claims))))
     }
     this.#setFollow(name, { ...follow, next: cid === follow.held ? null : cid })

@@ -18,11 +18,12 @@ import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
 import { claimsSet } from './commands.ts'
 import { hasOwnerMark, withOwnerMark } from './marks.ts'
 import type { PinCell } from './ports.ts'
+import { guardPublicClaims, type PublicLeave } from './public-claims.ts'
 
 /** One of several concurrent changes of a pin wins each round. */
 const MAX_ROUNDS = 64
 
-export interface Proposer {
+export interface Proposer extends PublicLeave {
   cell: Pick<PinCell, 'tree' | 'read' | 'submit'>
   /** The peer id of this node. */
   self: string
@@ -70,6 +71,10 @@ function suitsPinSet(edit: ClaimEdit, cid: string, pin: ClaimedPin | undefined):
 async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   const { tree } = edit
   const changed = [...edit.pins]
+  await guardPublicClaims(
+    proposer,
+    changed.map(([cid, pin]) => [cid, edit.before(cid), pin]),
+  )
   const follows = edit.followChanges()
   if (follows.length === 0 && changed.every(([cid, pin]) => suitsPinSet(edit, cid, pin)))
     return proposeAsReleased(proposer, edit)

@@ -6,6 +6,7 @@ import type { PinRemoval } from './schemas.ts'
 
 export const OWNER = 'owner'
 export const GLYPH = 'glyph'
+const JOB = 'job'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
 const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
@@ -108,7 +109,9 @@ type Description = Partial<Omit<ClaimedPin, 'claims'>>
 export function described(before: ClaimedPin | undefined, given: Description, by: string): ClaimedPin {
   const ofGlyph = by === GLYPH || claimOf(before, GLYPH) === undefined ? {} : picked(before!.metadata, true)
   const created = before?.created ?? given.created
-  const name = given.name ?? before?.name ?? ''
+  // A job only labels content that nobody else wants, so its label gives way to the first other claim.
+  const isLabel = by !== JOB && before?.claims.every((claim) => claim.by === JOB) === true
+  const name = given.name ?? (isLabel ? undefined : before?.name) ?? ''
   const metadata = { ...(given.metadata ?? (before && withoutEpochMark(before))), ...ofGlyph }
   return {
     name,

@@ -64,6 +64,7 @@ interface AddFlags extends PinFlags, WaitFlags {
   local?: true
   follow?: true
   public?: boolean
+  confirmPublic?: true
   outside?: true
   maxSize?: number
 }
@@ -81,6 +82,7 @@ function registerAdd(pin: Command, io: Io): void {
     .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--no-public', 'make a public pin private again')
+    .option('--confirm-public', 'publish content that no member has built, with everything that it links to')
     .option('--outside', 'fetch what the mesh lacks from the sources in ipfs.gateways and ipfs.routers')
     .option('--max-size <size>', 'with --outside, fetch at most this much; 1GiB by default', sizeArgument)
   spelled(command, { maxBytes: '--max-size' })
@@ -99,7 +101,12 @@ function registerAdd(pin: Command, io: Io): void {
 async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<void> {
   const { name, mode, origins, local } = flags
   const wait = waitOf(flags)
-  const marks = { public: flags.public, outside: flags.outside, maxBytes: flags.maxSize }
+  const marks = {
+    public: flags.public,
+    confirmPublic: flags.confirmPublic,
+    outside: flags.outside,
+    maxBytes: flags.maxSize,
+  }
   if (marks.maxBytes !== undefined && !marks.outside) throw new CodedError('E_USAGE', '--max-size goes with --outside')
   const client = createClient(io)
   const meant = await contentMeant(client, text)

@@ -4,6 +4,7 @@ import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call } from '../http/serve.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
+import { marksAskedBy } from './mark-rights.ts'
 import { markedPin, markedStatus } from './marked-documents.ts'
 import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
@@ -51,15 +52,16 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-async function add(node: NodeContext, { params, signal }: Call<ParamsOf<typeof route.addPin>>) {
+async function add(node: NodeContext, { params, caller, signal }: Call<ParamsOf<typeof route.addPin>>) {
   const { pins } = node.operations
-  const { path, wait, public: isPublic, outside, maxBytes, ...options } = params
-  if (isPublic === undefined && outside !== true)
+  const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
+  const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })
+  if (marks.public === undefined && outside !== true)
     return wait === undefined
       ? markedPin(node, await pins.add(path, options, signal))
       : pins.addAndWait(path, options, wait, signal)
   const { addMarked, waitForMarked } = await import('./add-marked.ts')
-  const pin = await addMarked(node, path, { options, marks: { public: isPublic, outside, maxBytes } }, signal)
+  const pin = await addMarked(node, path, { options, marks }, signal)
   return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, signal)
 }
 

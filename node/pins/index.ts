@@ -16,29 +16,33 @@ export {
   outsideReport,
   outsideSet,
   publicMarks,
+  publicSet,
   type OutsideMark,
   type OutsideReport,
 } from './mark-commands.ts'
-export { markRights } from './mark-rights.ts'
+export { markRights, marksAskedBy } from './mark-rights.ts'
 export { markedPin, markedStatus } from './marked-documents.ts'
 export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
 export type { PinService } from './open.ts'
-export { resolveOwn } from './own-content.ts'
 export type { PinsetIndex } from './pinset-index.ts'
 export {
   changesMarks,
   cidsOfMark,
   dropEndedMarks,
   isWhollyPublic,
+  liftLimit,
   markAsForeign,
   outsideMarkOf,
+  publicRootOf,
   publicRoots,
   publishesAll,
   cellForMarks,
   setMarks,
+  unclaimedMarks,
   type PublicRoot,
 } from './public-marks.ts'
+export { doubtAbout, requirePublishable } from './publishable.ts'
 export {
   addPin,
   getPin,

@@ -1,6 +1,8 @@
 import { pinOf, pins, type AgreedPin } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { machineTime } from '../host/wall-clock.ts'
+import { callerOf } from '../http/call-signals.ts'
+import { ALL_RESOURCES, mayAccess } from '../http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
 import { importIntoCell } from './agreed-import.ts'
 import { claimsOn } from './claim-edit.ts'
@@ -46,7 +48,12 @@ export class AgreedPins {
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const request = pinRequestOf(options, (this.#init.system ?? machineTime)(), (member) => mesh.peerIdOf(member))
-    await addClaim({ cell, self: mesh.self }, cid, request, options.follows)
+    await addClaim(
+      { cell, self: mesh.self, mayProlong: mayPublish(signal), mayWiden: options.publishes === true },
+      cid,
+      request,
+      options.follows,
+    )
     return this.#document(this.#known(cid))
   }
 
@@ -60,7 +67,7 @@ export class AgreedPins {
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
     const { cell, mesh } = this.#init
-    await moveClaim({ cell, self: mesh.self }, before, after, options)
+    await moveClaim({ cell, self: mesh.self, mayProlong: mayPublish(signal) }, before, after, options)
     return this.#document(this.#known(after))
   }
 
@@ -116,7 +123,8 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    yield* importIntoCell({ cell, self: mesh.self, now: this.#init.system ?? machineTime }, lines, changes, signal)
+    const importer = { cell, self: mesh.self, now: this.#init.system ?? machineTime, mayProlong: mayPublish(signal) }
+    yield* importIntoCell(importer, lines, changes, signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
@@ -145,6 +153,10 @@ export class AgreedPins {
       for await (const { cid, cursor } of pinsetIndex.find(index, page.after)) yield { pin: pinOf(tree, cid), cursor }
     }
   }
+}
+
+function mayPublish(signal: AbortSignal): boolean {
+  return mayAccess(callerOf(signal), 'pin.public', ALL_RESOURCES)
 }
 
 interface Candidate {

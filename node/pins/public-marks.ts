@@ -1,21 +1,26 @@
-import { featureMapKeys, pinOf, requestOf, type Tree } from '../../consensus/cell-state/index.ts'
+import { featureMapKeys, pinOf, requestOf, type Claim, type Tree } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { CellState } from '../cell/index.ts'
+import { claimsOn } from './claim-edit.ts'
+import { OWNER } from './claims.ts'
 import { follows } from './follow-commands.ts'
 import { current, outsideMarks, outsideSet, publicMarks, publicSet, type OutsideMark } from './mark-commands.ts'
+import { markKeyOf } from './public-claims.ts'
 import type { MarkOptions, PinMode } from './schemas.ts'
 
 const DEFAULT_MAX_BYTES = 1_073_741_824
 const MARK_KEYS = ['pin-public', 'pin-outside', 'name-pins'].map(featureMapKeys)
-const PIN_KEY = 'pin/'
+const PIN_KEY = /^pin(?:-claim)?\/([^/]+)/
 
-/** A pin whose blocks anybody may read. */
+/** What the public claims on one pin let anybody read. */
 export interface PublicRoot {
   cid: string
   name: string
   mode: PinMode
   /** Links that are not public, and are not followed. Null means that no block is public yet. */
   withheld: readonly string[] | null
+  /** When the first of these claims expires, in Unix milliseconds. */
+  changesAtMs?: number
 }
 
 export function outsideMarkOf(tree: Tree, key: string): OutsideMark | undefined {
@@ -29,47 +34,58 @@ export function cidsOfMark(tree: Tree, key: string): string[] {
   return [follow?.held, follow?.next].filter((cid) => typeof cid === 'string')
 }
 
-/** Maps each public CID to whether all of its marks belong to foreign names. */
-function publicCids(
-  tree: Tree,
-  marks: Iterable<readonly [string, { created: number; isForeign: boolean } | undefined]>,
-) {
-  const cids = new Map<string, boolean>()
-  for (const [key, given] of marks) {
-    const mark = current(tree, key, given)
-    if (mark === undefined) continue
-    const isForeign = mark.isForeign || outsideMarkOf(tree, key) !== undefined
-    for (const cid of cidsOfMark(tree, key)) cids.set(cid, isForeign && (cids.get(cid) ?? true))
-  }
-  return cids
-}
+type PublicClaim = Claim & { isLimited: boolean }
 
-/** @returns undefined if the pin is private, and otherwise whether it publishes only blocks from outside */
-function restrictionOf(tree: Tree, cid: string): boolean | undefined {
-  const marks = [[cid, publicMarks.get(tree, cid)] as const, ...publicMarks.entries(tree, undefined, '@')]
-  const isForeign = publicCids(tree, marks).get(cid)
-  return isForeign === undefined ? undefined : isForeign || outsideMarkOf(tree, cid) !== undefined
+/** Returns the claims on a pin that are public. A limited one publishes only blocks that came from outside. */
+function publicClaimsOn(tree: Tree, cid: string): PublicClaim[] {
+  const pin = publicMarks.use(tree).keys === 0 ? undefined : pinOf(tree, cid)
+  return (pin === undefined ? [] : claimsOn(tree, pin)).flatMap((claim) => {
+    const key = markKeyOf(cid, claim)
+    const mark = key === undefined ? undefined : current(tree, key, publicMarks.get(tree, key))
+    if (key === undefined || mark === undefined) return []
+    return { ...claim, isLimited: mark.isForeign || [key, cid].some((one) => outsideMarkOf(tree, one) !== undefined) }
+  })
 }
 
 export function isPublicPin(tree: Tree, cid: string): boolean {
-  return restrictionOf(tree, cid) !== undefined
+  return publicClaimsOn(tree, cid).length > 0
 }
 
 /** Whether the cell has published all of this content as its own. */
 export function isWhollyPublic(tree: Tree, cid: string): boolean {
-  return restrictionOf(tree, cid) === false
+  return publicClaimsOn(tree, cid).some(({ isLimited, mode }) => !isLimited && mode === 'recursive')
 }
 
-export function* publicRoots(tree: Tree): Generator<PublicRoot> {
-  for (const [cid, isForeign] of publicCids(tree, publicMarks.entries(tree))) {
-    const pin = pinOf(tree, cid)
-    if (pin === undefined) continue
-    const outside = outsideMarkOf(tree, cid)
-    // A fetch of the root alone says nothing about the origin of the blocks below it.
-    const mode = outside?.report?.isDirect === true ? 'direct' : pin.mode
-    const withheld = isForeign || outside !== undefined ? (outside?.report?.withheld ?? null) : []
-    yield { cid, name: pin.name, mode, withheld }
+/** @param nowMs - claims that have expired by then are left out, although the cell has not removed them yet */
+export function publicRootOf(tree: Tree, cid: string, nowMs = 0): PublicRoot | undefined {
+  const all = publicClaimsOn(tree, cid).filter(({ expires = Infinity }) => expires > nowMs)
+  if (all.length === 0) return undefined
+  const own = all.filter(({ isLimited }) => !isLimited)
+  const report = outsideMarkOf(tree, cid)?.report
+  // A fetch of the root alone says nothing about the origin of the blocks below it.
+  const isDeep = report?.isDirect !== true && (own.length > 0 ? own : all).some(({ mode }) => mode === 'recursive')
+  return {
+    cid,
+    name: pinOf(tree, cid)!.name,
+    mode: isDeep ? 'recursive' : 'direct',
+    withheld: own.length > 0 ? [] : (report?.withheld ?? null),
+    changesAtMs: Math.min(...all.map(({ expires = Infinity }) => expires)),
   }
+}
+
+export function* publicRoots(tree: Tree, nowMs?: number): Generator<PublicRoot> {
+  for (const cid of new Set(publicMarks.keys(tree).flatMap((key) => cidsOfMark(tree, key)))) {
+    const root = publicRootOf(tree, cid, nowMs)
+    if (root !== undefined) yield root
+  }
+}
+
+/** Returns the pins that still have a public mark although the owner's claim has ended. */
+export function unclaimedMarks(tree: Tree): string[] {
+  return [...publicMarks.entries(tree)].flatMap(([key, mark]) => {
+    if (key.startsWith('@') || current(tree, key, mark) === undefined) return []
+    return claimsOn(tree, pinOf(tree, key)!).some(({ by }) => by === OWNER) ? [] : [key]
+  })
 }
 
 /** Tells whether a change of these keys of the agreed state concerns a marked pin. */
@@ -78,9 +94,10 @@ export function changesMarks(tree: Tree, keys: readonly string[]): boolean {
     [publicMarks, outsideMarks].some(
       (marks) => marks.get(tree, cid) !== undefined || !marks.keys(tree, '@').next().done,
     )
-  return keys.some((key) =>
-    key.startsWith(PIN_KEY) ? isMarked(key.slice(PIN_KEY.length)) : MARK_KEYS.some((start) => key.startsWith(start)),
-  )
+  return keys.some((key) => {
+    const cid = PIN_KEY.exec(key)?.[1]
+    return cid === undefined ? MARK_KEYS.some((start) => key.startsWith(start)) : isMarked(cid)
+  })
 }
 
 /** Call this before the pin is added, or a refused mark leaves it behind. @throws {CodedError} E_NOT_IN_ROLE, E_MEMBER_OUTDATED */
@@ -105,6 +122,19 @@ export async function setMarks(
 ): Promise<void> {
   if (outside === true) await cell.submit(requestOf(outsideSet, { key, mark: { by: self, maxBytes } }))
   if (isPublic !== undefined) await cell.submit(requestOf(publicSet, { key, mark: isPublic ? { isForeign } : null }))
+}
+
+/** Makes the owner's claim public, for content that may be published whole. That lifts the limit of an outside pin. */
+export async function publishWhole(proposer: { cell: CellState; self: string }, cid: string): Promise<void> {
+  await setMarks(proposer, cid, { public: true })
+  await liftLimit(proposer.cell, cid)
+}
+
+/** A fetch that is running, or that has supplied everything, keeps its mark. */
+export async function liftLimit(cell: CellState, cid: string): Promise<void> {
+  const report = outsideMarkOf(cell.tree, cid)?.report
+  if (report && report.state !== 'fetching' && (report.withheld?.length !== 0 || report.isDirect))
+    await cell.submit(requestOf(outsideSet, { key: cid, mark: null }))
 }
 
 /** Drops the marks of a name that is not followed, so that they do not apply when it is followed again. */

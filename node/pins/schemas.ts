@@ -62,6 +62,10 @@ export const markOptions = {
     .boolean()
     .exactOptional()
     .describe('Whether anybody may read it from a gateway; needs the right pin.public'),
+  confirmPublic: z
+    .boolean()
+    .exactOptional()
+    .describe('Publish it with all that it links to, although no member has built it; for the owner only'),
   outside: z
     .boolean()
     .exactOptional()
@@ -70,6 +74,7 @@ export const markOptions = {
 }
 export interface MarkOptions {
   public?: boolean | undefined
+  confirmPublic?: boolean | undefined
   outside?: boolean | undefined
   maxBytes?: number | undefined
 }
@@ -79,6 +84,8 @@ const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
   follows?: string
+  /** The command has checked that all of the content may be public, so it may widen a public claim. */
+  publishes?: boolean
 }
 
 /** Which claims end. Without either field it is the owner's claim, or the glyph's if the owner has none. */

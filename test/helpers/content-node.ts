@@ -27,6 +27,7 @@ export async function startContentNode(
     datastore: new MemoryDatastore(),
     blocksPath,
     pinIndex: new MemorySublevel(),
+    builtIndex: new MemorySublevel(),
     log: libp2p.logger,
     ...init,
     limits: { quotaBytes: 2 ** 31, blockTimeoutMs: 5000, ...init.limits },

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
 import { createIPNSRecord, marshalIPNSRecord } from 'ipns'
 import { base36 } from 'multiformats/bases/base36'
 import { base58btc } from 'multiformats/bases/base58'
 import { CID } from 'multiformats/cid'
+import { identity } from 'multiformats/hashes/identity'
 import { ask, block, carOf, cidsInCar, directory, startGateway, startSource, writeTree } from '../helpers/gateway.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
@@ -47,6 +48,17 @@ describe('the gateway of a cell', () => {
         expect(answer.status, path).to.equal(404)
         expect(answer).to.deep.equal(await ask(at, path.replace('#', unknown), headers, method))
       }
+  }
+
+  /** Calls the API with a new token that has these rights. */
+  async function withToken(name, ...rights) {
+    const token = await did('token', 'create', name, ...rights.flatMap((right) => ['--allow', right]), '-q')
+    const api = (await readFile(stage.path('one', 'api'), 'utf8')).trim()
+    return {
+      post: (path, body, headers = {}) =>
+        fetch(new URL(path, api), { method: 'POST', body, headers: { authorization: `Bearer ${token}`, ...headers } }),
+      run: (...args) => stage.kairos('one', ['--token', token, ...args]),
+    }
   }
 
   before(async () => {
@@ -214,7 +226,11 @@ describe('the gateway of a cell', () => {
     const byOldCodec = await onSite('/', `${CID.createV1(0x70, multihash).toString(base36)}.ipns`)
     expect(byOldCodec.headers.location).to.equal(`http://${address}.ipns.localhost:${port}/`)
     await did('name', 'set', 'front', await add('second version'))
-    await eventually('the new version is served', async () => (await get(`/ipns/${address}`)).text === 'second version')
+    const seen = new Set()
+    await eventually('the new version is served', async () =>
+      seen.add((await get(`/ipns/${address}`)).text).has('second version'),
+    )
+    expect(['first version', 'second version']).to.include.members([...seen])
   })
 
   it('names only itself as the provider of public content', async () => {
@@ -283,6 +299,61 @@ describe('the gateway of a cell', () => {
     expect((await get(`/ipfs/${complete.cid}/file`)).text).to.equal('in a complete archive')
   })
 
+  it('ends a publication with the owner’s claim, and lets no other claim or token extend it', async () => {
+    const { post, run } = await withToken('laptop', 'pin.read', 'pin.write')
+    const root = await did('add', '-rQ', await writeTree(stage.path('top'), { a: 'below a direct pin' }))
+    await did('pin', 'add', root, '--mode', 'direct', '--expire-in', '1h', '--public')
+    const request = await post('/pinning/pins', JSON.stringify({ cid: root }), { 'content-type': 'application/json' })
+    expect(request.status).to.equal(202)
+    for (const terms of [
+      ['--mode', 'recursive'],
+      ['--expire-in', '2h'],
+    ])
+      expect((await run('pin', 'add', root, ...terms)).stderr).to.include('pin.public')
+    await expectError(['pin', 'add', root, '--mode', 'recursive'], '', 'only the root block')
+    expect([(await get(`/ipfs/${root}?format=raw`)).status, (await get(`/ipfs/${root}/a`)).status]).to.eql([200, 404])
+    await did('pin', 'add', root, '--mode', 'recursive', '--public')
+    expect((await get(`/ipfs/${root}/a`)).status).to.equal(200)
+    await did('pin', 'rm', root)
+    await expectHidden(root)
+    await did('pin', 'add', root)
+    await expectHidden(root)
+  })
+
+  it('publishes an uploaded or inlined directory only when the owner confirms it', async () => {
+    const { post, run } = await withToken('guest', 'content.add', 'pin.write', 'pin.public')
+    const secret = { cid: CID.parse(await add('behind a block', '--pin')) }
+    const [uploaded, inFile] = [await directory({ secret }), await directory({ other: secret })]
+    const form = new FormData()
+    form.set('file', new Blob([uploaded.bytes]))
+    expect((await post('/api/v0/block/put?cid-codec=dag-pb', form)).status).to.equal(200)
+    await add(inFile.bytes)
+    const inline = CID.createV1(0x70, identity.digest(uploaded.bytes))
+    for (const path of [uploaded.cid, inFile.cid, inline, `${inline}/secret`])
+      await expectError(['pin', 'add', `${path}`, '--public'], '', '--confirm-public')
+    expect((await run('pin', 'add', `${uploaded.cid}`, '--confirm-public')).stderr).to.include('only the owner')
+    await did('name', 'set', 'shop', site)
+    await did('pin', 'add', '@shop', '--follow', '--public')
+    const address = await did('name', 'publish', 'shop')
+    await expectError(['name', 'set', 'shop', `${uploaded.cid}/secret`], '', 'could expose private content')
+    await did('name', 'set', 'shop', `${uploaded.cid}`)
+    await eventually('the leader warns', async () => {
+      const said = await Promise.all(['one', 'two'].map((node) => stage.kairos(node, ['doctor'])))
+      return said.some(({ stdout }) => /keeps its old version|more names are held back/.test(stdout))
+    })
+    expect((await get(`${address}/index.html`)).text).to.equal('<h1>home</h1>')
+    await expectHidden(String(secret.cid))
+    await did('pin', 'add', '@shop', '--follow', '--confirm-public')
+    await eventually('it is served', async () => (await get(`${address}/secret`)).text === 'behind a block')
+  })
+
+  it('needs name.read for a name in the commands of Kubo', async () => {
+    const { post } = await withToken('reader', 'content.read', 'pin.read', 'pin.write', 'name.read:shop')
+    for (const command of ['block/get', 'block/stat', 'resolve', 'dag/resolve', 'pin/ls', 'pin/add', 'pin/rm', 'cat'])
+      expect((await post(`/api/v0/${command}?arg=@front`)).status, command).to.equal(403)
+    expect((await post('/api/v0/resolve?arg=@shop')).status).to.equal(200)
+  })
+
   it('needs pin.public to point a publicly followed name at private content', async () => {
     const token = await did('token', 'create', 'editor', '--allow', 'name.set', '-q')
     const set = (name, cid) => stage.kairos('one', ['--token', token, 'name', 'set', name, cid])
@@ -309,7 +380,7 @@ describe('the gateway of a cell', () => {
     expect((await stage.kairos('two', ['pin', 'add', unknown, '--outside'])).stderr).to.include('E_NO_SOURCES')
   })
 
-  it('follows an outside IPNS name, and does not publish private content to which it moves', async () => {
+  it('follows an outside IPNS name, and keeps its version when the name moves to private content', async () => {
     const key = await generateKeyPair('Ed25519')
     const ipns = `/ipns/${key.publicKey.toCID().toString(base36)}`
     const point = async (cid, sequence) =>
@@ -324,15 +395,28 @@ describe('the gateway of a cell', () => {
     const secret = await add('the target of a hostile name', '--pin')
     await point(secret, 2)
     await did('name', 'import', ipns, 'theirs', '--outside')
-    await eventually('the pin has moved', async () => (await status(secret)).outside?.state === 'done')
+    await eventually('the fetch has ended', async () => (await status(secret)).outside?.state === 'done')
     await expectError(['pin', 'add', '@theirs', '--public'], '', "somebody else's name")
     await expectHidden(secret)
-    expect((await get(ipns)).status).to.equal(404)
+    expect((await get(ipns)).text).to.equal('their first version')
   })
 
-  it('serves the same blocks after a restart', async () => {
+  it('publishes what another member has built', async () => {
+    const root = (await stage.did('two', ['add', '-rQ', await writeTree(stage.path('far'), { a: 'far' })])).trim()
+    await did('pin', 'add', root, '--public')
+    expect((await get(`/ipfs/${root}/a`)).text).to.equal('far')
+  })
+
+  it('serves the same blocks after a restart, and counts a store without records as built', async () => {
+    const old = await directory({ file: await block('odd name') })
+    await stage.did('two', ['add', '-Q', '-'], { input: old.bytes })
+    await expectError(['pin', 'add', `${old.cid}`, '--public'], '', 'no member of the cell that answered')
     await other.stop()
+    await rm(stage.path('two', 'blocks', 'recorded'))
     await runOther()
+    await eventually('it is published', async () => {
+      return (await stage.kairos('one', ['pin', 'add', `${old.cid}`, '--public'])).code === 0
+    })
     await eventually(
       'it is served',
       async () => (await ask(otherPort, `/ipfs/${(await block('odd name')).cid}`)).status === 200,

@@ -8,6 +8,7 @@ import { ensureDirectory } from '../../storage/files.ts'
 import { isMissing, storageError } from '../../storage/storage-error.ts'
 import { Budget } from './budget.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
+import { markIfEmpty } from './records-mark.ts'
 
 const EXTENSION = '.data'
 const CONFIG_KEY = 'content.path'
@@ -41,6 +42,7 @@ export class BlockFiles {
   async open(): Promise<void> {
     await ensureDirectory(this.#path, CONFIG_KEY)
     try {
+      await markIfEmpty(this.#path)
       await rm(join(this.#path, UNFINISHED), { recursive: true, force: true })
       await mkdir(join(this.#path, UNFINISHED), { mode: DIRECTORY_MODE })
     } catch (cause) {

@@ -58,6 +58,15 @@ export function isInline(cid: CID): boolean {
   return cid.multihash.code === IDENTITY
 }
 
+/** Returns the links that a gateway follows. It follows none of a block that it cannot decode. */
+export function followedLinks(cid: CID, bytes: Uint8Array): CID[] {
+  try {
+    return isLeaf(cid) ? [] : linksOf(cid, bytes)
+  } catch {
+    return []
+  }
+}
+
 /** As `writtenLinksOf`, with CIDs of version 1, by which pins count their blocks. */
 export function linksOf(cid: CID, bytes: Uint8Array): CID[] {
   const links = writtenLinksOf(cid, bytes)

@@ -9,8 +9,11 @@ import type { IpnsResolver } from './resolver.ts'
 
 /** What other features can ask about IPNS names. An address is spelled `k51…`. */
 export interface IpnsNames {
-  /** Returns the CID of an address that the cell publishes, imports or follows. It asks nobody. */
-  known(address: string): string | undefined
+  /**
+   * Returns the versions of an address that the cell publishes, imports or follows, newest first. `held` is the one that a
+   * pin keeps until a newer one is complete. It asks nobody.
+   */
+  known(address: string): { versions: string[]; held: string | undefined } | undefined
   /** Returns the address in `/ipns/…`, or that of a `@NAME` which the cell publishes or imports. */
   addressIn(path: string): string | undefined
   /** Turns `/ipns/KEY[/path]` into `CID[/path]`. */
@@ -28,8 +31,14 @@ export function createLookup(cell: CellState | undefined, resolver: IpnsResolver
       const { tree } = cell
       const isIt = ([, one]: readonly [string, { address: string }]): boolean => one.address === address
       const [published] = publications.entries(tree).find(isIt) ?? []
-      if (published !== undefined) return names.get(tree, published)?.[0]?.[0]
-      return imports.entries(tree).find(isIt)?.[1].cid ?? follows.get(tree, `ipns/${address}`)?.held
+      const [imported, record] = imports.entries(tree).find(isIt) ?? []
+      const name = published ?? imported ?? `ipns/${address}`
+      const { held, next } = follows.get(tree, name) ?? follows.get(tree, `ipns/${address}`) ?? {}
+      const [newest = record?.cid, ...past] =
+        published === undefined ? [] : (names.get(tree, published) ?? []).map(([cid]) => cid)
+      if (published !== undefined && newest === undefined) return undefined
+      const versions = [...new Set([newest, next, held, ...past])].filter((cid) => typeof cid === 'string')
+      return versions.length === 0 ? undefined : { versions, held }
     },
     addressIn(path) {
       const [key] = ipnsPath(path) ?? []

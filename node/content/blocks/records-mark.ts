@@ -1,0 +1,21 @@
+import { access, readdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+
+// This file says that the store's blocks did not come from a release without records of what it built. It lies beside the
+// blocks, so that a restore or a lost database does not make every block count as built here.
+const MARK = 'recorded'
+
+export function markAsRecorded(path: string): Promise<void> {
+  return writeFile(join(path, MARK), '', { mode: 0o600, flush: true })
+}
+
+export async function markIfEmpty(path: string): Promise<void> {
+  if ((await readdir(path)).every((name) => name === 'lost+found')) await markAsRecorded(path)
+}
+
+export function isRecorded(path: string): Promise<boolean> {
+  return access(join(path, MARK)).then(
+    () => true,
+    () => false,
+  )
+}

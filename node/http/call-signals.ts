@@ -1,0 +1,17 @@
+import { OWNER, type Caller } from './caller.ts'
+
+// Every operation takes the signal of the call that it serves. Code far below a handler therefore finds its caller by
+// that signal, and can check a right for all routes and transports at once.
+
+const callers = new WeakMap<AbortSignal, Caller>()
+
+/** @param signal - must belong to this call alone */
+export function withCaller(signal: AbortSignal, caller: Caller): AbortSignal {
+  callers.set(signal, caller)
+  return signal
+}
+
+/** Pass the call's own signal, not one derived from it. Work that belongs to no call is the owner's. */
+export function callerOf(signal: AbortSignal): Caller {
+  return callers.get(signal) ?? OWNER
+}
