@@ -4,12 +4,12 @@ import { Outbox, type EffectResult } from './outbox.ts'
 import { NOTHING, type Effect } from './outcome.ts'
 import type { Ports } from './ports.ts'
 import { data, heads, ids, type AgentRecord } from './records.ts'
+import { blameOf, Retries, type Blame } from './retries.ts'
 import { checkMethod, Schedule, settingsOf, type Settings } from './settings.ts'
 import { moved, Stepper } from './stepper.ts'
-import type { Bookkeeping, Failed, Mail } from './work.ts'
+import type { Bookkeeping, Failed, Mail, Timer, Work } from './work.ts'
 
-/** The pauses between the three tries of a message. */
-const RETRY_MS = [200, 1000]
+const OUTAGE_PAUSE_MS = 1000
 const MAX_UNCOMMITTED = 16
 const MAX_QUEUED_BYTES = 1_048_576
 const BLOCKED_MS = 30_000
@@ -30,6 +30,11 @@ interface Input {
   drop?(): void
 }
 
+/** These name inputs for `Retries`. */
+const mailId = (number: number): string => `mail/${number}`
+const timerId = ({ at, name }: Timer): string => `timer/${at}/${name}`
+const cronId = ({ slot }: Work): string => `cron/${slot}`
+
 /** Drives one generation of an agent on its owner: it chooses the next input, and never lets two steps overlap. */
 export class Actor {
   readonly record: AgentRecord
@@ -42,6 +47,7 @@ export class Actor {
   readonly #closed = new AbortController()
   readonly #outbox: Outbox
   readonly #queue: Input[] = []
+  readonly #retries = new Retries()
   #stepper: Stepper | undefined
   #queuedBytes = 0
   #hasGap = false
@@ -103,24 +109,32 @@ export class Actor {
     const bytes = JSON.stringify(arg).length
     const isCrowded = this.#queuedBytes > MAX_QUEUED_BYTES || this.#queue.length >= MAX_MAIL / 2
     if (isCrowded && method !== 'gap') return this.gap('overflow')
-    this.#queuedBytes += bytes
-    this.#isTickQueued ||= method === 'tick'
-    this.#enqueue({
-      run: async (stepper) => {
-        this.#queuedBytes -= bytes
-        if (method === 'tick') this.#isTickQueued = false
-        if (method === 'gap') this.#hasGap = false
-        const done = await this.#try(stepper, { method, arg, from: null }, {}).catch(() => undefined)
-        if (done !== undefined) void stepper.commit(done, {})
-      },
-    })
+    const count = (sign: 1 | -1): void => {
+      this.#queuedBytes += sign * bytes
+      if (method === 'tick') this.#isTickQueued = sign > 0
+      if (method === 'gap') this.#hasGap = sign > 0
+    }
+    const run = async (stepper: Stepper): Promise<void> => {
+      count(-1)
+      try {
+        void stepper.commit(await this.#try(stepper, { method, arg, from: null }, {}), {})
+      } catch (error) {
+        const blame = blameOf(error)
+        if (method === 'tick' || blame === 'script') return
+        if (blame === 'unavailable') return method === 'gap' ? undefined : this.gap('interrupted')
+        this.#pausedUntil = this.#ports.clock.now() + OUTAGE_PAUSE_MS
+        count(1)
+        this.#enqueue({ run }, true)
+      }
+    }
+    count(1)
+    this.#enqueue({ run })
   }
 
   /** Tells an agent with triggers that it may have missed some. */
   gap(reason: 'moved' | 'overflow' | 'interrupted'): void {
     const { on, keys, topics } = this.settings
     if (this.#hasGap || (on ?? keys ?? topics) === undefined) return
-    this.#hasGap = true
     this.notify('gap', { reason })
   }
 
@@ -194,11 +208,29 @@ export class Actor {
     let at = this.#pausedUntil > now ? this.#pausedUntil : this.#blockedUntil
     if (at <= now && work !== undefined) {
       if (work.pending >= MAX_UNCOMMITTED) return
-      const isWaiting = this.#queue.length > 0 || work.nextMail() !== undefined || this.#stepper!.isDiscarded
-      at = isWaiting ? now : Math.min(work.nextTimer()?.at ?? Infinity, this.#schedule?.next(work.slot) ?? Infinity)
+      const mail = work.nextMail()
+      const isWaiting = this.#queuedBefore(mail?.number) >= 0 || this.#stepper!.isDiscarded
+      const mailAt = mail === undefined ? Infinity : this.#retries.notBefore(mailId(mail.number))
+      const cronAt = Math.max(this.#schedule?.next(work.slot) ?? Infinity, this.#retries.notBefore(cronId(work)))
+      at = isWaiting ? now : Math.min(mailAt, this.#nextTimer(work)?.at ?? Infinity, cronAt)
     }
     // The clock may be set while the timer runs, so the timer is short.
     if (at < Infinity) this.#cancelTimer = clock.after(Math.min(Math.max(at - now, 1), 10_000), () => this.wake())
+  }
+
+  /** The position of the first queued input that need not wait for this message of the mailbox, or -1. */
+  #queuedBefore(mail = Infinity): number {
+    return this.#queue.findIndex(({ afterMail = 0 }) => afterMail <= mail)
+  }
+
+  /** A timer that waits for its next try does not delay the others. */
+  #nextTimer({ timers }: Work): { timer: Timer; at: number } | undefined {
+    let next: { timer: Timer; at: number } | undefined
+    for (const timer of timers.values()) {
+      const at = Math.max(timer.at, this.#retries.notBefore(timerId(timer)))
+      if (next === undefined || at < next.at) next = { timer, at }
+    }
+    return next
   }
 
   /** The sources take turns, so that none can starve another. */
@@ -206,20 +238,22 @@ export class Actor {
     const now = this.#ports.clock.now()
     if (now < this.#blockedUntil) return this.#queue.shift()
     const mail = work.nextMail()
-    const durable = (message: Mail, book: Bookkeeping): Input => ({
-      run: async (stepper) => void (await this.#handle(stepper, message, book)),
-    })
+    const durable = (id: string, message: () => Mail, book: Bookkeeping): Input | undefined =>
+      this.#retries.notBefore(id) > now ? undefined : { run: (stepper) => this.#handle(stepper, id, message(), book) }
     const sources = [
-      () => ((this.#queue[0]?.afterMail ?? 0) <= (mail?.number ?? Infinity) ? this.#queue.shift() : undefined),
-      () => mail && durable(mail.read(), { mail: mail.number }),
       () => {
-        const timer = work.nextTimer()
-        if (timer === undefined || timer.at > now) return undefined
-        return durable({ method: 'timer', arg: timer, from: null }, { timer: timer.name })
+        const at = this.#queuedBefore(mail?.number)
+        return at < 0 ? undefined : this.#queue.splice(at, 1)[0]
+      },
+      () => mail && durable(mailId(mail.number), mail.read, { mail: mail.number }),
+      () => {
+        const { timer, at = Infinity } = this.#nextTimer(work) ?? {}
+        if (timer === undefined || at > now) return undefined
+        return durable(timerId(timer), () => ({ method: 'timer', arg: timer, from: null }), { timer: timer.name })
       },
       () => {
         const due = this.#schedule?.due(work.slot, now)
-        return due && durable({ method: 'cron', arg: due, from: null }, { slot: due.slot })
+        return due && durable(cronId(work), () => ({ method: 'cron', arg: due, from: null }), { slot: due.slot })
       },
     ]
     for (const _ of sources) {
@@ -260,16 +294,18 @@ export class Actor {
     return { reply: committed.then((error) => (error === undefined ? (done.reply ?? null) : Promise.reject(error))) }
   }
 
-  /** Tries a durable input three times, and then sets it aside. */
-  async #handle(stepper: Stepper, message: Mail, book: Bookkeeping, kept = message): Promise<void> {
-    for (let tries = 0; !stepper.isDiscarded; tries++) {
-      try {
-        return void stepper.commit(await this.#try(stepper, message, book), book)
-      } catch (error) {
-        if (codeOf(error) === 'E_AGENT_MOVED') return stepper.discard()
-        if (tries === RETRY_MS.length) return this.#setAside(stepper, book, messageOf(error), { message: kept })
-        await new Promise<void>((resolve) => this.#ports.clock.after(RETRY_MS[tries]!, resolve))
-      }
+  /** Tries a durable input once. After a failure the input stays where it is, until it has used up its tries. */
+  async #handle(stepper: Stepper, id: string, message: Mail, book: Bookkeeping, kept = message): Promise<void> {
+    try {
+      void stepper.commit(await this.#try(stepper, message, book), book)
+      this.#retries.forget(id)
+    } catch (error) {
+      if (codeOf(error) === 'E_AGENT_MOVED') return stepper.discard()
+      // An outage can surface as any error, so a failure counts only while the cell works.
+      let blame: Blame = blameOf(error)
+      if (blame !== 'outage') await this.#ports.barrier().catch(() => (blame = 'outage'))
+      if (!this.#retries.failed(id, blame, this.#ports.clock.now()))
+        this.#setAside(stepper, book, messageOf(error), { message: kept })
     }
   }
 
@@ -297,14 +333,14 @@ export class Actor {
         const whole = messageWith(result)
         const error = { code: 'E_AGENT_TOO_LARGE', message: 'the result was too large to be set aside' }
         const isSmall = Buffer.byteLength(JSON.stringify(whole)) <= MAX_VALUE_BYTES
-        await this.#handle(stepper, whole, book, isSmall ? whole : messageWith({ error }))
+        await this.#handle(stepper, key, whole, book, isSmall ? whole : messageWith({ error }))
       } else if ('error' in result) this.#setAside(stepper, book, result.error.message, { effect })
       else void stepper.commit(NOTHING, book)
       resolve(stepper.work.settled)
     }
     this.#enqueue({ run, drop: () => resolve(false) })
     await promise
-    const blockedMs = this.#blockedUntil - clock.now()
+    const blockedMs = Math.max(this.#blockedUntil, this.#retries.notBefore(key)) - clock.now()
     if (blockedMs > 0) await new Promise<void>((done) => clock.after(blockedMs, done))
   }
 }

@@ -74,8 +74,7 @@ export async function answerCall(parts: Parts, call: Call): Promise<unknown> {
   const host = await parts.host()
   if (call.op === 'observe') return host.observe()
   if (call.op === 'event') {
-    for (const actor of host.actors())
-      if (actor.settings.on?.includes(call.event.type)) actor.notify('event', call.event)
+    host.publish(call.event)
     return null
   }
   const { actor, ready, logs } = await host.own(call.agent)

@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events'
 import { requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import { mayAccess } from '../http/rights.ts'
+import type { Caller } from '../http/caller.ts'
+import { demand, mayAccess } from '../http/rights.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
 import { agentStop, collectiveScale } from './commands.ts'
@@ -31,6 +32,11 @@ async function find({ cell, barrier }: Context, name: string): Promise<Collectiv
 const membersOf = (name: string, size: number): string[] =>
   Array.from({ length: size }, (_, at) => memberName(name, at))
 
+/** A rule that protects one member must not be passed by way of its collective. */
+function demandMembers(caller: Caller, action: string, members: string[]): void {
+  for (const member of members) demand(caller, action, member)
+}
+
 async function settled(context: Context, name: string, signal: AbortSignal): Promise<route.CollectiveRow> {
   await context.supervisor.fit(name)
   const record = await find(context, name)
@@ -57,6 +63,7 @@ async function gather({ router }: Context, members: string[], { params, caller, 
     const asked = { member, ...(item !== undefined && { item }) }
     const own = item === undefined ? { id } : { id: id && `${id}/${item}`, arg: each![item] }
     try {
+      demand(caller, 'agent.call', member)
       const call = { op: 'ask', agent: member, ...question, ...own, from: caller.name } as const
       const answer = await router.callOwner(call, params.timeoutMs, ended)
       if ((bytes += JSON.stringify(answer).length) > MAX_ANSWERS_BYTES)
@@ -115,16 +122,20 @@ export function collectiveHandlers(context: Context): Handler[] {
       return settled(context, name, call.signal)
     }),
     serve(route.updateCollective, async (call) => {
-      await update(context, call, await find(context, call.params.name))
+      const record = await find(context, call.params.name)
+      demandMembers(call.caller, 'agent.write', membersOf(call.params.name, record.size))
+      await update(context, call, record)
       return settled(context, call.params.name, call.signal)
     }),
-    serve(route.scaleCollective, async ({ params: { name, count }, signal }) => {
+    serve(route.scaleCollective, async ({ params: { name, count }, caller, signal }) => {
       const record = await find(context, name)
+      demandMembers(caller, 'collective.scale', membersOf(name, record.size).slice(count))
       if (count !== record.count) await cell.submit(requestOf(collectiveScale, { name, count, start: null }))
       return settled(context, name, signal)
     }),
-    serve(route.stopCollective, async ({ params: { name } }) => {
+    serve(route.stopCollective, async ({ params: { name }, caller }) => {
       const { size } = await find(context, name)
+      demandMembers(caller, 'agent.write', membersOf(name, size))
       await cell.submit(requestOf(agentStop, { name }))
       await supervisor.fit(name)
       return { name, members: size }

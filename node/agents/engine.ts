@@ -3,6 +3,7 @@ import { Runner, type Script } from '../sandbox/index.ts'
 import { Lane, type Lost } from './lane.ts'
 import { MAX_AWAKE } from './limits.ts'
 import { parseOutput, stepFailed, type Outcome, type SkillCall } from './outcome.ts'
+import { blameOf, HinderedStep, type Blame } from './retries.ts'
 import type { Opening, Turn } from './worker-messages.ts'
 
 const MAX_CALLS = 64
@@ -73,7 +74,8 @@ export class Engine {
       for (let accidents = 0; ;) {
         const result = await this.#attempt(guest, message)
         if (!('isLost' in result)) return result
-        if (result.cause && (result.cause.isCertain || ++accidents === 3)) throw stepFailed(result.cause.message)
+        if (result.cause?.isCertain) throw stepFailed(result.cause.message)
+        if (result.cause && ++accidents === 3) throw new HinderedStep(result.cause.message)
       }
     } catch (error) {
       this.discard(guest)
@@ -118,6 +120,7 @@ export class Engine {
     const turn: Turn = { type: 'turn', instance: instance.id, isFirst: true, input: '', now: this.#now() }
     let next: Turn = { ...turn, open, input: JSON.stringify({ begin: message }) }
     let [calls, signal]: [number, AbortSignal | undefined] = [0, undefined]
+    const blames = new Set<Blame>()
     try {
       for (;;) {
         const report = await instance.lane.turn(next)
@@ -127,11 +130,15 @@ export class Engine {
         if (report.failure !== undefined) throw stepFailed(report.failure)
         const output = parseOutput(report.output!)
         if (!Array.isArray(output)) return output
-        if (!report.isAwake) throw stepFailed('the agents of this node have used up their memory')
+        if (!report.isAwake) throw new HinderedStep('the agents of this node have used up their memory')
         if ((calls += output.length) > MAX_CALLS) throw stepFailed('a step may use me.call at most 64 times')
-        const input = await answersOf(guest, output, (signal ??= AbortSignal.timeout(MAX_CALLS_MS)))
+        const input = await answersOf(guest, output, (signal ??= AbortSignal.timeout(MAX_CALLS_MS)), blames)
         next = { ...turn, isFirst: false, input, now: this.#now() }
       }
+    } catch (error) {
+      // The script may have wrapped the error of a skill, or may have failed for lack of its answer.
+      const blame = (['outage', 'unavailable'] as const).find((one) => blames.has(one))
+      throw blame === undefined ? error : new HinderedStep(messageOf(error), blame)
     } finally {
       Object.assign(instance, { isBusy: false, usedAt: performance.now() })
       if (this.#awake.get(guest) !== instance) instance.lane.discard(instance.id)
@@ -161,15 +168,18 @@ export class Engine {
 }
 
 /** The calls run one after the other, so that one agent cannot hold many large answers in the node's memory. */
-async function answersOf(guest: Guest, calls: SkillCall[], signal: AbortSignal): Promise<string> {
+async function answersOf(guest: Guest, calls: SkillCall[], signal: AbortSignal, blames: Set<Blame>): Promise<string> {
   const answers: string[] = []
   let bytes = 0
   for (const call of calls) {
     const answer = await guest.call(call, signal).then(
       (value) => ({ value }),
-      (error: unknown) => ({ error: { code: codeOf(error), message: messageOf(error) } }),
+      (error: unknown) => {
+        blames.add(blameOf(error))
+        return { error: { code: codeOf(error), message: messageOf(error) } }
+      },
     )
-    if (signal.aborted) throw stepFailed('the step waited more than 60 s for its skills')
+    if (signal.aborted) throw new HinderedStep('the step waited more than 60 s for its skills')
     answers.push(JSON.stringify(answer))
     if ((bytes += answers.at(-1)!.length) > MAX_ANSWER_BYTES)
       throw stepFailed('the skills answered more than 4 MiB at once')

@@ -4,6 +4,7 @@ import { Actor } from './actor.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, type AgentRecord } from './records.ts'
 import { moved } from './stepper.ts'
+import type { AgentEvent } from './triggers.ts'
 
 const RECORDS = featureMapKeys('agents')
 const MAIL = featureMapKeys('agent-mail')
@@ -30,13 +31,16 @@ interface Resident {
   ready: Promise<void>
   ended: AbortController
   logs: LogLine[]
+  mayHear: ((event: AgentEvent) => boolean) | undefined
 }
 
 export interface HostInit {
   self: string
   ports: Omit<Ports, 'skills' | 'log'>
   skillsOf(name: string, record: AgentRecord): Ports['skills']
-  /** Says why the agent may no longer use its grants. */
+  /** Returns a function that says whether the current policy lets the agent hear an event. */
+  hearingOf?(name: string, record: AgentRecord): (event: AgentEvent) => boolean
+  /** Says why the agent may no longer run. */
   suspensionOf?(record: AgentRecord): string | undefined
   /** Feeds an agent with its triggers, and resolves when they are subscribed. */
   subscribe(name: string, actor: Actor, signal: AbortSignal, log: (line: string) => void): Promise<void>
@@ -58,8 +62,9 @@ export class Host {
     return this.#residents.size
   }
 
-  actors(): IteratorObject<Actor> {
-    return this.#residents.values().map(({ actor }) => actor)
+  publish(event: AgentEvent): void {
+    for (const { actor, mayHear } of this.#residents.values())
+      if (actor.settings.on?.includes(event.type) && mayHear?.(event)) actor.notify('event', event)
   }
 
   /** @param keys - the keys of the agreed state that have changed; omit them after a snapshot */
@@ -84,7 +89,7 @@ export class Host {
     if (suspension === undefined) throw moved(name)
     const [owner, member] = name.split('.')
     throw new CodedError('E_AGENT_SUSPENDED', `${name} is ${suspension}`, {
-      hint: `check its grants, and run \`kairos ${member ? 'collective' : 'agent'} update ${owner} FILE\` to resume it`,
+      hint: `check its script and grants, and run \`kairos ${member ? 'collective' : 'agent'} update ${owner} FILE\` to resume it`,
     })
   }
 
@@ -143,6 +148,6 @@ export class Host {
     const ended = new AbortController()
     const isNew = record.generation === record.born && ports.clock.now() - record.time < NEW_MS
     const ready = subscribe(name, actor, ended.signal, log).then(() => (isNew ? undefined : actor.gap('moved')))
-    this.#residents.set(name, { actor, ready, ended, logs })
+    this.#residents.set(name, { actor, ready, ended, logs, mayHear: this.#init.hearingOf?.(name, record) })
   }
 }

@@ -2,10 +2,13 @@ import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { Effect } from './outcome.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, data } from './records.ts'
+import { blameOf } from './retries.ts'
 
 const EFFECT_TIMEOUT_MS = 300_000
 const MAX_TRIES = 8
-const PASSING = ['E_NO_QUORUM', 'E_OUTCOME_UNKNOWN', 'E_CELL_BUSY', 'E_AGENT_BUSY', 'E_TOPIC_BUDGET', 'E_STOPPING']
+const OUTAGE_PAUSE_MS = 1000
+/** After these errors the effect may have happened, or was already retried. */
+const FINAL = ['E_TIMEOUT', 'E_CHANNEL_FAILED']
 
 export type EffectResult = { value: unknown } | { error: { code: string; message: string } }
 
@@ -35,9 +38,13 @@ export class Outbox {
     this.#isRunning = true
     for (let tries = 1, next = this.#next(); next !== undefined; next = this.#next()) {
       const [key, effect] = next
-      const result = this.#last?.key === key ? this.#last.result : await this.#perform(key, effect)
-      if (result === undefined || ('error' in result && PASSING.includes(result.error.code) && tries++ < MAX_TRIES)) {
-        await new Promise<void>((resolve) => this.#ports.clock.after(250 * 2 ** tries, resolve))
+      const isNew = this.#last?.key !== key
+      const result = isNew ? await this.#perform(key, effect) : this.#last!.result
+      const blame = result === undefined ? 'outage' : isNew && 'error' in result ? blameOf(result.error) : undefined
+      const isPassing = blame === 'unavailable' && !FINAL.includes(codeOf((result as { error: unknown }).error))
+      if (result === undefined || blame === 'outage' || (isPassing && tries++ < MAX_TRIES)) {
+        const pauseMs = isPassing ? 250 * 2 ** tries : OUTAGE_PAUSE_MS
+        await new Promise<void>((resolve) => this.#ports.clock.after(pauseMs, resolve))
         continue
       }
       this.#last = { key, result }

@@ -17,7 +17,6 @@ type Program = Pick<AgentRecord, 'code' | 'settings'>
 type Request = { params: ProgramParams; caller: Caller; signal: AbortSignal }
 
 const MAX_CHECKED = 256
-const NEED_RIGHTS = ['allow', 'on', 'keys', 'topics']
 const METHOD_OF = { on: 'event', keys: 'key', topics: 'topic', everyMs: 'tick', cron: 'cron' } as const
 
 const invalid = (message: string, hint: string): CodedError => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -86,7 +85,7 @@ export async function prepare(context: Context, request: Request, before?: Progr
   settings.grantedBy = caller.name
   delete settings.token
   delete settings.tokenSigner
-  if (caller.tokenName !== undefined && NEED_RIGHTS.some((key) => key in settings))
+  if (caller.tokenName !== undefined)
     Object.assign(settings, { token: caller.tokenName, tokenSigner: caller.tokenSigner })
   context.supervisor.placement().require(settings)
   const { script } = params

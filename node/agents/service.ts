@@ -15,7 +15,7 @@ import { Engine } from './engine.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, collectives, data, mail, vaultKeys } from './records.ts'
+import { agentRecords, collectives, data, mail, vaultKeys, type AgentRecord } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
 import { settingsOf, type Settings } from './settings.ts'
@@ -24,7 +24,7 @@ import { agentSend, agentSteps } from './step-commands.ts'
 import { moved } from './stepper.ts'
 import { Store } from './store.ts'
 import { Supervisor } from './supervisor.ts'
-import { subscribe, triggerRights } from './triggers.ts'
+import { eventRights, mayHear, subscribe, triggerRights } from './triggers.ts'
 import { agentRows } from './views.ts'
 
 const TICK_MS = 500
@@ -140,6 +140,10 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
         return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings))
       },
       suspensionOf: (record) => suspensionOf(tokens, record),
+      hearingOf: (name, record) => {
+        const caller = callerOf(name, eventRights(settingsOf(record)))
+        return (event) => mayHear(node.events, caller, event)
+      },
       subscribe: (name, actor, signal, log) =>
         subscribe({ node, actor, signal, log, caller: callerOf(name, triggerRights(actor.settings)) }),
     })
@@ -155,14 +159,23 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   return hosting
 }
 
-function tokensInUse({ cell: { tree } }: Context): string[] {
-  return [...agentRecords.entries(tree), ...collectives.entries(tree)].flatMap(([, one]) => settingsOf(one).token ?? [])
+/** Earlier releases noted only the subject for an agent without grants, so any token that it had then may be the one. */
+function tokensOf(tokens: Context['tokens'], record: { settings: string; generation?: number }): string[] {
+  const { token, grantedBy } = settingsOf(record)
+  if (token !== undefined) return [token]
+  const subject = grantedBy?.match(/^token:(.+)/)?.[1]
+  return subject === undefined ? [] : tokens.tokensAt(subject, record.generation ?? Infinity)
 }
 
-function suspensionOf(tokens: Context['tokens'], record: { settings: string }): string | undefined {
-  const { token, tokenSigner } = settingsOf(record)
-  const withdrawal = token && tokens.withdrawalOf(token, tokenSigner)
-  return withdrawal && `suspended, since its grants came from ${token} and ${withdrawal}`
+function tokensInUse({ cell: { tree }, tokens }: Context): string[] {
+  return [...agentRecords.entries(tree), ...collectives.entries(tree)].flatMap(([, one]) => tokensOf(tokens, one))
+}
+
+function suspensionOf(tokens: Context['tokens'], record: AgentRecord): string | undefined {
+  const names = tokensOf(tokens, record)
+  const withdrawals = names.map((name) => tokens.withdrawalOf(name, settingsOf(record).tokenSigner))
+  if (names.length === 0 || withdrawals.includes(undefined)) return undefined
+  return `suspended, since ${names[0]} started or updated it and ${withdrawals[0]}`
 }
 
 function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {

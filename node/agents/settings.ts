@@ -9,7 +9,7 @@ export interface Settings {
   methods: string[]
   /** Who last started or updated it, such as `token:deploy`. */
   grantedBy?: string
-  /** `SUBJECT/ID` of the token that its grants and triggers rest on. */
+  /** `SUBJECT/ID` of the token whose revocation suspends it. */
   token?: string
   /** The peer id of the member that issued or renewed that token. */
   tokenSigner?: string

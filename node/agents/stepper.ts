@@ -4,6 +4,7 @@ import { MAX_MAIL } from './limits.ts'
 import { stepFailed, type Outcome } from './outcome.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, heads, type AgentRecord } from './records.ts'
+import { HinderedStep } from './retries.ts'
 import { checkMethod, settingsOf, type Settings } from './settings.ts'
 import { VERDICT, type Step } from './step-commands.ts'
 import { Work, type Bookkeeping } from './work.ts'
@@ -135,7 +136,7 @@ export class Stepper {
       if (receiver === undefined) throw stepFailed(`me.send: there is no agent ${to}`)
       checkMethod(to, settingsOf(receiver), method)
       if (heads.get(tree, to)![2] + sends.filter((send) => send.to === to).length > MAX_MAIL)
-        throw stepFailed(`me.send: the mailbox of ${to} is full`)
+        throw new HinderedStep(`me.send: the mailbox of ${to} is full`)
     }
   }
 }

@@ -2,6 +2,8 @@ import { isUtf8 } from 'node:buffer'
 import { setTimeout as delay } from 'node:timers/promises'
 import { prefixRange } from '../../consensus/kv/index.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
+import { EVENT_RIGHTS } from '../features.ts'
+import type { EventLog } from '../host/events.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { Caller } from '../http/caller.ts'
 import { mayAccess } from '../http/rights.ts'
@@ -17,6 +19,25 @@ export function triggerRights({ keys = [], topics: patterns = [] }: Pick<Setting
     ...keys.map((prefix) => ({ action: 'kv.read', prefix })),
     ...patterns.map((pattern) => ({ action: 'topic.sub', prefix: pattern.split(/[*>]/)[0]! })),
   ]
+}
+
+/** An event as it reaches an agent. */
+export interface AgentEvent {
+  type: string
+  time: number
+  data: unknown
+}
+
+/** The rights with which an agent hears its events. Whoever started it could see all of them. */
+export function eventRights({ on = [] }: Pick<Settings, 'on'>): Right[] {
+  const actions = ['event.read', ...on.flatMap((type) => EVENT_RIGHTS[type]?.action ?? [])]
+  return actions.map((action) => ({ action, prefix: '' }))
+}
+
+/** Only the owner can give an agent a type of event that has no right, and the policy can still forbid that type. */
+export function mayHear(events: EventLog, caller: Caller, { type, time, data }: AgentEvent): boolean {
+  if (EVENT_RIGHTS[type] === undefined) return mayAccess(caller, 'event.read', type)
+  return events.isVisible(caller, { type, time, data: { ...(data as object) }, cursor: 0 })
 }
 
 function textOf(bytes: Uint8Array | string): { text: string; encoding?: 'base64' } {

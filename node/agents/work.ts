@@ -2,6 +2,7 @@ import type { Tree } from '../../consensus/cell-state/index.ts'
 import { MAX_BOX_BYTES, MAX_OUTBOX, MAX_TIMERS, MAX_VALUE_BYTES } from './limits.ts'
 import { checkLimits, stepFailed, type Effect, type Outcome } from './outcome.ts'
 import { data, heads, mail, mailKey, padded } from './records.ts'
+import { HinderedStep } from './retries.ts'
 import type { Step } from './step-commands.ts'
 import type { Vault } from './vault.ts'
 
@@ -95,15 +96,11 @@ export class Work {
     return undefined
   }
 
-  nextTimer(): Timer | undefined {
-    return this.timers.values().reduce<Timer | undefined>((a, b) => (a && a.at <= b.at ? a : b), undefined)
-  }
-
   /** @throws {CodedError} if the outcome is over a limit */
   check(done: Outcome, { timer, finished = [] }: Bookkeeping): void {
     checkLimits(this.state, done)
     if (done.effects.length > 0 && this.outbox.size - finished.length + done.effects.length > MAX_OUTBOX)
-      throw stepFailed('more than 100 calls of me.do would be waiting')
+      throw new HinderedStep('more than 100 calls of me.do would be waiting')
     if (done.timers.length === 0) return
     const names = new Set(this.timers.keys().filter((name) => name !== timer))
     for (const { name, delay } of done.timers) names[delay === null ? 'delete' : 'add'](name)

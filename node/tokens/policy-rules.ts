@@ -1,6 +1,7 @@
 import type { DetailedError, PolicyJson } from '@cedar-policy/cedar-wasm/nodejs'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { cedar } from './cedar.ts'
+import { coveringMembers } from './members.ts'
 import { MAX_POLICY_BYTES } from './routes.ts'
 
 const MAX_RULES = 256
@@ -19,6 +20,8 @@ export interface Rule {
   text: string
   /** The areas that the rule mentions. */
   areas: string[]
+  /** What Cedar evaluates. */
+  evaluated: PolicyJson | string
 }
 
 /** Parses a policy into its `forbid` rules. @throws {CodedError} E_POLICY_INVALID */
@@ -32,7 +35,9 @@ export function parseRules(policy: string): Rule[] {
       throw invalid(`line ${line}: a permit rule has no effect`, 'tokens grant rights; write `forbid … unless { … }`')
     const id = json.annotations?.['id']
     const name = id ? `rule ${JSON.stringify(id.slice(0, 100))}` : `rule ${at + 1} (line ${line})`
-    return [{ name, line, text, areas: areasIn(json) }]
+    // JavaScript would round a 64-bit number in the JSON of a rule.
+    const isExact = text.match(LEXEME)!.every((lexeme) => !/^\d+$/.test(lexeme) || Number.isSafeInteger(Number(lexeme)))
+    return [{ name, line, text, areas: areasIn(json), evaluated: isExact ? coveringMembers(json) : text }]
   })
   if (new Set(rules.flatMap(({ areas }) => areas)).size > MAX_AREAS)
     throw invalid(`the policy names more than the limit of ${MAX_AREAS} areas`, 'name fewer areas')
@@ -50,7 +55,7 @@ export function validateRules(rules: readonly Rule[], actions: readonly string[]
 }
 
 /** Cedar then names a rule by its index. */
-export function byIndex(rules: readonly Rule[]): Record<string, string> {
+function byIndex(rules: readonly Rule[]): Record<string, string> {
   return Object.fromEntries(rules.map(({ text }, at) => [at, text]))
 }
 

@@ -4,7 +4,8 @@ import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import type { Resource } from '../http/rights.ts'
 import { cedar } from './cedar.ts'
 import { POLICY_PART_BYTES, policyParts } from './commands.ts'
-import { byIndex, parseRules, type Rule } from './policy-rules.ts'
+import { collectiveOfResource, collectiveOfSubject, memberEntity } from './members.ts'
+import { parseRules, type Rule } from './policy-rules.ts'
 import { MAX_POLICY_BYTES } from './routes.ts'
 
 const MAX_DECISIONS = 65_536
@@ -38,39 +39,42 @@ export class Policy {
    */
   forbidding(subject: string, action: string, resource?: Resource): string | undefined {
     if (this.fault !== undefined) return 'an unreadable rule'
-    const decide = (area: string) => this.#decide(subject, action, area)
+    const known = (area: string | undefined) => (area !== undefined && this.#areas.has(area) ? area : undefined)
+    const decide = (area: string) =>
+      this.#decide(subject, action, known(area) ?? OTHER_AREA, known(collectiveOfResource(action, area)))
     if (resource === undefined) {
       const rule = decide(OTHER_AREA)
       return rule !== undefined && this.#areas.values().every(decide) ? rule : undefined
     }
     const name = typeof resource === 'string' ? resource : resource.prefix
     const slash = name.indexOf('/')
-    if (slash >= 0 || typeof resource === 'string') {
-      const area = slash < 0 ? name : name.slice(0, slash)
-      return decide(this.#areas.has(area) ? area : OTHER_AREA)
-    }
+    if (slash >= 0 || typeof resource === 'string') return decide(slash < 0 ? name : name.slice(0, slash))
     const touched = this.#areas.values().filter((area) => area.startsWith(name))
-    return decide(OTHER_AREA) ?? touched.map(decide).find((rule) => rule !== undefined)
+    const unnamed = this.#decide(subject, action, OTHER_AREA, known(collectiveOfResource(action, name)))
+    return unnamed ?? touched.map(decide).find((rule) => rule !== undefined)
   }
 
-  #decide(subject: string, action: string, area: string): string | undefined {
-    const question = `${subject} ${action} ${area}`
+  #decide(subject: string, action: string, area: string, collective: string | undefined): string | undefined {
+    const question = `${subject} ${action} ${collective ?? ''} ${area}`
     let rule = this.#decisions.get(question)
     if (rule === undefined) {
       if (this.#decisions.size >= MAX_DECISIONS) this.#decisions.clear()
-      this.#decisions.set(question, (rule = this.#evaluate(subject, action, area)))
+      this.#decisions.set(question, (rule = this.#evaluate(subject, action, area, collective)))
     }
     return rule ?? undefined
   }
 
-  #evaluate(subject: string, action: string, area: string): string | null {
+  #evaluate(subject: string, action: string, area: string, collective: string | undefined): string | null {
     occupySlot(this)
     const answer = cedar().statefulIsAuthorized({
       principal: { type: 'App', id: subject },
       action: { type: 'Action', id: action },
       resource: { type: 'Area', id: area },
       context: {},
-      entities: [],
+      entities: [
+        ...memberEntity('App', subject, collectiveOfSubject(subject)),
+        ...memberEntity('Area', area, collective),
+      ],
       preparsedPolicySetId: SLOT,
     })
     if (answer.type === 'failure') return 'an unreadable rule'
@@ -83,7 +87,8 @@ export class Policy {
 
 function occupySlot(policy: Policy): void {
   if (slotHolder === policy) return
-  const answer = cedar().preparsePolicySet(SLOT, { staticPolicies: byIndex(policy.rules) })
+  const staticPolicies = Object.fromEntries(policy.rules.map(({ evaluated }, at) => [at, evaluated]))
+  const answer = cedar().preparsePolicySet(SLOT, { staticPolicies })
   if (answer.type === 'failure') throw new CodedError('E_POLICY_INVALID', answer.errors[0]!.message)
   slotHolder = policy
 }

@@ -130,7 +130,10 @@ export const checkPolicy = defineRoute({
   policy: 'read',
   summary: 'Says whether the policy allows a call, and names the rule that forbids it.',
   params: z.strictObject({
-    subject: subject.describe('The subject of a token'),
+    subject: z
+      .string()
+      .regex(/^(agent:)?[a-z0-9][a-z0-9._-]{0,67}$/, 'must be the subject of a token, or agent:NAME')
+      .describe('The subject of a token, or agent:NAME'),
     action: z.string().max(64).describe('Such as name.set'),
     resource: z.string().max(4096).exactOptional().describe('A key or name; by default all resources'),
     prefix: z.boolean().default(false).describe('Check everything that begins with the resource'),

@@ -13,7 +13,7 @@ import { authorizeNames } from './named-paths.ts'
 import { agreedPolicy, type Policy } from './policy.ts'
 import { parseRights } from './rights.ts'
 import type { TokenRow } from './routes.ts'
-import { withdrawalOf } from './standing.ts'
+import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
 
@@ -42,6 +42,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
       return rights
     },
     withdrawalOf: (name, signer) => withdrawalOf(cell.tree, name, signer),
+    tokensAt: (subject, index) => tokensAt(cell.tree, subject, index),
     retain: (tokenNames) => void retained.push(tokenNames),
     endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
     seal: async (purpose, secret) => node.use(names).secrets().sealSecret(purpose, secret),

@@ -49,6 +49,13 @@ export function withdrawalOf(tree: Tree, name: string, signer: string | undefine
   return end && REASONS[end]
 }
 
+/** The recorded tokens that a subject had at an index of the cell's log. */
+export function tokensAt(tree: Tree, subject: string, index: number): string[] {
+  return [...records.entries(tree, undefined, `${subject}/`)]
+    .filter(([, one]) => one.index < index)
+    .map(([name]) => name)
+}
+
 /** @returns the error for a token that is not valid at `now` */
 export function endError(standing: Standing, { expires }: Grant, now: number): CodedError | undefined {
   if (standing === 'valid' && now < expires) return undefined

@@ -23,6 +23,8 @@ export interface Tokens {
   checkedRights(texts: readonly string[]): Promise<Right[]>
   /** Says why the rights that a token has passed on have ended. Its expiry does not end them. */
   withdrawalOf(tokenName: string, signer: string | undefined): string | undefined
+  /** `SUBJECT/ID` of the recorded tokens that a subject had at an index of the cell's log. */
+  tokensAt(subject: string, index: number): string[]
   /** Keeps the records of these tokens after their expiry, so that they can still be revoked. */
   retain(tokenNames: () => Iterable<string>): void
   /** Ends every token that a member issued or renewed. */

@@ -66,6 +66,32 @@ describe('agents in a cell', () => {
     }
   })
 
+  it('binds members and event triggers by the policy, and suspends a collective without grants', async () => {
+    const allow = ['agent.write', 'agent.call']
+    const { token } = await cell.post('a', 'tokens/create', { subject: 'press', allow, forSeconds: 600 })
+    const as = (...args: string[]) => cell.stage.kairos('a', ['--token', token, ...args])
+    await writeFile(cell.stage.path('judge.js'), 'export default { verdict: () => 1 }')
+    expect((await as('collective', 'start', 'jury', cell.stage.path('judge.js'), '--count', '2')).code).to.equal(0)
+    const script = scriptOf('export default { event: (e, me) => void (me.state.names ??= []).push(e.data.name) }')
+    await cell.post('a', 'collectives/start', { name: 'ear', count: 1, script, on: ['name'] })
+    await cell.post('a', 'policy/set', {
+      text: `forbid (principal == App::"agent:ear", action, resource == Area::"merger");
+        forbid (principal == App::"press", action, resource == Area::"jury.1");`,
+    })
+    for (const via of ['b', 'c']) await cell.get(via, 'policy')
+    for (const name of ['merger', 'menu'])
+      await did('name', 'set', name, await did('add', '-Q', cell.stage.path('judge.js')))
+    await until('ear.0', ({ state }) => state.names?.includes('menu'))
+    expect((await shown('ear.0')).state.names).to.not.include('merger')
+    const { stdout } = await as('collective', 'ask', 'jury', 'verdict', '--json')
+    expect(JSON.parse(stdout).missing.map(({ member, code }) => [member, code])).to.deep.equal([
+      ['jury.1', 'E_FORBIDDEN'],
+    ])
+    expect((await as('collective', 'stop', 'jury')).code).to.equal(8)
+    await did('token', 'revoke', 'press')
+    expect(await ask('jury.0', 'verdict')).to.equal('E_AGENT_SUSPENDED')
+  })
+
   it('suspends an agent when its token is revoked, also after the token has expired', async () => {
     const allow = ['agent.write', 'kv.read:own/']
     const create = (subject, forSeconds) => cell.post('a', 'tokens/create', { subject, allow, forSeconds })

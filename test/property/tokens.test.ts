@@ -185,6 +185,26 @@ describe('a policy', () => {
     check(property, 150)
   })
 
+  it('applies a rule on a collective to its members, however the rule compares them', () => {
+    const [app, area] = ['App::"agent:jury"', 'Area::"jury"']
+    for (const rule of [
+      `forbid (principal == ${app}, action, resource == ${area});`,
+      when(`${app} == principal && [${area}].contains(resource)`),
+      `forbid (principal in ${app}, action, resource) unless { resource != ${area} };`,
+    ]) {
+      const policy = policyOf(rule)
+      const forbids = (subject, action, resource) => policy.forbidding(subject, action, resource) !== undefined
+      for (const target of ['jury', 'jury.7', { prefix: 'jury.' }])
+        expect(forbids('agent:jury.0', 'agent.call', target), rule).to.equal(true)
+      expect(forbids('agent:jury2.0', 'agent.call', 'jury'), rule).to.equal(false)
+      expect(forbids('agent:jury.0', 'agent.call', 'jury2.0'), rule).to.equal(false)
+      expect(forbids('agent:jury.0', 'kv.read', 'jury.0'), rule).to.equal(false)
+    }
+    const others = policyOf(when(`principal != ${app} || principal == App::"agent:jury.1"`))
+    expect(others.forbidding('agent:jury.0', 'kv.read', 'a')).to.equal(undefined)
+    expect(others.forbidding('agent:jury.1', 'kv.read', 'a')).to.equal('rule 1 (line 1)')
+  })
+
   it('works at its limits, and names the limit that it exceeds', () => {
     const nested = (depth: number, inner: string) => `${'('.repeat(depth)}${inner}${')'.repeat(depth)}`
     const chain = (count: number) => `${'principal == App::"a" || '.repeat(count)}true`
