@@ -123,7 +123,7 @@ function stopRequest(): AbortController {
     first ??= now
     stop.abort()
   }
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, onSignal)
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, onSignal)
   return stop
 }
 

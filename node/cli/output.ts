@@ -6,6 +6,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { syncDirectory } from '../storage/files.ts'
 import { isMissing } from '../storage/storage-error.ts'
 import type { Io } from './io.ts'
+import { ENDING_SIGNALS } from './termination.ts'
 
 /** As the value of `-o`, this means standard output. A file of that name is written as `./-`. */
 export const STDOUT = '-'
@@ -94,7 +95,6 @@ export async function writeNew(file: string, content: Chunks, mode = 0o666, flus
   await pipeline(content, createWriteStream(file, { flags: 'wx', mode, flush }))
 }
 
-const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 /** A write that was under way may add a file while the directory is being removed. */
 const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
 

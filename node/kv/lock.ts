@@ -73,7 +73,7 @@ export class Lock {
   }
 
   /** Waits until the lock is lost or the user interrupts, and throws the reason. */
-  async untilEnded(): Promise<void> {
+  async untilEnded(): Promise<never> {
     const signal = AbortSignal.any([this.#io.signal, this.lost])
     if (!signal.aborted) await once(signal, 'abort')
     throw signal.reason

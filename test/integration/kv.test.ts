@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
@@ -117,6 +118,31 @@ describe('keys in a mesh of two cells and a light node', () => {
     expect(await refused('alpha', 'lock', 'deploy', '--', 'no-such-program')).to.include('cannot be run')
     expect(await did('alpha', 'kv', 'ls', 'deploy/')).to.equal('')
   })
+
+  for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGKILL'] as const)
+    it(`ends the command of a lock and its descendants at ${signal}`, async () => {
+      const file = mesh.stage.path(signal)
+      // The descendant outlives its parent, and ends only when the test lets it.
+      const ending = `while [ ! -e ${file}.go ]; do sleep 0.05; done; exit`
+      const descendant = `trap "touch ${file}.told; ${ending}" TERM; echo $$ > ${file}.new; mv ${file}.new ${file}; sleep 60 & wait`
+      const command = ['sh', '-c', 'sh -c "$0" & wait', descendant]
+      const holder = startKairos(['--path', mesh.stage.path('alpha'), 'lock', signal, '--', ...command])
+      const ended = once(holder, 'exit')
+      await eventually('the command runs', async () => existsSync(file))
+      const pid = Number(await readFile(file, 'utf8'))
+      holder.kill(signal)
+      if (signal === 'SIGKILL') return eventually('the descendant ends', async () => !(await isRunning(pid)))
+      try {
+        await eventually('the descendant is told', async () => existsSync(`${file}.told`))
+        holder.kill(signal)
+        expect(await did('alpha', 'kv', 'ls', `${signal}/`)).to.include(signal)
+      } finally {
+        await writeFile(`${file}.go`, '')
+      }
+      expect(await ended).to.eql(signal === 'SIGINT' ? [130, null] : [null, signal])
+      expect(await isRunning(pid)).to.equal(false)
+      expect(await did('alpha', 'kv', 'ls', `${signal}/`)).to.equal('')
+    })
 
   it('ends the command of a lock whose lease is revoked or cannot be renewed', async () => {
     const revoke = async () =>
