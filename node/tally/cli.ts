@@ -74,7 +74,8 @@ export const register: Register = (program, io) => {
   routeVerb(tally, io, closeTally, {
     name: 'close',
     arguments: ['tally'],
-    description: 'decrypt and print the totals; it needs every trustee and three contributions',
+    description:
+      'decrypt and print the totals; it needs every trustee, and three contributions from at least two other operators',
     examples: ['kairos tally close incidents'],
     text: totalsText,
     exitCode: ({ totals }) => (totals?.includes(null) === true ? EXIT.error : EXIT.ok),

@@ -24,7 +24,7 @@ import { Peers, Slices } from '../learn/index.ts'
 import { checkPart, encrypt, totalsOf } from './elgamal.ts'
 import type { addToTally, openTally, TallyDocument } from './routes.ts'
 import { checkTally, idOf, isSame, signAs } from './signatures.ts'
-import { digestOf, MIN_CONTRIBUTIONS, Trustee, type Held } from './trustee.ts'
+import { digestOf, MIN_CONTRIBUTIONS, nameOf, Trustee, type Held } from './trustee.ts'
 
 const MAX_ANSWER_BYTES = 40_000
 const invalid = (message: string, hint?: string) => new CodedError('E_INVALID_INPUT', message, { hint })
@@ -71,6 +71,7 @@ export class Tallies {
       now: () => node.clock.now(),
       generation: () => Buffer.from((cellState && generationOf(cellState.tree)?.id) ?? []).toString('hex'),
       cellOf: (peer) => this.#peers.cellOf(peer),
+      memberCellOf: (peer) => membership.member(peer)?.cell,
     })
   }
 
@@ -110,7 +111,9 @@ export class Tallies {
       throw new CodedError('E_TALLY_REFUSED', `the trustees are only ${trustees.join(', ')}; nothing was sent`)
     const id = idOf(tally.draft)
     const numbers = counters.map((counter) => (Object.hasOwn(values, counter) ? values[counter]! : 0))
-    const contribution = await this.#lock.run(id, signal, () => this.#contribution(tally, numbers, signal))
+    const contribution = await this.#lock.run(nameOf(tally.draft), signal, () =>
+      this.#contribution(tally, numbers, signal),
+    )
     const receipt = await this.#ask(tally, 0, { type: 'add', id, contribution, receipt: null }, signal)
     if (receipt.length !== 64) throw new CodedError('E_TALLY_INVALID', `${cell} gave no receipt`)
     const request = { type: 'add', id, contribution, receipt } as const
@@ -192,6 +195,13 @@ export class Tallies {
       if (`${sent.values}` === `${values}`) return sent.contribution
       throw new CodedError('E_TALLY_REFUSED', 'this node has already contributed other values, which cannot be changed')
     }
+    // The opener can give drafts of one name to different trustees, and the same values in several sums reveal them.
+    const nameKey = `sent/${nameOf(draft)}`
+    const named = await store.get(nameKey)
+    if (named !== undefined && dagCbor.decode<Pick<Sent, 'expiresMs'>>(named).expiresMs >= this.#node.clock.now())
+      throw new CodedError('E_TALLY_REFUSED', `this node has contributed to another tally called ${nameOf(draft)}`, {
+        hint: 'nothing was sent; ask the opener for a tally with a new name',
+      })
     const { a, b, proof } = await encrypt(
       values,
       shares.map(({ key }) => key),
@@ -199,7 +209,11 @@ export class Tallies {
       new Slices(signal),
     )
     const contribution = { a, b, proof, signer, signature: await signAs('contribution', privateKey, [id, a, b]) }
-    await store.put(`sent/${id}`, dagCbor.encode({ values, contribution, expiresMs: draft.expiresMs } satisfies Sent))
+    const { expiresMs } = draft
+    await store.batch([
+      { type: 'put', key: `sent/${id}`, value: dagCbor.encode({ values, contribution, expiresMs } satisfies Sent) },
+      { type: 'put', key: nameKey, value: dagCbor.encode({ expiresMs }) },
+    ])
     return contribution
   }
 
@@ -207,6 +221,7 @@ export class Tallies {
     const { signers, direct } = holdingsCodec.decode(
       await this.#ask(tally, at, { type: 'holdings', id: idOf(tally.draft) }, signal),
     )
+    // A trustee of an earlier release answers however few contributions it has.
     if (direct >= MIN_CONTRIBUTIONS) return signers
     const message = `${direct} of the ${MIN_CONTRIBUTIONS} contributions that are needed have reached ${tally.draft.trustees[at]}`
     throw new CodedError('E_TALLY_TOO_FEW', message, {

@@ -25,7 +25,7 @@ describe('a trustee of a tally', () => {
     expiresMs: 9,
   }
   const id = idOf(draft)
-  let keys, trustees, shares, generation
+  let keys, cells, inits, trustees, shares, generation
   const ask = (to, from, request) =>
     trustees[to].answer(request, peerIdFromPrivateKey(keys[from]), new AbortController().signal)
   const sum = () => trustees[0].all.get(id).sum
@@ -50,11 +50,11 @@ describe('a trustee of a tally', () => {
   beforeEach(async () => {
     generation = ''
     keys = await Promise.all([0, 1, 2, 3].map(keyOf))
-    const cellOf = (peer) => CELLS[keys.findIndex((key) => key.publicKey.equals(peer.publicKey))]
+    cells = [...CELLS]
+    const cellOf = (peer) => cells[keys.findIndex((key) => key.publicKey.equals(peer.publicKey))]
     const shared = { mesh: 'm', now: () => 0, generation: () => generation, cellOf }
-    trustees = [0, 1].map(
-      (n) => new Trustee({ ...shared, store: new MemorySublevel(), privateKey: keys[n], cell: CELLS[n] }),
-    )
+    inits = [0, 1].map((n) => ({ ...shared, store: new MemorySublevel(), privateKey: keys[n], cell: CELLS[n] }))
+    trustees = inits.map((init) => new Trustee(init))
     shares = await Promise.all([0, 1].map(async (n) => shareCodec.decode(await ask(n, 0, { type: 'share', draft }))))
     for (const n of [0, 1]) await ask(n, 0, { type: 'seal', tally: { draft, shares } })
   })
@@ -85,6 +85,34 @@ describe('a trustee of a tally', () => {
     expect(await add(1, 2)).to.include('signature of a receipt')
     expect(await add(0, 2)).to.equal('accepted')
     expect(await failure(contribute(2, [1, 2, 3]))).to.include('already contributed')
+  })
+
+  for (const [whose, cell] of Object.entries({ 'the opener': 'alpha', 'the same operator': 'beta', nobody: undefined }))
+    it(`waits for a second other operator if the third contributor belongs to ${whose}`, async () => {
+      cells[3] = cell
+      for (const n of [0, 1, 3]) await contribute(n, [n, 0, 0])
+      for (const refusal of [decrypt(1), ask(1, 0, { type: 'holdings', id })].map(failure))
+        expect(await refusal).to.include('fewer than 2 operators other than alpha')
+      await contribute(2, [0, 0, 0])
+      cells[2] = undefined
+      expect(await failure(decrypt(1))).to.equal('accepted')
+    })
+
+  it('refuses a second draft of a name, also after a restart, until the first has expired', async () => {
+    const second = { type: 'share', draft: { ...draft, nonce: new Uint8Array(16).fill(1), expiresMs: 20 } }
+    trustees[1] = new Trustee(inits[1])
+    await trustees[1].load()
+    expect(await failure(ask(1, 0, second))).to.include('already holds a tally called alpha/t')
+    inits[1].now = () => 10
+    expect(await failure(ask(1, 0, second))).to.equal('accepted')
+  })
+
+  it('replaces a draft that was never sealed, and cannot seal it afterwards', async () => {
+    const [first, second] = [1, 2].map((n) => ({ ...draft, name: 'u', nonce: new Uint8Array(16).fill(n) }))
+    const given = await Promise.all([0, 1].map((n) => ask(n, 0, { type: 'share', draft: first })))
+    await ask(1, 0, { type: 'share', draft: second })
+    const tally = { draft: first, shares: given.map((bytes) => shareCodec.decode(bytes)) }
+    expect(await failure(ask(1, 0, { type: 'seal', tally }))).to.include('does not know the tally')
   })
 
   it('gives up a tally after a restore', async () => {
