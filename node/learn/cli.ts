@@ -170,7 +170,7 @@ export const register: Register = (program, io) => {
   routeVerb(learn, io, leavePlan, {
     name: 'leave',
     arguments: ['plan'],
-    description: 'end a plan for all participants; the budget is not refunded',
+    description: 'end a plan for all participants; the budget is refunded only if no vector has left this node',
     examples: ['kairos learn leave digits'],
     text: planText,
   })

@@ -74,4 +74,31 @@ export const planJoin = defineCommand({
   },
 })
 
-export const COMMANDS = [budgetSet, budgetConfirm, planJoin]
+/** Replaces the key of a consent, so that the plan can be neither joined nor refunded again. */
+const REFUNDED = 'refunded'
+
+/** Returns the charge of a plan that has revealed nothing. It changes nothing unless this key was charged. */
+export const planRefund = defineCommand({
+  type: 'learn-refund',
+  since: 6,
+  schema: { plan: text, key: z.string().regex(/^[0-9a-f]{64}$/), price: cost.nullable(), generation },
+  grows: 0,
+  apply(draft, { plan, key, price, generation }) {
+    // After a restore, what is spent is the operator's own figure, which may not include this plan.
+    if (generation !== generationIn(draft.tree)) return { ok: false, code: 'E_BUDGET_FROZEN' }
+    const consent = consents.get(draft.tree, plan)
+    if (consent?.key !== key) return { ok: true }
+    const { data } = consent
+    const budget = budgets.get(draft.tree, data)!
+    const epsilon = Math.max(0, budget.spent.epsilon - (price?.epsilon ?? 0))
+    const delta = Math.max(0, budget.spent.delta - (price?.delta ?? 0))
+    const hasOtherPlan = (): boolean =>
+      [...consents.entries(draft.tree)].some(([id, one]) => id !== plan && one.data === data && one.key !== REFUNDED)
+    // A consent does not record its price, so any other plan, also one that a restore lost, may have exposed the rows.
+    const isExposed = budget.isExposed && (price !== null || generation !== '' || hasOtherPlan())
+    const ended = consents.set(draft, plan, { data, key: REFUNDED })
+    return ended.ok ? budgets.set(draft, data, { ...budget, spent: { epsilon, delta }, isExposed }) : ended
+  },
+})
+
+export const COMMANDS = [budgetSet, budgetConfirm, planJoin, planRefund]

@@ -8,7 +8,7 @@ import { peerOf } from '../../protocols/shared/peer-of-key.ts'
 import type { CellState } from '../cell/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { models } from '../models/index.ts'
-import { consents, generationIn, planJoin, type Cost } from './commands.ts'
+import { consents, generationIn, planJoin, planRefund, type Cost } from './commands.ts'
 import { DataSets, priceOf } from './data-sets.ts'
 import { publicKeyOf } from './masking.ts'
 import { Peers } from './peers.ts'
@@ -65,7 +65,8 @@ export class Participant {
   #chargedTo(data: string): Cost {
     const sum = { epsilon: 0, delta: 0 }
     for (const [id, { record }] of this.runs) {
-      const price = record.data === data && record.isCharged ? priceOf(this.plans.all.get(id)!.settings) : null
+      const isSpent = record.isCharged && (record.refund === undefined || record.refund.state === 'void')
+      const price = record.data === data && isSpent ? priceOf(this.plans.all.get(id)!.settings) : null
       sum.epsilon += price?.epsilon ?? 0
       sum.delta += price?.delta ?? 0
     }
@@ -74,7 +75,7 @@ export class Participant {
 
   async preview(joining: Joining, signal: AbortSignal) {
     const { id, plan, loaded, name } = await this.#check(joining, signal)
-    const terms = termsOf(id, plan, this.data.show(joining.data), loaded.examples.length, name)
+    const terms = termsOf(id, plan, this.data.show(joining.data), loaded.examples, name)
     return { plan: this.show(id), settings: plan.settings, terms }
   }
 
@@ -168,6 +169,7 @@ export class Participant {
       cell: node.membership.self.cell,
       now: () => node.clock.now(),
       charge: (record) => this.#charge(id, record),
+      refund: (record) => this.#refund(id, record),
       checkGeneration: async ({ generation }) => {
         if (!hasRead) await this.#cell.read()
         hasRead = true
@@ -189,6 +191,17 @@ export class Participant {
       await execute(this.#cell, planJoin, { plan: id, data, key, price, generation })
     } catch (cause) {
       throw REFUSALS.has(codeOf(cause)) ? new CodedError('E_PLAN_ENDED', messageOf(cause), { cause }) : cause
+    }
+  }
+
+  async #refund(id: string, { refund, generation }: RunRecord): Promise<boolean> {
+    const [key, price] = [Buffer.from(refund!.key).toString('hex'), priceOf(this.plans.all.get(id)!.settings)]
+    try {
+      await execute(this.#cell, planRefund, { plan: id, key, price, generation })
+      return true
+    } catch (error) {
+      if (codeOf(error) === 'E_BUDGET_FROZEN') return false
+      throw error
     }
   }
 

@@ -4,6 +4,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { cidOf, parametersOf, type Plan, type Post } from '../../protocols/learn/index.ts'
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../protocols/shared/keyed-lock.ts'
 import { sha256 } from '../../protocols/shared/sha256.ts'
 import type { Sublevel, Write } from '../storage/sublevel.ts'
 import { addInto, bytesOf, conceal, isUsableKey, publicKeyOf, sigmaOf } from './masking.ts'
@@ -34,6 +35,8 @@ export interface RunRecord {
   model: string
   ending: { isComplete: boolean; reason: string } | null
   result: string | null
+  /** Set if the plan ended before any vector left this node. `key` is the public key that was charged. */
+  refund?: { key: Uint8Array; state: 'due' | 'done' | 'void' }
 }
 
 /** What a run needs from its node. A port ends the plan by throwing E_PLAN_ENDED; after any other error it is tried again. */
@@ -44,6 +47,8 @@ export interface Ports {
   now(): number
   /** Records the consent and charges the budget, once. */
   charge(record: RunRecord): Promise<void>
+  /** Returns the charge, once. Resolves with false if the cell's state has gone back since the operator agreed. */
+  refund(record: RunRecord): Promise<boolean>
   /** Throws if the cell's state has gone back since the operator agreed. */
   checkGeneration(record: RunRecord): Promise<void>
   /** Asks a participant for its post. `signer` is undefined until its node is known. */
@@ -71,6 +76,8 @@ export class Run {
   readonly #changes = new EventEmitter().setMaxListeners(0)
   #driver: { stopped: AbortController; done: Promise<void> } | undefined
   #sinceMs = 0
+  /** Showing the first vector and ending the plan exclude each other, because only one of them may come first. */
+  readonly #lock = new KeyedLock()
 
   constructor(id: string, plan: Plan, record: RunRecord, ports: Ports) {
     this.#id = id
@@ -95,6 +102,8 @@ export class Run {
   async leave(): Promise<void> {
     await this.stop()
     if (this.record.ending === null) await this.#end(false, 'this operator left')
+    if (this.record.refund?.state === 'due')
+      await this.#refund().catch((error: unknown) => (this.problem = messageOf(error)))
     void this.start()
   }
 
@@ -105,7 +114,7 @@ export class Run {
       const done = new AbortController()
       const changed = once(this.#changes, 'change', { signal: AbortSignal.any([signal, done.signal]) }).catch(() => {})
       try {
-        const stored = await this.#ports.store.get(this.#postKey(round))
+        const stored = await (round === 1 ? this.#showFirst() : this.#ports.store.get(this.#postKey(round)))
         if (stored !== undefined || signal.aborted) return stored
         if (record.ending !== null) throw new CodedError('E_PLAN_ENDED', 'the participant has ended the plan')
         await changed
@@ -113,6 +122,17 @@ export class Run {
         done.abort()
       }
     }
+  }
+
+  /** Removes the mark that the first vector is unseen before any peer gets it. */
+  #showFirst(): Promise<Uint8Array | undefined> {
+    const { store } = this.#ports
+    return this.#lock.run('', undefined, async () => {
+      const stored = await store.get(this.#postKey(1))
+      if (stored !== undefined && (await store.get(this.#unseenKey())) !== undefined)
+        await store.batch([{ type: 'del', key: this.#unseenKey() }])
+      return stored
+    })
   }
 
   /** Stores changes of the record together with other writes, all or nothing. */
@@ -124,7 +144,8 @@ export class Run {
   }
 
   async #drive(signal: AbortSignal): Promise<void> {
-    const isOver = ({ ending, round, result }: RunRecord) => ending !== null && (round === 0 || result !== null)
+    const isOver = ({ ending, round, result, refund }: RunRecord) =>
+      ending !== null && refund?.state !== 'due' && (round === 0 || result !== null)
     this.#sinceMs = this.#ports.now()
     for (let retryMs = RETRY_MS; !signal.aborted && !isOver(this.record);) {
       try {
@@ -153,6 +174,7 @@ export class Run {
 
   async #step(signal: AbortSignal): Promise<void> {
     const { record } = this
+    if (record.refund?.state === 'due') return this.#refund()
     if (record.ending !== null) {
       const result = await this.#ports.publish(record, weightsOf(await this.#state()), signal)
       return this.save({ result }, [{ type: 'del', key: `state/${this.#id}` }])
@@ -172,6 +194,11 @@ export class Run {
     const slot = { plan: this.#id, round: 0, model: this.#id }
     const value = await writePost(this.#ports.privateKey, slot, publicKeyOf(this.record.secret!))
     await this.save({ isCharged: true }, [{ type: 'put', key: this.#postKey(0), value }])
+  }
+
+  async #refund(): Promise<void> {
+    const state = (await this.#ports.refund(this.record)) ? 'done' : 'void'
+    await this.save({ refund: { ...this.record.refund!, state } })
   }
 
   async #exchangeKeys(signal: AbortSignal): Promise<void> {
@@ -219,7 +246,8 @@ export class Run {
     if (stored !== undefined) return dagCbor.decode<Post>(stored).body
     const body = await compute()
     const value = await writePost(this.#ports.privateKey, slot, body)
-    await this.save({}, [{ type: 'put', key: this.#postKey(slot.round), value }])
+    const mark: Write[] = slot.round === 1 ? [{ type: 'put', key: this.#unseenKey(), value: Uint8Array.of(1) }] : []
+    await this.save({}, [{ type: 'put', key: this.#postKey(slot.round), value }, ...mark])
     return body
   }
 
@@ -262,11 +290,20 @@ export class Run {
   }
 
   #end(isComplete: boolean, reason: string): Promise<void> {
-    const { round } = this.record
-    // Others may still need the signature on the final model.
-    const rounds = [0, round, round + 1].filter((one) => one <= this.#plan.settings.rounds)
-    const writes = rounds.map((one): Write => ({ type: 'del', key: this.#postKey(one) }))
-    return this.save({ secret: null, job: null, ending: { isComplete, reason } }, writes)
+    const { store } = this.#ports
+    return this.#lock.run('', undefined, async () => {
+      const { round, secret } = this.record
+      // After a whole round, the model that this node publishes contains its vector.
+      const isUnspent =
+        round === 0 &&
+        ((await store.get(this.#postKey(1))) === undefined || (await store.get(this.#unseenKey())) !== undefined)
+      const refund = isUnspent && { refund: { key: publicKeyOf(secret!), state: 'due' as const } }
+      // Others may still need the signature on the final model.
+      const rounds = [0, round, round + 1].filter((one) => one <= this.#plan.settings.rounds)
+      const keys = [...rounds.map((one) => this.#postKey(one)), this.#unseenKey()]
+      const writes = keys.map((key): Write => ({ type: 'del', key }))
+      await this.save({ secret: null, job: null, ending: { isComplete, reason }, ...refund }, writes)
+    })
   }
 
   async #state(): Promise<Float64Array> {
@@ -276,6 +313,10 @@ export class Run {
 
   #slot(): Slot {
     return { plan: this.#id, round: this.record.round + 1, model: this.record.model }
+  }
+
+  #unseenKey(): string {
+    return `unseen/${this.#id}`
   }
 
   #postKey(round: number): string {

@@ -47,8 +47,10 @@ function checksOf({ data, runs }: Participant): Finding[] {
     )
   const stuck = [...runs]
     .filter(([, { problem }]) => problem !== undefined)
-    .map(([id]) =>
-      bad('learning', `this node makes no progress in the plan ${id}`, `see \`kairos learn status ${id}\``),
+    .map(([id, { record }]) =>
+      record.refund?.state === 'due'
+        ? warning('learning', `the refund of the plan ${id} is waiting`, `see \`kairos learn status ${id}\``)
+        : bad('learning', `this node makes no progress in the plan ${id}`, `see \`kairos learn status ${id}\``),
     )
   return frozen.length + stuck.length === 0
     ? [good('learning', 'no budget is frozen and no plan is stuck')]

@@ -10,6 +10,7 @@ describe('learning and tallies between three operators', () => {
     const plan = await propose(`name: shapes\n${SHAPES}rounds: 10\nepsilon: 6\ndelta: 1e-5\n`)
     const asked = await refused('beta', 'learn', 'join', 'shapes', '--data', 'mine')
     expect(asked).to.match(/40 rows[^]*10 sums[^]*ε = 6[^]*2 of 8 will be left[^]*no outside audit[^]*--yes/)
+    expect(asked).not.to.include('far from 1')
     expect((await budgetAt('beta')).spent.epsilon).to.equal(0)
     await join('alpha', plan)
     await join('gamma', plan)
@@ -41,6 +42,17 @@ describe('learning and tallies between three operators', () => {
     expect(await refused('alpha', 'learn', 'propose', await file('two.yaml', few), '--with', 'beta')).to.include(
       'at least three',
     )
+  })
+
+  it('refund a plan that ends before any vector has left, and warn about its scale', async () => {
+    const plan = await propose(`name: unused\n${SHAPES}scale: [0.001, 1000]\nepsilon: 2\n`)
+    expect(await did('beta', 'learn', 'join', plan, '--data', 'mine', '--dry-run')).to.match(/far from 1.*: x .*, y /)
+    for (const node of ['alpha', 'beta']) await join(node, plan)
+    expect(await did('beta', 'learn', 'leave', plan)).to.include('the budget was refunded')
+    await refused('alpha', 'learn', 'status', plan, '--wait')
+    for (const node of ['alpha', 'beta'])
+      expect(await budgetAt(node)).to.deep.include({ spent: { epsilon: 6, delta: 1e-5 }, isFrozen: false })
+    expect(await refused('beta', 'learn', 'join', plan, '--data', 'mine', '-y')).to.include('E_PLAN_JOINED')
   })
 
   it('sum a tally once three nodes have contributed', async () => {

@@ -5,6 +5,7 @@ import { Run } from '../../../node/learn/run.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { CELLS, keyOf, planOf } from '../../helpers/learning.ts'
 import { Fuse, MemorySublevel } from '../../helpers/memory-sublevel.ts'
+import { eventually } from '../../helpers/processes.ts'
 
 const { plan, id } = planOf()
 const hex = (bytes) => Buffer.from(bytes).toString('hex')
@@ -17,6 +18,7 @@ class Party {
   readonly shown = new Map()
   readonly charged = new Set()
   readonly unpaid = []
+  readonly refunded = []
   readonly results = []
   time = 0
   computed = 0
@@ -62,6 +64,7 @@ class Party {
       cell: CELLS[n],
       now: () => this.time,
       charge: async () => step(() => void this.charged.add(n)),
+      refund: async () => step(() => this.refunded.push(n) > 0),
       checkGeneration: async () => {},
       fetch: async (from, signal) => step(() => this.#fetch(from, signal)),
       vector: async () => step(() => this.vector(n)),
@@ -158,7 +161,28 @@ describe('a participant in a plan', () => {
     await party.start(0)
     expect(party.runs[0].record.ending.reason).to.equal('beta did not join before the deadline')
     expect(party.computed).to.equal(0)
+    expect(party.refunded).to.eql([0])
   })
+
+  for (const isFetched of [false, true])
+    it(`${isFetched ? 'pays' : 'is refunded'} if its first vector was stored and ${isFetched ? '' : 'never '}fetched`, async () => {
+      const party = new Party()
+      party.vector = (n) => {
+        if (n > 0) throw new Error('the file is missing')
+        return new Float64Array(9)
+      }
+      const all = party.all()
+      await eventually('the vector is stored', async () => party.disks[0].has(`post/${id}/1`))
+      if (isFetched) await party.runs[0].post(1, new AbortController().signal)
+      await Promise.all(party.runs.map((run) => run.stop()))
+      await all
+      party.time = 10_000_000
+      const restarted = party.start(0)
+      await eventually('it has restarted', async () => party.runs[0].awaited.size > 0)
+      await party.runs[0].leave()
+      await restarted
+      expect(party.refunded).to.eql(isFetched ? [] : [0])
+    })
 
   it('refuses a wrong length, round, signer or model', async () => {
     const [key, other] = [await keyOf(0), await keyOf(1)]
