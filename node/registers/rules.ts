@@ -2,7 +2,9 @@ import type { EntryBody } from '../../protocols/registers/index.ts'
 import { canonicalJson } from '../../protocols/shared/canonical-json.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { bodyOf, idOf, type Entry } from './entry.ts'
+import { decimalOf, isLess } from './numbers.ts'
 import type { Replica } from './replica.ts'
+import { unionOf } from './union.ts'
 
 export type Rule = NonNullable<EntryBody['rule']>
 
@@ -16,8 +18,6 @@ export interface Candidate {
   weight: number
   rule: Rule | null
 }
-
-const NUMBER = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i
 
 /** Returns the values of a key, the latest first. Entries that write the same values count as one. */
 export function candidatesOf(replica: Replica, key: string): Candidate[] {
@@ -50,14 +50,16 @@ export function resolve(
   if (rule === 'weighted') return taken(drawn(candidates))
   if (rule === 'latest' || present.length === 0) return taken(candidates[0]!)
   if (rule === 'union') return { value: unionOf(present.map(({ value }) => value!)), from: present[0]! }
-  const isNumeric = present.every(({ value }) => NUMBER.test(value!))
-  const size = ({ value }: Candidate): number | bigint | string => (isNumeric ? numberOf(value!) : value!)
-  const isBetter = (a: Candidate, b: Candidate): boolean => (rule === 'min' ? size(a) < size(b) : size(a) > size(b))
-  return taken(present.reduce((best, candidate) => (isBetter(candidate, best) ? candidate : best)))
+  return taken(extreme(present, rule))
 }
 
-function numberOf(text: string): number | bigint {
-  return /^-?\d+$/.test(text) ? BigInt(text) : Number(text)
+/** Of equal values, the latest wins. */
+function extreme(present: readonly Candidate[], rule: 'min' | 'max'): Candidate {
+  const numbers = new Map(present.map((candidate) => [candidate, decimalOf(candidate.value!)]))
+  const isNumeric = ![...numbers.values()].includes(undefined)
+  const isBelow = (a: Candidate, b: Candidate): boolean =>
+    isNumeric ? isLess(numbers.get(a)!, numbers.get(b)!) : a.value! < b.value!
+  return present.reduce((best, next) => ((rule === 'min' ? isBelow(next, best) : isBelow(best, next)) ? next : best))
 }
 
 function picked(matching: readonly Candidate[]): Candidate {
@@ -71,20 +73,4 @@ function drawn(candidates: readonly Candidate[]): Candidate {
   const seed = idOf(candidates.map(({ entry }) => entry.id).join())
   let ticket = Number(BigInt(`0x${seed}`) % BigInt(candidates.reduce((sum, { weight }) => sum + weight, 0)))
   return candidates.find(({ weight }) => (ticket -= weight) < 0)!
-}
-
-function unionOf(values: readonly string[]): string {
-  try {
-    const items = values.flatMap((value) => {
-      const parsed: unknown = JSON.parse(value)
-      if (!Array.isArray(parsed)) throw new TypeError('not an array')
-      return parsed.map((item) => canonicalJson(item))
-    })
-    return `[${[...new Set(items)].sort().join(',')}]`
-  } catch (cause) {
-    throw new CodedError('E_REG_RULE', 'the rule union needs values that are JSON arrays', {
-      hint: 'use another rule, or write the merged value with `kairos reg set`',
-      cause,
-    })
-  }
 }

@@ -136,6 +136,21 @@ describe('registers', () => {
     expect(observed('max', ['9', '10', null])[0]).to.equal('10')
     expect(observed('union', ['[2,1]', '[3,2]'])).to.deep.equal(['[1,2,3]', 'with [3,2]'])
     expect(() => observed('union', numbers)).to.throw('JSON arrays')
+    const exact = '[0.10000000000000000001,1541815603606036481,1e999,{"id":1541815603606036482}]'
+    expect(observed('union', [exact, '[1541815603606036481]\n'])[0]).to.equal(exact)
+    const loose = '[1.50, 1e3, {"b": [null, true], "a": "\\u0041,]\\""}]'
+    expect(observed('union', [loose, '[1.5]'])[0]).to.equal('[1.5,1000,{"a":"A,]\\"","b":[null,true]}]')
+    expect(() => observed('union', ['[{"a":1,"a":2}]', '[]'])).to.throw('twice')
+    for (const [low, high] of [
+      ['9\n', '10\n'],
+      [' -10\r\n', '-9.5'],
+      ['0.1', '0.10000000000000000001'],
+      ['9e998', '1e999'],
+      ['-0', '.05'],
+    ]) {
+      expect(observed('max', [high, low])[0]).to.equal(high)
+      expect(observed('min', [low, high])[0]).to.equal(low)
+    }
   })
 
   it('find one difference among 20 000 entries with less than 4 kB', async () => {
