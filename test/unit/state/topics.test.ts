@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { separateWindow } from '../../../node/network/dormant-topics.ts'
 import { ReplayWindow } from '../../../node/network/replay-window.ts'
 import { shardTopics } from '../../../node/topics/feature.ts'
+import { publishLines } from '../../../node/topics/lines.ts'
 import { TopicMesh } from '../../../node/topics/mesh.ts'
 import { Subscribers } from '../../../node/topics/subscribers.ts'
 import { frameCodec, shardOf } from '../../../protocols/topics/index.ts'
@@ -21,6 +22,23 @@ describe('topics', () => {
     expect(got.map((batch) => batch.map(({ subject }) => subject))).to.deep.equal([...Object.values(expected), ['x.b']])
     for (const pattern of ['', 'a..b', 'a.>.b', 'a*', 'a b', 'a.'])
       expect(() => subscribers.add(pattern, signal), pattern).to.throw('not a valid pattern')
+  })
+
+  it('name each refused line, publish all others in order, and fail at the end', async () => {
+    const [published, notes] = [[], []]
+    const publish = async (messages) => {
+      if (messages.some(({ data }) => data === 'bad'))
+        throw Object.assign(new Error('no'), { code: 'E_SCHEMA_MISMATCH' })
+      published.push(...messages.map(({ data }) => data))
+    }
+    const input = ['1\nbad\n3\n4\n', LARGE, LARGE, LARGE, '\n6\nbad\n8']
+    const error = await publishLines('a', input, { publish, note: (text) => notes.push(text) }).catch(
+      (thrown) => thrown,
+    )
+    expect(published).to.eql(['1', '3', '4', '6', '8'])
+    expect(notes.map((note) => note.split(' ')[1])).to.eql(['2', '5', '7'])
+    expect(error.code).to.equal('E_SCHEMA_MISMATCH')
+    expect(error.message).to.include('published 5 of 8 lines; lines 2, 5, 7 were refused')
   })
 
   it('cut off a slow subscriber and keep a fast one', async () => {
