@@ -10,7 +10,7 @@ const NTFY_BYTES = 4096
 const SECRET_PREFIX = 'whsec_'
 const NO_END = '0001-01-01T00:00:00Z'
 
-export interface HttpRequest {
+interface HttpRequest {
   method: 'GET' | 'POST' | 'PUT'
   url: URL
   headers: Record<string, string>

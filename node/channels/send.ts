@@ -1,9 +1,16 @@
 import type { IncomingMessage } from 'node:http'
-import type { HttpRequest } from './formats.ts'
+import { retryAfterMs, sendRequest } from '../http/outgoing.ts'
+import { requestFor, type Envelope } from './formats.ts'
+import type { Destination } from './routes.ts'
+
+type Kind = Destination['kind']
 
 const TIMEOUT_MS = 10_000
-/** These statuses blame the message itself, so sending it again cannot help. */
-const FINAL_STATUSES = [400, 413, 422]
+/**
+ * These receivers cannot recognise a repeated message, so giving up on a slow answer would deliver it twice.
+ * Signal's bridge itself waits for up to 120 s.
+ */
+const LONG_TIMEOUTS_MS: Partial<Record<Kind, number>> = { signal: 150_000, slack: 60_000, ntfy: 60_000 }
 
 export interface Failure {
   /** It never holds the URL or anything that the receiver wrote. */
@@ -14,39 +21,39 @@ export interface Failure {
 
 /** Sends one request. It follows no redirect and reads no body. @returns undefined if the receiver accepted it */
 export async function send(
-  { method, url, headers, body }: HttpRequest,
+  to: Destination,
+  message: Envelope,
   nowMs: number,
   signal: AbortSignal,
-  timeoutMs = TIMEOUT_MS,
+  timeoutMs = LONG_TIMEOUTS_MS[to.kind] ?? TIMEOUT_MS,
 ): Promise<Failure | undefined> {
-  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
+  const { url, ...request } = requestFor(to, message, nowMs)
   const deadline = AbortSignal.timeout(timeoutMs)
-  const options = { method, headers: { ...headers, 'user-agent': 'kairos' }, agent: false }
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(url, { ...options, signal: AbortSignal.any([signal, deadline]) }, resolve)
-        .on('error', reject)
-        // A response that switches protocols closes the request without an error.
-        .on('close', () => reject(new Error('closed')))
-        .end(body)
-    })
+    const response = await sendRequest(url, { ...request, agent: false, signal: AbortSignal.any([signal, deadline]) })
     response.destroy()
-    return failureOf(response, nowMs)
+    return failureOf(to.kind, response, nowMs)
   } catch (error) {
     if (deadline.aborted) return { problem: `the receiver did not answer within ${timeoutMs / 1000} s` }
-    const { code = 'no answer' } = error as NodeJS.ErrnoException
-    return { problem: code.startsWith('HPE_') ? 'the answer is not HTTP' : `the request failed (${code})` }
+    const { code } = (error ?? {}) as { code?: unknown }
+    const reason = typeof code === 'string' ? code : 'no answer'
+    return { problem: reason.startsWith('HPE_') ? 'the answer is not HTTP' : `the request failed (${reason})` }
   }
 }
 
-function failureOf({ statusCode = 0, headers }: IncomingMessage, nowMs: number): Failure | undefined {
+function failureOf(kind: Kind, response: IncomingMessage, nowMs: number): Failure | undefined {
+  const { statusCode = 0 } = response
   if (statusCode >= 200 && statusCode < 300) return undefined
   const redirect = statusCode >= 300 && statusCode < 400 ? ', and redirects are not followed' : ''
-  const after = headers['retry-after'] ?? ''
-  const retryAfterMs = /^\d+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - nowMs
+  const pauseMs = retryAfterMs(response, nowMs)
   return {
     problem: `the receiver answered ${statusCode}${redirect}`,
-    isFinal: FINAL_STATUSES.includes(statusCode),
-    retryAfterMs: retryAfterMs > 0 ? retryAfterMs : undefined,
+    isFinal: blamesMessage(kind, statusCode) && pauseMs === undefined,
+    retryAfterMs: pauseMs,
   }
+}
+
+/** Signal's bridge answers 400 to almost every failure, also while its own network is down. */
+function blamesMessage(kind: Kind, status: number): boolean {
+  return status === 413 || status === 422 || (status === 400 && kind !== 'signal')
 }

@@ -5,7 +5,7 @@ import { good, warning, type Finding } from '../host/findings.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { Directory } from './directory.ts'
-import { requestFor, type Envelope } from './formats.ts'
+import type { Envelope } from './formats.ts'
 import { Queue } from './queue.ts'
 import { addChannel, listChannels, notifyChannel, removeChannel, testChannel, type ChannelRow } from './routes.ts'
 import { send, type Failure } from './send.ts'
@@ -122,7 +122,7 @@ class ChannelService implements Channels {
     if (record === undefined) return { problem: 'its channel was removed', isFinal: true }
     const failure = await this.directory
       .destination(channel, record)
-      .then((to) => send(requestFor(to, message, clock.system()), clock.system(), signal))
+      .then((to) => send(to, message, clock.system(), signal))
       .catch((error: unknown): Failure => ({ problem: `this node cannot open the channel (${codeOf(error)})` }))
     if (signal.aborted) return failure
     this.#count(channel, failure === undefined ? 'delivered' : 'failed')

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
 import {
   formatAddCheckpoint,
   formatVerifierKey,
@@ -8,8 +9,9 @@ import {
   type AddCheckpoint,
   type NoteSignature,
 } from '../../consensus/tlog/index.ts'
-import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import { mediaTypeOf } from '../http/media-type.ts'
+import { readUpTo, reasonOf, sendRequest } from '../http/outgoing.ts'
 import { keyOfOrigin } from './origin.ts'
 
 const ANSWER_MS = 15_000
@@ -46,7 +48,7 @@ export async function shownBy(url: string, origin: string, stopped: AbortSignal)
   const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
   const shown = ['/logs', ''].map(async (part) => {
     const address = `${url.replace(/\/+$/, '')}${part}/${hash('sha256', origin)}/checkpoint`
-    return beginningOf(await fetch(address, { redirect: 'manual', signal }))
+    return beginningOf(await sendRequest(new URL(address), { signal }))
   })
   return (await Promise.allSettled(shown)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
 }
@@ -55,29 +57,20 @@ async function post(url: string, request: AddCheckpoint, stopped: AbortSignal) {
   const signal = AbortSignal.any([stopped, AbortSignal.timeout(ANSWER_MS)])
   try {
     const body = formatAddCheckpoint(request)
-    const answer = await fetch(url, { method: 'POST', body, redirect: 'manual', signal })
-    const type = mediaTypeOf(answer.headers.get('content-type'))
-    return { status: answer.status, type, text: await beginningOf(answer) }
+    const headers = { 'content-type': 'text/plain; charset=utf-8' }
+    const answer = await sendRequest(new URL(url), { method: 'POST', headers, body, signal })
+    const type = mediaTypeOf(answer.headers['content-type'])
+    return { status: answer.statusCode ?? 0, type, text: await beginningOf(answer) }
   } catch (error) {
-    const { cause } = error as { cause?: unknown }
-    // What a machine with several addresses fails with has a code alone.
-    const reason = cause === undefined ? messageOf(error) : messageOf(cause) || codeOf(cause)
-    throw new CodedError('E_JOURNAL_WITNESS_AWAY', `it does not answer at ${url}: ${reason}`, {
+    throw new CodedError('E_JOURNAL_WITNESS_AWAY', `it does not answer at ${url}: ${reasonOf(error)}`, {
       hint: 'see whether journal.witnesses has the right URL, and whether this machine can reach it',
       cause: error,
     })
   }
 }
 
-async function beginningOf({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of body ?? []) {
-    chunks.push(chunk)
-    length += chunk.byteLength
-    if (length > MAX_ANSWER_BYTES) break
-  }
-  return Buffer.concat(chunks).toString()
+async function beginningOf(answer: IncomingMessage): Promise<string> {
+  return (await readUpTo(answer, MAX_ANSWER_BYTES)).toString()
 }
 
 function refusal(status: number, { checkpoint }: AddCheckpoint): CodedError {

@@ -2,7 +2,6 @@ import { createHmac } from 'node:crypto'
 import { expect } from 'chai'
 import { initialState } from '../../../consensus/cell-state/index.ts'
 import { Directory } from '../../../node/channels/directory.ts'
-import { requestFor } from '../../../node/channels/formats.ts'
 import { Queue } from '../../../node/channels/queue.ts'
 import { send } from '../../../node/channels/send.ts'
 import { MemorySublevel } from '../../helpers/memory-sublevel.ts'
@@ -20,7 +19,7 @@ describe('channels', () => {
   afterEach(() => receiver.close())
 
   const deliver = (kind, path = '/x', more = {}, timeoutMs?) =>
-    send(requestFor({ kind, url: receiver.url + path, ...more }, message, 5000), 5000, never, timeoutMs)
+    send({ kind, url: receiver.url + path, ...more }, message, 5000, never, timeoutMs)
   async function received(...args) {
     expect(await deliver(...args)).to.equal(undefined)
     return receiver.requests.at(-1)
@@ -67,6 +66,14 @@ describe('channels', () => {
     expect((await deliver('slack')).problem).to.equal('the answer is not HTTP')
     receiver.answer = () => undefined
     expect((await deliver('slack', '/x', {}, 20)).problem).to.match(/did not answer/)
+  })
+
+  it('try again after a 400 of Signal’s bridge, and after any refusal that names a pause', async () => {
+    receiver.answer = (response) => response.writeHead(400).end()
+    expect(await deliver('signal')).to.include({ isFinal: false })
+    expect(await deliver('slack')).to.include({ isFinal: true })
+    receiver.answer = (response) => response.writeHead(413, { 'retry-after': '3' }).end()
+    expect(await deliver('ntfy')).to.include({ isFinal: false, retryAfterMs: 3000 })
   })
 
   it('count as removed only when the cell confirms it, so that a restart drops no message', async () => {
