@@ -88,13 +88,20 @@ async function follow(
   text: (progress: PullProgress) => string,
 ): Promise<void> {
   const line = createStatusLine(io)
+  let waitMs: number | undefined
   try {
     for await (const row of rows) {
-      if (row.type === 'progress') line.show(() => printable(text(row)))
-      else {
+      if (row.type !== 'progress') {
         line.clear()
         await report(io, row)
+        continue
       }
+      if (row.waitMs === undefined) line.show(() => printable(text(row)))
+      else if (row.waitMs !== waitMs) {
+        line.clear()
+        io.note(`the hub limits the rate of requests, so the pull waits for ${Math.ceil(row.waitMs / 1000)} s`)
+      }
+      waitMs = row.waitMs
     }
   } finally {
     line.clear()

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
@@ -9,9 +9,17 @@ import { printable, printableLines } from '../cli/text.ts'
 import { addPredict } from '../learn/index.ts'
 import { registerWriting } from './cli-registry.ts'
 import * as route from './routes.ts'
+import { EFFORTS } from './schemas.ts'
 import { historyText, modelsText, modelText, psText } from './text.ts'
 
 const MAX_INPUT_BYTES = 4_194_304
+
+interface RunFlags {
+  system?: string
+  maxTokens?: number
+  temperature?: number
+  reasoningEffort?: (typeof EFFORTS)[number]
+}
 
 export const register: Register = (program, io) => {
   const model = program
@@ -78,23 +86,26 @@ function registerRun(model: Command, io: Io): void {
     .option('--system <text>', 'the system message')
     .option('-n, --max-tokens <n>', 'the most tokens to generate', countArgument(1))
     .option('--temperature <t>', 'from 0, which takes the likeliest token, to 2', temperatureArgument)
-    .action(
-      async (name: string, words: string[], flags: { system?: string; maxTokens?: number; temperature?: number }) => {
-        const params = { model: name, prompt: isStdin(words) ? await stdinText(io) : words.join(' '), ...flags }
-        if (io.flags.json) return io.document(await createClient(io).ask(route.chatWithModel, params), () => '')
-        let [last, reason]: [string, string | null] = ['\n', null]
-        try {
-          for await (const { text, finishReason } of createClient(io).rows(route.runModel, params)) {
-            // A model's text must not control the terminal.
-            await io.write(printableLines(text.replaceAll('\r', '')))
-            ;[last, reason] = [text || last, finishReason ?? reason]
-          }
-        } finally {
-          if (!last.endsWith('\n')) await io.write('\n')
+    .addOption(new Option('--reasoning-effort <effort>', 'how long a thinking model thinks first').choices(EFFORTS))
+    .action(async (name: string, words: string[], flags: RunFlags) => {
+      const params = { model: name, prompt: isStdin(words) ? await stdinText(io) : words.join(' '), ...flags }
+      if (io.flags.json) return io.document(await createClient(io).ask(route.chatWithModel, params), () => '')
+      let [last, reason, hasThought]: [string, string | null, boolean] = ['', null, false]
+      try {
+        for await (const { text, reasoning, finishReason } of createClient(io).rows(route.runModel, params)) {
+          if (reasoning !== undefined && !hasThought && last === '') io.note('The model is thinking.')
+          hasThought ||= reasoning !== undefined
+          // A model's text must not control the terminal.
+          await io.write(printableLines(text.replaceAll('\r', '')))
+          ;[last, reason] = [text || last, finishReason ?? reason]
         }
-        if (reason === 'length') io.note('The answer is incomplete: it reached --max-tokens or the end of the context.')
-      },
-    )
+      } finally {
+        if (last !== '' && !last.endsWith('\n')) await io.write('\n')
+      }
+      if (reason === 'length') io.note('The answer is incomplete: it reached --max-tokens or the end of the context.')
+      if (hasThought && last === '')
+        io.note('The model only thought, and gave no answer. Allow more tokens, or pass --reasoning-effort none.')
+    })
   examples(
     run,
     'kairos model run smol "What is the capital of France?"',

@@ -6,7 +6,8 @@ import { embed, type Inference } from './inference.ts'
 import { askOnce, checked } from './peers.ts'
 import * as route from './routes.ts'
 
-const content = z.object({ content: z.string().nullish() }).optional()
+const piece = z.string().nullish()
+const content = z.object({ content: piece, reasoning: piece, reasoning_content: piece }).optional()
 /** A completion, or one of its chunks. */
 const completion = z.object({
   choices: z.array(z.object({ message: content, delta: content, finish_reason: z.string().nullish() })),
@@ -15,10 +16,10 @@ const completion = z.object({
 /** The routes of inference that the command line, the page and agents use. */
 export function inferenceHandlers(inference: Inference): Handler[] {
   const chat = ({ params, signal }: Call<ParamsOf<typeof route.runModel>>, stream: boolean) => {
-    const { model, system, prompt, temperature, maxTokens } = params
+    const { model, system, prompt, temperature, maxTokens, reasoningEffort } = params
     const said = (role: string, text: string | undefined) => (text === undefined ? [] : [{ role, content: text }])
     const messages = [...said('system', system), ...(params.messages ?? []), ...said('user', prompt)]
-    const request = { model, messages, stream, temperature, max_tokens: maxTokens }
+    const request = { model, messages, stream, temperature, max_tokens: maxTokens, reasoning_effort: reasoningEffort }
     return inference.run(model, { type: 'chat', request }, signal)
   }
   return [
@@ -42,8 +43,8 @@ export function inferenceHandlers(inference: Inference): Handler[] {
     serve(route.runModel, async function* (call) {
       const { origin, messages } = await chat(call, true)
       for await (const message of messages) {
-        const piece = textOf(checked(completion, message))
-        if (piece.text !== '' || piece.finishReason !== null) yield { ...piece, ...origin }
+        const row = textOf(checked(completion, message))
+        if (row.text !== '' || 'reasoning' in row || row.finishReason !== null) yield { ...row, ...origin }
       }
     }),
     serve(route.embedWithModel, async ({ params: { model, input }, signal }) => {
@@ -53,6 +54,8 @@ export function inferenceHandlers(inference: Inference): Handler[] {
   ]
 }
 
-function textOf({ choices: [choice] }: z.output<typeof completion>): { text: string; finishReason: string | null } {
-  return { text: (choice?.message ?? choice?.delta)?.content ?? '', finishReason: choice?.finish_reason ?? null }
+function textOf({ choices: [choice] }: z.output<typeof completion>) {
+  const said = choice?.message ?? choice?.delta
+  const reasoning = said?.reasoning_content || said?.reasoning
+  return { text: said?.content ?? '', ...(reasoning ? { reasoning } : {}), finishReason: choice?.finish_reason ?? null }
 }

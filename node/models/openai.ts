@@ -6,6 +6,7 @@ import { Reply } from '../http/reply.ts'
 import { mayAccess, whileAllowed } from '../http/rights.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
 import type { Message } from './engines/engine.ts'
+import { checkFields } from './engines/fields.ts'
 import { embed, type Inference } from './inference.ts'
 import { askOnce } from './peers.ts'
 import { noModel } from './registry.ts'
@@ -34,7 +35,8 @@ export function openAiHandlers(inference: Inference): Handler[] {
     }),
     serve(
       route.createEmbeddings,
-      async ({ params: { model, input, encoding_format: encoding, dimensions }, signal }) => {
+      async ({ params: { model, input, encoding_format: encoding, dimensions, ...others }, signal }) => {
+        checkFields('a request for embeddings', others, [])
         const { origin, vectors, tokens } = await embed(inference, model, [input].flat(), signal)
         const { length } = vectors[0]!
         if ((dimensions ?? length) !== length)

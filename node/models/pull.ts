@@ -9,7 +9,7 @@ import type { ParamsOf } from '../http/route.ts'
 import type { Disk } from './disk.ts'
 import { corrupt } from './formats/header.ts'
 import { chooseVariant } from './formats/variant.ts'
-import { DEFAULT_HUB, Hub, type HubFile } from './hub.ts'
+import { DEFAULT_HUB, Hub, RateLimited, type HubFile } from './hub.ts'
 import type { Registry } from './registry.ts'
 import type { pullModel } from './routes.ts'
 import { nameFrom, type PullProgress } from './schemas.ts'
@@ -50,7 +50,7 @@ export class Puller {
   async pull(params: PullParams, progress: PullProgress, signal: AbortSignal) {
     const { source, keep, name = nameFrom(source) } = params
     await this.#registry.catalog.prepare(name)
-    const hub = hubOf(params)
+    const hub = hubOf(params, progress)
     const info = await hub.info(params.revision, signal)
     if ((Boolean(info.gated) || info.private === true) && params.confirm !== true)
       throw new CodedError(
@@ -109,10 +109,14 @@ export class Puller {
 }
 
 /** The node's own token goes only to the node's own hub. */
-function hubOf({ source, endpoint, token }: PullParams): Hub {
+function hubOf({ source, endpoint, token }: PullParams, progress: PullProgress): Hub {
   const own = process.env['HF_ENDPOINT'] || DEFAULT_HUB
   const ownToken = endpoint === undefined || endpoint === own ? process.env['HF_TOKEN'] || undefined : undefined
-  return new Hub(endpoint ?? own, token ?? ownToken, source)
+  return new Hub(endpoint ?? own, token ?? ownToken, source, async (waitMs, signal) => {
+    progress.waitMs = waitMs
+    await sleep(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted())
+    delete progress.waitMs
+  })
 }
 
 /** Yields what an earlier pull has downloaded, and then downloads the rest. */
@@ -134,7 +138,7 @@ async function* resumed({ path, size }: HubFile, download: Download): AsyncItera
           yield chunk
         }
       } catch (error) {
-        if (codeOf(error) !== 'E_HUB' || attempt >= MAX_ATTEMPTS) throw error
+        if (codeOf(error) !== 'E_HUB' || error instanceof RateLimited || attempt >= MAX_ATTEMPTS) throw error
       }
       if (attempt >= MAX_ATTEMPTS) return
       if (offset < size) await sleep(250 * attempt ** 2, undefined, { signal })

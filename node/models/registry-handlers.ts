@@ -95,7 +95,7 @@ async function* filesIn(upload: () => AsyncIterable<Uint8Array>): AsyncIterable<
   }
 }
 
-/** Reports the progress of the work four times a second, once it has begun on a file, and then its result. */
+/** Reports the progress of the work four times a second, once it has begun on a file or waits, and then its result. */
 async function* withProgress(
   work: (progress: PullProgress) => Promise<Omit<AddedModel, 'type'>>,
 ): AsyncIterable<PullProgress | AddedModel> {
@@ -104,6 +104,6 @@ async function* withProgress(
   const ended = new AbortController()
   void Promise.allSettled([result]).then(() => ended.abort())
   while (await sleep(PROGRESS_MS, true, { signal: ended.signal }).catch(() => false))
-    if (progress.file !== '') yield { ...progress }
+    if (progress.file !== '' || progress.waitMs !== undefined) yield { ...progress }
   yield { type: 'model', ...(await result) }
 }

@@ -140,10 +140,15 @@ const prompt = z
     system: z.string().min(1).exactOptional().describe('The system message'),
     maxTokens: z.int().min(1).exactOptional().describe('The most tokens to generate'),
     temperature: z.number().min(0).max(2).exactOptional(),
+    reasoningEffort: z
+      .enum(schema.EFFORTS)
+      .exactOptional()
+      .describe('How long a thinking model thinks before it answers'),
   })
   .refine((params) => (params.prompt ?? params.messages) !== undefined, { path: ['prompt'], error: 'is missing' })
 const answer = schema.origin.extend({
   text: z.string(),
+  reasoning: z.string().exactOptional().describe('The thoughts of a thinking model, which count towards maxTokens'),
   finishReason: z
     .string()
     .nullable()

@@ -3,6 +3,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { manifestSchema } from './manifest.ts'
 
 export const MAX_INPUTS = 2048
+export const EFFORTS = ['none', 'low', 'medium', 'high'] as const
 const count = z.int().min(0)
 
 export const modelName = z
@@ -55,6 +56,7 @@ const progress = z.object({
   doneBytes: count,
   totalBytes: count,
   resumedBytes: count.describe('The part that an earlier pull had downloaded'),
+  waitMs: count.exactOptional().describe('Present during a pause that the hub has asked for, and gives its length'),
 })
 export type PullProgress = z.output<typeof progress>
 
@@ -133,7 +135,7 @@ export const messages = z
   .array(z.looseObject({ role: z.string().min(1).max(32), content: z.unknown().optional() }))
   .min(1)
 
-/** Other fields of OpenAI's API, such as `temperature` and `tools`, are left to the engine. */
+/** Other fields of OpenAI's API, such as `temperature` and `tools`, are passed on to the engine or refused. */
 export const chatRequest = z.looseObject({ model: askedModel, messages, stream: z.boolean().nullish() })
 export type ChatRequest = z.output<typeof chatRequest>
 

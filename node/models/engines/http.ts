@@ -1,6 +1,6 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import type { IncomingMessage } from 'node:http'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { sendRequest } from '../../http/outgoing.ts'
 import { isObject, parseJson } from '../manifest.ts'
 import type { Job } from '../schemas.ts'
 import { embedEach, tooLong, type Embedding, type Message } from './engine.ts'
@@ -84,14 +84,12 @@ async function send(
   const { name, url, socketPath, key } = server
   const headers = { 'content-type': 'application/json', ...(key !== undefined && { authorization: `Bearer ${key}` }) }
   const options = { method: body === undefined ? 'GET' : 'POST', headers, signal, socketPath, agent: false }
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const open = url.startsWith('https:') ? httpsRequest : httpRequest
-    const request = open(url.replace(/(\/v1)?\/*$/, '') + path, options, resolve)
-    request.on('error', (error) =>
-      reject(signal.aborted ? signal.reason : new CodedError('E_ENGINE', `${name} does not answer (${codeOf(error)})`)),
-    )
-    request.end(body && JSON.stringify(body))
-  })
+  const address = new URL(url.replace(/(\/v1)?\/*$/, '') + path)
+  const response = await sendRequest(address, { ...options, body: body && JSON.stringify(body) }).catch(
+    (error: unknown) => {
+      throw signal.aborted ? signal.reason : new CodedError('E_ENGINE', `${name} does not answer (${codeOf(error)})`)
+    },
+  )
   if (response.statusCode === 200) return response
   throw refusal(server, response.statusCode ?? 500, await textOf(server, response, signal))
 }

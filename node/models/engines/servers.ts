@@ -3,6 +3,7 @@ import type { ModelsConfig } from '../config.ts'
 import { isObject } from '../manifest.ts'
 import { askedModel, type Job, type MemberState } from '../schemas.ts'
 import type { Message } from './engine.ts'
+import { checkFields } from './fields.ts'
 import { askJson, runOpenAi, type Server } from './http.ts'
 import { runOllama } from './ollama.ts'
 
@@ -13,7 +14,8 @@ const MAX_MODELS = 512
 const CHAT_FIELDS = [
   'frequency_penalty logit_bias logprobs max_completion_tokens max_tokens n parallel_tool_calls presence_penalty',
   'reasoning_effort response_format seed stop stream stream_options temperature tool_choice tools top_logprobs top_p user',
-  'min_p repetition_context_size repetition_penalty top_k',
+  'frequency_context_size min_p presence_context_size repetition_context_size repetition_penalty top_k',
+  'xtc_probability xtc_threshold',
 ].flatMap((line) => line.split(' '))
 
 /** The Ollama and MLX servers that this node's configuration names. Their models have no CID, so nothing verifies them. */
@@ -67,6 +69,7 @@ function withKnownFields(job: Job): Job {
   const isText = (part: unknown): boolean => isObject(part) && part['type'] === 'text'
   if (messages.some(({ content }) => content && typeof content === 'object' && ![content].flat().every(isText)))
     throw new CodedError('E_MODEL_INPUT', 'messages to an MLX server can hold only text')
+  checkFields('an MLX server', job.request, ['model', 'messages', ...CHAT_FIELDS])
   const known = Object.entries(job.request).filter(([field]) => CHAT_FIELDS.includes(field))
   return { type: 'chat', request: { ...Object.fromEntries(known), model, messages } }
 }

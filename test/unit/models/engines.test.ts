@@ -20,12 +20,54 @@ describe('an MLX server', () => {
     try {
       const messages = [{ role: 'user', content: [{ type: 'text', text: 'hi' }] }]
       const known = { model: 'm', messages, temperature: 0, top_k: 4 }
-      expect(await sent({ ...known, adapters: 'some/folder', draft_model: 'other' })).to.deep.equal([known])
+      expect(await sent({ ...known, store: false })).to.deep.equal([known])
+      const naming = { ...known, adapters: 'some/folder', draft_model: 'other' }
+      expect(await sent(naming).catch(String)).to.include('cannot honour adapters, draft_model')
       const image = [{ role: 'user', content: [{ type: 'image_url', image_url: { url: 'some/file' } }] }]
       expect(await sent({ ...known, messages: image }).catch(({ code }) => code)).to.equal('E_MODEL_INPUT')
     } finally {
       await mlx.close()
     }
+  })
+})
+
+describe('an Ollama server', () => {
+  let ollama, received
+  before(async () => {
+    ollama = await listen(async (request, response) => {
+      if (request.method === 'GET') return void response.end('{"data":[{"id":"m"}]}')
+      received = await json(request)
+      const message = received.think === false ? { content: 'Paris' } : { content: '', thinking: 'Hm' }
+      response.end(JSON.stringify({ message, done: true }))
+    })
+  })
+  after(() => ollama.close())
+  async function ask(fields) {
+    const job = { type: 'chat', request: { model: 'm', messages: [{ role: 'user', content: 'hi' }], ...fields } }
+    const answers = new Servers({ ollama_url: ollama.url }, () => 0).run('m', job, new AbortController().signal)
+    return (await Array.fromAsync(answers))[0].choices[0]
+  }
+
+  it('passes on the thoughts of a model, and can be told not to think', async () => {
+    expect((await ask({})).message).to.include({ reasoning: 'Hm' })
+    expect((await ask({ stream: true })).delta).to.include({ reasoning_content: 'Hm' })
+    expect((await ask({ reasoning_effort: 'none' })).message).to.eql({ role: 'assistant', content: 'Paris' })
+  })
+
+  it('gets each parameter that it can honour, and the others are refused by name', async () => {
+    await ask({ top_k: 4, max_tokens: 8, n: 1, user: 'u', tools: [{}], tool_choice: 'none', reasoning_effort: 'low' })
+    expect(received).to.deep.include({ options: { top_k: 4, num_predict: 8 }, think: 'low' })
+    expect(received).not.to.have.property('tools')
+    const refused = {
+      n: 2,
+      logit_bias: { 1: 5 },
+      tool_choice: 'required',
+      reasoning_effort: 'x',
+      logprobs: true,
+      odd: 1,
+    }
+    for (const [field, value] of Object.entries(refused))
+      expect(await ask({ [field]: value }).catch(String)).to.match(new RegExp(`cannot honour.* ${field}`))
   })
 })
 
