@@ -81,6 +81,7 @@ export class Registry {
       const described = await importer.file({ path: MANIFEST, size: text.length, content: [text] })
       const root = await importer.directory([...files.map((file) => [file.path, file] as const), [MANIFEST, described]])
       await importer.flush()
+      await content.built.add([root.cid, ...files.map((file) => file.cid)])
       signal.throwIfAborted()
       const cid = root.cid.toString()
       await this.catalog.commit(name, cid, { was, keep: model.keep ?? this.catalog.keepOf(name) })
