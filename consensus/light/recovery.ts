@@ -8,7 +8,7 @@ export interface VerifiedRecovery extends Break {
   /** The CID of the recovery epoch; undefined where trust begins after it. */
   readonly cid: Uint8Array | undefined
   /**
-   * `signers`: validators with more than a third of the power that was trusted before it have signed it.
+   * `signers`: validators with more than half of the power that was trusted before it have signed it.
    * `checkpoint`: the reader has supplied its checkpoint, or that of a later epoch.
    */
   readonly acceptedBy: 'signers' | 'checkpoint'
@@ -18,16 +18,23 @@ export function isRecovery({ height, recovery }: EpochHeader): boolean {
   return recovery?.height === height
 }
 
-/** @throws {CodedError} E_LIGHT_RECOVERY unless more than a third of the trusted power has signed the recovery epoch */
+/**
+ * Two groups that cannot reach each other may each recover the chain in good faith. Only one of them has more than half.
+ *
+ * @throws {CodedError} E_LIGHT_RECOVERY unless more than half of the trusted power has signed the recovery epoch
+ */
 export function requireSigners(
   trusted: Signed['signers'],
   { header, cid }: { header: EpochHeader; cid: Uint8Array },
   { signers }: Signed,
 ): void {
   const [known, whole] = [powerAmong(trusted, signers), sum(trusted)]
-  if (known * 3 > whole) return
+  if (known * 2 > whole) return
   const share = `${Math.floor((100 * known) / whole)} %`
-  throw unaccepted({ header, cid }, `validators with only ${share} of the earlier power signed the recovery`)
+  throw unaccepted(
+    { header, cid },
+    `validators with only ${share} of the earlier power signed the recovery; without --checkpoint, more than half must have signed`,
+  )
 }
 
 export function unaccepted({ header, cid }: { header: EpochHeader; cid: Uint8Array }, why: string): CodedError {
@@ -53,7 +60,7 @@ export function recoveryRow({ cid, ...recovery }: VerifiedRecovery): RecoveryRow
 export function recoveryText({ height, after, acceptedBy }: Omit<VerifiedRecovery, 'cid'>): string {
   const reason =
     acceptedBy === 'signers'
-      ? 'more than a third of the earlier power signed the recovery'
+      ? 'more than half of the earlier power signed the recovery'
       : 'the recovery is accepted because of a checkpoint'
   return `the chain halted after epoch ${after} and was recovered at epoch ${height}; ${reason}`
 }

@@ -55,7 +55,8 @@ export const MAX_CLOCK_AHEAD_MS = 10_000
 /**
  * Moves trust from one epoch to a later one, over any number between: more than 1/3 of the trusted power (so at least
  * one honest validator of it) and more than 2/3 of the target's own set have signed the target (docs/consensus.md,
- * "What a stranger can verify"). The next epoch must have the very set that the trusted one names.
+ * "What a stranger can verify"). The next epoch must have the very set that the trusted one names. A recovery epoch
+ * needs more than half of the trusted power.
  *
  * @throws {CodedError} E_LIGHT_MESH | E_LIGHT_CHAIN | E_LIGHT_CLOCK | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP |
  *   E_LIGHT_RECOVERY

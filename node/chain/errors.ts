@@ -202,7 +202,7 @@ export const ERRORS: ErrorTable = {
   E_LIGHT_CERTIFICATE: refused('The epoch is not signed by more than two thirds of the voting power.'),
   E_LIGHT_OVERLAP: refused('Too few trusted validators signed the epoch to verify it in one step.'),
   E_LIGHT_RECOVERY: refused(
-    'The chain was recovered by validators that the verifier does not know; a checkpoint is needed.',
+    'The chain was recovered by half of the trusted power or less, so the verifier needs --checkpoint.',
   ),
   E_LIGHT_CLOCK: refused('The epoch is ahead of the clock of this machine.'),
   E_LIGHT_TRUST_EXPIRED: refused(

@@ -11,8 +11,8 @@
  *
  * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
  *
- * `epoch.recoveries` lists the breaks of a chain that halted and was recovered by its operators. If too few of the earlier
- * validators signed a recovery, the file is refused with `E_LIGHT_RECOVERY` until the reader supplies its checkpoint.
+ * `epoch.recoveries` lists the breaks of a chain that halted and was recovered by its operators. Unless more than half of the
+ * trusted power signed a recovery, the file is refused with `E_LIGHT_RECOVERY` until the reader supplies its `checkpoint`.
  *
  * A file that proves nothing is refused with a {@link CodedError}, whose `code` says why.
  *
