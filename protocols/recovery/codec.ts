@@ -8,11 +8,11 @@ const MAX_STANDING_BYTES = 16_384
 /** A mesh state and the signatures of 64 validators. */
 const MAX_RECOVERY_BYTES = 663_568
 
-/** Far above any real height, and low enough that the chain can count on from it. */
+/** The chain can count on from it. It is above 2⁴⁸, to which a liar could move the log of an earlier release. */
 const height = z
   .int()
   .min(0)
-  .max(2 ** 48)
+  .max(2 ** 52)
 const time = z.int().min(0).max(8.64e15)
 const [key, cid] = [bytes(32), bytes(36)]
 const cells = z

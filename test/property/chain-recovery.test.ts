@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { newSeeds } from '../helpers/seeds.ts'
 import { ACCIDENTS, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
 
-describe('recoveries of a halted chain under virtual time, with lost nodes that return at any moment', () => {
+describe('recoveries of a halted chain under virtual time, with partitions, liars and lost nodes that return at any moment', () => {
   for (const accident of ACCIDENTS) {
     it(`give their followers one epoch at each height, and the chain goes on (${accident})`, async () => {
       for (const seed of newSeeds(4))
@@ -10,7 +10,11 @@ describe('recoveries of a halted chain under virtual time, with lost nodes that 
     })
   }
 
+  it('finish when a liar has made two signers sign at neighbouring heights', async () => {
+    expect((await simulateRecovery('liar', 70)).violation).to.equal(undefined)
+  })
+
   it('name the precommitted block that is final at a lost node only', async () => {
-    expect(await simulateRecovery('operators', 53)).to.include({ violation: undefined, hasAbandoned: true })
+    expect(await simulateRecovery('operators', 121)).to.include({ violation: undefined, hasAbandoned: true })
   })
 })

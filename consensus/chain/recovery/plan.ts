@@ -4,12 +4,12 @@ import { Draft, problemOf } from '../draft.ts'
 import type { Signatures } from '../signed-bytes.ts'
 import type { MeshState, Operator } from '../types.ts'
 import { includesKey, inOrder } from '../validators.ts'
+import { CLOCK_SPREAD_MS, floorSpread, heightLimit, MIN_SKIP } from './heights.ts'
 import { recoveredState } from './statement.ts'
 import type { CellEntry, Obstacle, Pledge } from './types.ts'
 
-/** A recovery epoch is at least this far above the last final one, so that it is above any block that was being decided. */
-export const MIN_SKIP = 3
-const MAX_PLEDGE_SPREAD_MS = 3_600_000
+/** Each `cell recover` or `restore` adds one generation, and the number must leave room for later ones. */
+const MAX_NEW_GENERATIONS = 65_536
 
 /** A pledge, and the node that the transport has proven it to come from. */
 export interface Pledged {
@@ -25,6 +25,8 @@ export interface PlanInit {
   readonly others: readonly Pledged[]
   readonly accept: readonly Uint8Array[]
   readonly isKey: Signatures['isKey']
+  /** What this node's clock shows, Unix ms. The default is the time of its own pledge. */
+  readonly now?: number
 }
 
 /**
@@ -46,12 +48,15 @@ export function planRecovery(init: PlanInit): MeshState | Obstacle[] {
   const members = operators.flatMap((operator) => operator.members.map(hex))
   if (problemOf(operators, { last: 'last', full: 'full' }) !== undefined || new Set(members).size < members.length)
     return [{ kind: 'invalid', cell: own.cell }]
-  const pledges = agreed.flatMap(({ signers }) => signers.map(({ pledge }) => pledge))
+  const signers = agreed.flatMap((part) => part.signers)
+  const unexplained = unexplainedFloors(signers, init)
+  if (unexplained.length > 0) return unexplained
+  const pledges = signers.map(({ pledge }) => pledge)
   const precommitted = new Map(pledges.flatMap((pledge) => pledge.precommitted.map((value) => [hex(value), value])))
   precommitted.delete(hex(state.head))
   return recoveredState(state, {
     operators,
-    height: Math.max(state.height + MIN_SKIP, ...pledges.map(({ floor }) => floor)),
+    height: heightOf(state, pledges),
     after: state.height,
     time: timeOf(state, pledges),
     removed: state.operators.map(({ cell }) => cell).filter((cell) => without.includes(cell)),
@@ -59,12 +64,35 @@ export function planRecovery(init: PlanInit): MeshState | Obstacle[] {
   })
 }
 
+/** Signing moves a node's log above the highest floor for good, so nobody signs while one of the floors is too high. */
+function unexplainedFloors(signers: readonly Pledged[], init: PlanInit): Obstacle[] {
+  if (signers.length === 1 && signers[0] === init.own) return []
+  const [byTime, spread] = [limitOf(init), floorSpread(init.state)]
+  const lowest = Math.min(init.own.pledge.floor, ...signers.map(({ pledge }) => pledge.floor))
+  // If every log is far ahead already, as after a wrong clock, then no signer can go back and none is harmed.
+  const limit = lowest > byTime + spread ? lowest + spread : byTime
+  return signers
+    .filter(({ pledge }) => pledge.floor > limit)
+    .map(({ cell, key, pledge: { floor } }) => ({ kind: 'floor', cell, key, floor, limit }))
+}
+
+function limitOf({ state, own, now = own.pledge.time }: PlanInit): number {
+  return heightLimit(state, now, own.pledge.time)
+}
+
+function heightOf(state: MeshState, pledges: readonly Pledge[]): number {
+  const height = Math.max(state.height + MIN_SKIP, ...pledges.map(({ floor }) => floor))
+  // A node that gives up a statement signs next at least two heights above it. Two signers that are one height apart
+  // would otherwise overtake each other for ever.
+  return pledges.some(({ signed }) => signed?.height === height - 1) ? height + 1 : height
+}
+
 /** The earliest clock counts, because verifiers refuse an epoch from the future. Time goes back only if all signers ask. */
 function timeOf(state: MeshState, pledges: readonly Pledge[]): number {
   const times = pledges.map(({ time }) => time)
   const isRewound = pledges.every(({ rewinds }) => rewinds)
   // One signer cannot take the time much further back than the others want.
-  const lowest = isRewound ? Math.min(state.time, Math.max(...times) - MAX_PLEDGE_SPREAD_MS) : state.time
+  const lowest = isRewound ? Math.min(state.time, Math.max(...times) - CLOCK_SPREAD_MS) : state.time
   return Math.max(lowest, Math.min(...times))
 }
 
@@ -88,8 +116,9 @@ function partOf(operator: Operator, alike: readonly Pledged[], init: PlanInit): 
   const absent = needed.filter((key) => !group.some((one) => equalBytes(one.key, key)))
   const signers = group.filter(({ key }) => includesKey(entry.validators, key))
   // A member that does not sign may be behind, but no epoch that it has may be lost.
+  const isAhead = ({ height }: Pledge): boolean => height > state.height && height <= limitOf(init)
   const elsewhere = group.filter((one) =>
-    signers.includes(one) ? !equalBytes(one.pledge.head, state.head) : one.pledge.height > state.height,
+    signers.includes(one) ? !equalBytes(one.pledge.head, state.head) : isAhead(one.pledge),
   )
   const obstacles = [
     ...absent.map((key): Obstacle => ({ kind: 'absent', cell, key })),
@@ -127,8 +156,10 @@ function isValid(
   { state, isKey }: PlanInit,
 ): boolean {
   const draft = new Draft(state)
+  const added = generation - (operator.generation ?? 0)
   return (
-    generation >= (operator.generation ?? 0) &&
+    added >= 0 &&
+    added <= MAX_NEW_GENERATIONS &&
     validators.length > 0 &&
     validators.length <= state.policy.maxValidators &&
     [members, validators].every((keys) => keys.every((key, at) => at === 0 || compareBytes(keys[at - 1]!, key) < 0)) &&

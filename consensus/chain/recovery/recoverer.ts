@@ -6,7 +6,8 @@ import { DOMAIN } from '../signed-bytes.ts'
 import { cidOfState, encodedState, stateCodec } from '../state-codec.ts'
 import type { MeshState } from '../types.ts'
 import { includesKey, powerOf, totalPower } from '../validators.ts'
-import { MIN_SKIP, planRecovery, type Pledged } from './plan.ts'
+import { floorAt, floorSpread, heightLimit, MIN_SKIP } from './heights.ts'
+import { planRecovery, type Pledged } from './plan.ts'
 import { openRecovery, sealRecovery, signedBody, statementOf, type Recovery, type Statement } from './statement.ts'
 import type {
   CellEntry,
@@ -16,6 +17,7 @@ import type {
   RecoveryMemory,
   RecoveryRequest,
   Standing,
+  Stopped,
 } from './types.ts'
 
 /** A node signs only on pledges that are this recent, because a pledge can be withdrawn. */
@@ -25,8 +27,8 @@ const MAX_HEARD = 1024
 const MAX_TRUSTED = 64
 /** A chain whose time lies in the future gains 1 ms per epoch. When it has gained this much, the clocks have caught up. */
 const CAUGHT_UP_MS = 600_000
-/** A request must leave room for a newer one that withdraws it, so one that is dated this far ahead is ignored. */
-const MAX_ISSUED_AHEAD_MS = 100 * 365 * 86_400_000
+/** No wrong clock is this far ahead. A request or a recovery with such a date would leave no room for a later one. */
+const MAX_AHEAD_MS = 100 * 365 * 86_400_000
 
 /** A node that the transport has authenticated, with the cell that its certificate names. */
 export interface RecoveryPeer {
@@ -214,10 +216,13 @@ export class Recoverer {
   }
 
   get #newestRequest(): RecoveryRequest | null {
+    const now = this.#ports.now()
     let newest = this.#memory.request
     for (const { peer, standing } of this.#heard.values()) {
       const { request } = standing
-      if (request === null || request.issued > this.#ports.now() + MAX_ISSUED_AHEAD_MS) continue
+      if (request === null || request.issued > now + MAX_AHEAD_MS) continue
+      // A request at a height that the chain cannot have would never lapse.
+      if (request.at > heightLimit(this.#ports.state(), now)) continue
       if (request.issued > (newest?.issued ?? -1) && this.#ports.speaksForCell(peer)) newest = request
     }
     return newest
@@ -230,11 +235,17 @@ export class Recoverer {
   async #trust(checkpoint: Checkpoint): Promise<void> {
     const { trusted } = this.#memory
     if (trusted.some(({ cid }) => equalBytes(cid, checkpoint.cid))) return
-    await this.#save({ trusted: [...trusted, checkpoint].slice(-MAX_TRUSTED) })
+    // A liar can make this node sign many statements, which must not displace the recoveries that it follows.
+    const followed = new Set(this.#ports.followed().map(({ value }) => hex(value)))
+    const dropped =
+      trusted.length < MAX_TRUSTED ? undefined : (trusted.find(({ cid }) => !followed.has(hex(cid))) ?? trusted[0])
+    await this.#save({ trusted: [...trusted.filter((one) => one !== dropped), checkpoint] })
   }
 
-  #isVouched({ by, after }: Told): boolean {
+  #isVouched({ by, height, after }: Told): boolean {
     const ports = this.#ports
+    // The signers may have had a wrong clock, and their cell must follow all the same.
+    if (height > heightLimit(ports.state(), ports.now() + MAX_AHEAD_MS, ports.now())) return false
     return ports.speaksForCell(by) && (ports.state().height <= after + 1 || ports.isStalled())
   }
 
@@ -247,7 +258,9 @@ export class Recoverer {
     const isGiven = statement?.record.after === after && equalBytes(statement.block.value, value)
     // The peer is asked again when it has told of the recovery again. Meanwhile other peers get their turn.
     if (recovery === undefined || !isGiven) return void this.#heard.delete(hex(by.key))
-    if (this.#isTrusted(value) || this.#mayFollowVouched(statement)) await this.#follow(recovery)
+    if (this.#isTrusted(value)) await this.#follow(recovery)
+    else if (statement.state.time > ports.now() + MAX_AHEAD_MS) this.#heard.delete(hex(by.key))
+    else if (this.#mayFollowVouched(statement)) await this.#follow(recovery)
   }
 
   #mayFollowVouched({ state: recovered }: Statement): boolean {
@@ -288,11 +301,22 @@ export class Recoverer {
     const { stopped } = this.#memory
     if (this.#hasStopped && stopped?.without.join() === without.join()) return
     const precommitted = await ports.stopVoting()
-    const { height, time, policy } = ports.state()
-    // The lost validators may have gone on alone, or this node may have forgotten epochs, but only at the chain's pace.
-    const floor = height + MIN_SKIP + Math.ceil(Math.max(0, ports.now() - time) / policy.epochMs)
-    await this.#save({ stopped: { floor, time: Math.floor(ports.epochTime()), precommitted, ...stopped, without } })
+    await this.#save({ stopped: { ...this.#readClock(), precommitted, ...stopped, without } })
     this.#hasStopped = true
+  }
+
+  #readClock(): Pick<Stopped, 'floor' | 'time'> {
+    const ports = this.#ports
+    return { floor: floorAt(ports.state(), ports.now()), time: Math.floor(ports.epochTime()) }
+  }
+
+  /** A floor that this node's own clock no longer explains was fixed while that clock was wrong. */
+  async #correctFloor(obstacles: readonly Obstacle[]): Promise<void> {
+    const stopped = this.#memory.stopped!
+    const isWrong = obstacles.some(
+      (one) => one.kind === 'floor' && equalBytes(one.key, this.#ports.self.key) && stopped.floor > one.limit,
+    )
+    if (isWrong) await this.#save({ stopped: { ...stopped, ...this.#readClock() } })
   }
 
   #pledge(): Pledge | undefined {
@@ -324,13 +348,22 @@ export class Recoverer {
     if (pledge === undefined) return [{ kind: 'operator', cell: self.cell }]
     const state = this.#ports.state()
     const accept = this.#memory.request?.accept ?? []
-    const planned = planRecovery({ state, own: { ...self, pledge }, others: this.pledges, accept, isKey: epochs.isKey })
-    if (Array.isArray(planned)) return planned
+    const [own, others, now] = [{ ...self, pledge }, this.pledges, this.#ports.now()]
+    const planned = planRecovery({ state, own, others, accept, isKey: epochs.isKey, now })
+    if (Array.isArray(planned)) {
+      await this.#correctFloor(planned)
+      return planned
+    }
     if (this.#signed !== undefined && this.#isDead(this.#signed.statement, planned)) {
       await this.#giveUp()
       return this.#advance()
     }
     if (this.#signed === undefined && powerOf(planned.validators, self.key) > 0) {
+      // Signers with a much lower floor sign first. If this node's clock is wrong, they refuse before its log has moved.
+      const first = others.filter(
+        (one) => powerOf(planned.validators, one.key) > 0 && one.pledge.floor + floorSpread(state) < pledge.floor,
+      )
+      if (first.length > 0) return first.map(({ cell, key }) => ({ kind: 'unsigned', cell, key }))
       if (!(await this.#ports.isCurrent()) || this.#ports.state() !== state) return [{ kind: 'catching-up' }]
       await this.#sign(planned)
       if (await this.#complete()) return []
@@ -395,6 +428,10 @@ export class Recoverer {
       return signature === undefined ? [] : [{ validator: key, signature }]
     })
     if (signatures.length < statement.state.validators.length) return false
+    // A request that names a later epoch than the signers have would outlive its recovery, and begin another one.
+    const { request } = this.#memory
+    const { after } = statement.record
+    if (request !== null && request.at > after) await this.#save({ request: { ...request, at: after } })
     await this.#follow(sealRecovery(statement, signatures))
     return true
   }

@@ -26,7 +26,7 @@ export interface CellEntry {
 /** What a node fixes when it stops voting. */
 export interface Stopped {
   readonly without: readonly string[]
-  /** The lowest height of a recovery epoch that this node signs. It never falls. */
+  /** The lowest height of a recovery epoch that this node signs. It falls only if a wrong clock had raised it. */
   readonly floor: number
   /** Unix ms */
   readonly time: number
@@ -82,5 +82,13 @@ export type Obstacle =
   | { readonly kind: 'unaccepted'; readonly cell: string; readonly key: Uint8Array }
   /** The cell names members or validators that the chain cannot have. */
   | { readonly kind: 'invalid'; readonly cell: string }
+  /** This signer asks for a greater height than the elapsed time explains. */
+  | {
+      readonly kind: 'floor'
+      readonly cell: string
+      readonly key: Uint8Array
+      readonly floor: number
+      readonly limit: number
+    }
   /** Other nodes may have later epochs. */
   | { readonly kind: 'catching-up' }

@@ -256,7 +256,8 @@ export class RecoveryOperations {
     const { without, obstacles } = recovery.recoverer
     if (without === undefined) return []
     return obstacles.map((obstacle) => ({
-      kind: obstacle.kind,
+      // Released clients know a fixed list of kinds.
+      kind: obstacle.kind === 'floor' ? 'invalid' : obstacle.kind,
       cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
       text: problems.obstacleText(obstacle, this.#cell, without, naming),
     }))

@@ -71,10 +71,15 @@ export function obstacleText(obstacle: Obstacle, own: string, without: readonly 
         : `a majority of cell ${cell} has not run \`${recoverCommand(without)}\` yet`
     case 'invalid':
       return `cell ${cell} names members or validators that the chain cannot have`
+    case 'floor': {
+      const leaveOut =
+        cell === own ? 'remove it with `kairos members rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
+      return `${named(obstacle.key).name} of cell ${cell} asks for a recovery at epoch ${obstacle.floor}, but the elapsed time explains at most ${obstacle.limit}: check the clocks of the signers; if they are right and this lasts, ${leaveOut}`
+    }
     case 'absent':
       return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos members rm\``
     case 'elsewhere':
-      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node`
+      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts, its cell can remove it with \`kairos members rm\``
     case 'unsigned':
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {

@@ -8,6 +8,7 @@ import {
   type RecovererPorts,
   type Recovery,
   type RecoveryMemory,
+  type Standing,
 } from '../../../consensus/chain/index.ts'
 import type { Life } from './life.ts'
 import type { MeshNode } from './node.ts'
@@ -23,6 +24,8 @@ export interface Cells {
   isDue(node: MeshNode, state: MeshState): boolean
   /** Whether the first node's cell still has the second one as a member. */
   isMate(node: MeshNode, key: Uint8Array): boolean
+  /** What a node tells one peer, which is its true standing unless it lies. */
+  tell(node: MeshNode, standing: Standing): Standing
 }
 
 /** The product's `Recoverer` on a simulated node, connected as `node/chain/recovery/service.ts` connects it. */
@@ -54,7 +57,9 @@ export class Recovering {
 
   #round(): void {
     const node = this.#node
-    node.sayToAll(this.#life, { type: 'standing', standing: this.recoverer.standing })
+    const { standing } = this.recoverer
+    for (const peer of node.others)
+      node.say(peer, { type: 'standing', standing: this.#world.cells!.tell(node, standing) })
     this.#life.following.begin()
     this.recoverer
       .step()

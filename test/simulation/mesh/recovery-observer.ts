@@ -1,13 +1,15 @@
 import type { CommitCertificate } from '../../../consensus/bft/index.ts'
 import { hex, powerOf, stateCodec, totalPower, type MeshState, type Recovery } from '../../../consensus/chain/index.ts'
+import { requireSigners } from '../../../consensus/light/recovery.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Keys } from './keys.ts'
 import type { MeshNode } from './node.ts'
 import { MeshObserver } from './observer.ts'
 
 /** Lost validators that return may continue the old chain, so agreement is checked within each history. */
 export class RecoveryObserver extends MeshObserver {
-  /** By the height of the last recovery, 0 for none. */
-  readonly #histories = new Map<number, MeshObserver>()
+  /** By the height of the last recovery and the cells that it removed. */
+  readonly #histories = new Map<string, MeshObserver>()
   /** Every epoch that was final anywhere before a recovery, by height. */
   readonly #old = new Map<number, string>()
   readonly #keys: Keys
@@ -18,8 +20,8 @@ export class RecoveryObserver extends MeshObserver {
   }
 
   override final(node: MeshNode, before: MeshState, state: MeshState, certificate: CommitCertificate): void {
-    const name = state.recovery?.height ?? 0
-    if (name === 0) this.#old.set(state.height, hex(state.head))
+    const name = `${state.recovery?.height} without ${state.recovery?.removed.join()}`
+    if (state.recovery === undefined) this.#old.set(state.height, hex(state.head))
     const history = this.#histories.get(name) ?? new MeshObserver(this.#keys, new Set())
     this.#histories.set(name, history)
     history.final(node, before, state, certificate)
@@ -40,6 +42,18 @@ export class RecoveryObserver extends MeshObserver {
           this.report('followers have one epoch at each height', `${node.id} differs at ${Number(at) + 1}`)
         finals.set(at, hex(value))
       }
+    }
+  }
+
+  /** A verifier without a checkpoint refuses the recovery of either half. */
+  checkHalf({ statement: { block, state } }: Recovery, genesis: MeshState): void {
+    const power = totalPower(state.validators)
+    const signed = { signers: state.validators, signedPower: power, totalPower: power }
+    try {
+      requireSigners(genesis.validators, { header: block.header, cid: block.value }, signed)
+      this.report('a verifier accepts no recovery by one half', `it accepts epoch ${block.header.height}`)
+    } catch (error) {
+      if (codeOf(error) !== 'E_LIGHT_RECOVERY') throw error
     }
   }
 

@@ -1,4 +1,5 @@
 import type { MeshState } from '../../../consensus/chain/index.ts'
+import { heightLimit, MIN_SKIP } from '../../../consensus/chain/recovery/heights.ts'
 import { inOrder } from '../../../consensus/chain/validators.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { powersOf } from '../../../consensus/light/powers.ts'
@@ -7,6 +8,7 @@ import { Network } from '../network.ts'
 import { VirtualTime } from '../time.ts'
 import { Trace } from '../trace.ts'
 import { emptyImage } from './disk.ts'
+import { falseStanding } from './false-standings.ts'
 import { Keys } from './keys.ts'
 import { MeshNode } from './node.ts'
 import type { MeshViolation } from './observer.ts'
@@ -17,9 +19,11 @@ import type { World } from './world.ts'
 
 /**
  * `operators`: a third or more of four operators are lost. `validator`: the only validator of a cell of three is lost.
- * `restore`: that validator is restored without its epochs and its votes, as a new generation.
+ * `restore`: that validator is restored without its epochs and its votes, as a new generation. `liar`: two of four
+ * operators are lost, or one, and another lies in its pledges until the rest leave it out. `halves`: two halves of four
+ * operators are cut off from each other, and each recovers without the other.
  */
-export const ACCIDENTS = ['operators', 'validator', 'restore'] as const
+export const ACCIDENTS = ['operators', 'validator', 'restore', 'liar', 'halves'] as const
 export type Accident = (typeof ACCIDENTS)[number]
 
 export interface RecoveryOutcome {
@@ -31,14 +35,18 @@ export interface RecoveryOutcome {
 }
 
 const EPOCH_MS = 100
-/** From the accident on, nodes crash and lost ones come and go for this long. */
+/** From the accident on, nodes crash, links are cut and lost nodes come and go for this long. */
 const FAULTS_MS = 3_000
 const HEAL_MS = 60_000
 const CELL = 'cell-a'
 
 /** One accident and its recovery through the product's own recoverer, driver and engine. Lost nodes return at any moment. */
 export async function simulateRecovery(accident: Accident, seed: number): Promise<RecoveryOutcome> {
-  return new RecoverySchedule(accident, seed, await Keys.of(accident === 'operators' ? 4 : 3, false)).run()
+  return new RecoverySchedule(accident, seed, await Keys.of(hasOperators(accident) ? 4 : 3, false)).run()
+}
+
+function hasOperators(accident: Accident): boolean {
+  return accident !== 'validator' && accident !== 'restore'
 }
 
 class RecoverySchedule {
@@ -47,6 +55,7 @@ class RecoverySchedule {
   readonly #world: World
   readonly #observer: RecoveryObserver
   #lost: MeshNode[] = []
+  #liar: MeshNode | undefined
 
   constructor(accident: Accident, seed: number, keys: Keys) {
     this.#accident = accident
@@ -55,7 +64,7 @@ class RecoverySchedule {
     const [time, trace] = [new VirtualTime(), new Trace(false)]
     const network = new Network(time, this.#dice.fork(), profile.network)
     const several = keys.genesis({ epochMs: EPOCH_MS, idleEpochMs: EPOCH_MS })
-    const genesis = accident === 'operators' ? several : oneCell(several, keys)
+    const genesis = hasOperators(accident) ? several : oneCell(several, keys)
     const nodes: MeshNode[] = []
     const observer = (this.#observer = new RecoveryObserver(keys))
     this.#world = {
@@ -77,18 +86,57 @@ class RecoverySchedule {
   }
 
   async run(): Promise<RecoveryOutcome> {
-    const { nodes, time } = this.#world
+    const { nodes } = this.#world
     for (const node of nodes) node.start()
     await this.#pass(this.#dice.between(300, 1500))
-    await this.#happen()
-    for (const end = time.now + FAULTS_MS; time.now < end; await this.#pass(this.#dice.exponential(120)))
-      this.#disturb()
-    for (const node of this.#lost) node.crash()
-    const outcome = (await this.#heal()) ? await this.#judge() : { hasAbandoned: false, returned: 0 }
+    const outcome = await (this.#accident === 'halves' ? this.#split() : this.#suffer())
     const { violation } = this.#observer
     for (const node of nodes) node.crash()
     await this.#pass(0)
-    return { violation, ...outcome }
+    return { violation, hasAbandoned: false, returned: 0, ...outcome }
+  }
+
+  async #suffer(): Promise<Omit<RecoveryOutcome, 'violation'> | undefined> {
+    const { time, network } = this.#world
+    await this.#happen()
+    for (const end = time.now + FAULTS_MS; time.now < end; await this.#pass(this.#dice.exponential(120))) {
+      this.#disturb()
+      this.#checkLogs()
+    }
+    network.mend()
+    if (this.#liar !== undefined) this.#lost.push(this.#liar)
+    for (const node of this.#lost) node.crash()
+    return (await this.#heal()) ? this.#judge() : undefined
+  }
+
+  /** Each half takes the other for lost, and recovers. */
+  async #split(): Promise<undefined> {
+    const { nodes, genesis } = this.#world
+    const mate = this.#dice.pick(nodes.slice(1))!
+    const halves = [[nodes[0]!, mate], nodes.slice(1).filter((node) => node !== mate)]
+    this.#cutOff(halves[0]!)
+    for (const lost of halves) {
+      this.#lost = lost
+      if (!(await this.#heal())) return
+      const [recovery] = recoveriesOf(this.#world, this.#remaining[0]!)
+      this.#observer.checkHalf(recovery!, genesis)
+    }
+  }
+
+  #cutOff(group: readonly MeshNode[]): void {
+    const { nodes, network } = this.#world
+    for (const { id } of group)
+      for (const other of nodes.filter((node) => !group.includes(node))) {
+        network.cut(id, other.id)
+        network.cut(other.id, id)
+      }
+  }
+
+  #checkLogs(): void {
+    for (const node of this.#remaining.filter((one) => one !== this.#liar)) {
+      if (node.disk.image.height > heightLimit(node.state, node.now) + MIN_SKIP)
+        this.#observer.report('no log is further ahead than the elapsed time explains', node.describe())
+    }
   }
 
   get #remaining(): MeshNode[] {
@@ -104,7 +152,9 @@ class RecoverySchedule {
       this.#lost = nodes.slice(1)
       return
     }
-    const lost = this.#accident === 'validator' ? [first] : nodes.slice(0, this.#dice.whole(2, 3))
+    const fewest = this.#accident === 'liar' ? 1 : 2
+    const lost = this.#accident === 'validator' ? [first] : nodes.slice(0, this.#dice.whole(fewest, fewest + 1))
+    if (this.#accident === 'liar') this.#liar = nodes.at(-1)
     // Half of the accidents happen at the moment when an epoch is final at a lost node, perhaps at no other.
     const { height } = first
     const until = this.#dice.whole(0, 1) === 0 ? time.now : time.now + 2000
@@ -116,8 +166,10 @@ class RecoverySchedule {
   #disturb(): void {
     const node = this.#dice.pick(this.#world.nodes)!
     const isLost = this.#lost.includes(node)
-    const what = this.#dice.whole(0, 9)
-    if (node.life === undefined) {
+    const what = this.#dice.whole(0, 11)
+    if (what === 10) this.#cutOff(this.#world.nodes.filter(() => this.#dice.chance(0.5)))
+    else if (what === 11) this.#world.network.mend()
+    else if (node.life === undefined) {
       if (!isLost || what < 4) node.start()
     } else if (what === 0 || (isLost && what < 4)) node.crash()
     else if (what === 1) node.armed = this.#dice.whole(1, 8)
@@ -135,7 +187,7 @@ class RecoverySchedule {
   /** Its operator runs `kairos chain recover`. */
   #ask(node: MeshNode): void {
     const { life } = node
-    if (this.#accident !== 'operators' || life === undefined) return
+    if (!hasOperators(this.#accident) || life === undefined) return
     const gone = this.#lost.map(({ identity }) => identity.cell)
     const without = life.application.state.operators.map(({ cell }) => cell).filter((cell) => gone.includes(cell))
     if (without.length > 0) void life.recovering!.recoverer.request({ without, accept: [], isWithdrawn: false })
@@ -199,7 +251,7 @@ class RecoverySchedule {
   }
 
   #cells(): Cells {
-    const isSeveral = this.#accident === 'operators'
+    const isSeveral = hasOperators(this.#accident)
     const keysOf = (nodes: readonly MeshNode[]) => inOrder(nodes.map(({ identity }) => identity.key))
     const matesOf = (node: MeshNode): MeshNode[] =>
       isSeveral ? [node] : this.#lost.includes(node) ? this.#lost : this.#remaining
@@ -216,6 +268,7 @@ class RecoverySchedule {
         const isGone = this.#lost.some(({ identity }) => equalBytes(identity.key, validators[0]!.key))
         return isGone || generationOf(node) > (operators[0]!.generation ?? 0)
       },
+      tell: (node, standing) => (node === this.#liar ? falseStanding(node, standing) : standing),
       isMate: (node, key) => matesOf(node).some(({ identity }) => equalBytes(identity.key, key)),
     }
   }

@@ -14,6 +14,8 @@ import { verifyStrict } from '../../../../consensus/light/strict.ts'
 import { encodeSet, readHeader, readSet } from '../../../../consensus/light/wire.ts'
 import { keysOf, TestMesh, type TestNode } from './mesh.ts'
 
+const DAY_MS = 86_400_000
+
 describe('the statement of a recovery', () => {
   let mesh: TestMesh
   beforeEach(() => {
@@ -46,6 +48,34 @@ describe('the statement of a recovery', () => {
     expect(recovery).to.deep.equal({ height: 50, after: 3, removed: ['c'], abandoned: precommitted })
   })
 
+  it('refuses a floor that the elapsed time cannot explain, and names the signer', () => {
+    const [liar] = all({ floor: 2 ** 48 })
+    expect(plan([liar!, ...all().slice(1)])).to.deep.equal([
+      { kind: 'floor', cell: 'b', key: liar!.key, floor: 2 ** 48, limit: 3606 },
+    ])
+  })
+
+  it('accepts the floor of an operator who asks a day later', () => {
+    const own = pledged(mesh.cell('a')[0]!)
+    const init = { state: mesh.state, own, others: all({ floor: 86_406 }), accept: [], isKey: mesh.ports.isKey }
+    expect(planRecovery({ ...init, now: mesh.state.time + DAY_MS })).to.have.nested.property('recovery.height', 86_406)
+  })
+
+  it('is not held up by the numbers of a member that does not sign', () => {
+    const [signer, member, liar] = mesh.cell('b')
+    const entry = { generation: 0, members: mesh.operator('b').members, validators: [signer.key] }
+    const others = [pledged(signer, { entry }), pledged(member, { entry })]
+    const lie = pledged(liar, { entry, floor: 2 ** 48, height: 2 ** 48 })
+    expect(plan([...others, lie])).to.have.nested.property('recovery.height', 10)
+    expect(kinds([...others, pledged(liar, { entry, height: 4 })])).to.deep.equal(['elsewhere'])
+  })
+
+  it('refuses a generation that leaves no room for the next one', () => {
+    const { key } = mesh.cell('b')[0]!
+    const entry = { generation: Number.MAX_SAFE_INTEGER, members: [key], validators: [key] }
+    expect(plan([pledged(mesh.node(key), { entry })], [key])).to.deep.equal([{ kind: 'invalid', cell: 'b' }])
+  })
+
   it('brings the time back only if all signers ask for it, and not as far as one of them likes', () => {
     const now = mesh.state.time - 86_400_000
     const timeWith = (own: Partial<Pledge>, others: Partial<Pledge>) => {
@@ -60,7 +90,7 @@ describe('the statement of a recovery', () => {
   function recovererOf(node: TestNode, ports = {}) {
     const idle = { now: () => mesh.state.time, elapsed: () => 0, isDue: () => false, votedHeight: () => 0 }
     const disk = { async save() {}, async resumeVoting() {}, isCurrent: async () => true }
-    const own = { self: node, epochs: mesh.ports, state: () => mesh.state, generation: () => 0 }
+    const own = { self: node, epochs: mesh.ports, followed: () => [], state: () => mesh.state, generation: () => 0 }
     return new Recoverer({ ...idle, ...disk, ...own, speaksForCell: () => true, ...ports }, NO_RECOVERY)
   }
 
@@ -84,6 +114,87 @@ describe('the statement of a recovery', () => {
     }
   })
 
+  /** A validator that is alone in its cell, and whose operator has asked for a recovery. */
+  async function signerOf(cell: string, without: string[], clock = () => mesh.state.time) {
+    const node = mesh.cell(cell)[0]!
+    const disk = { log: 0, recovery: undefined }
+    const recoverer = recovererOf(node, {
+      now: clock,
+      epochTime: clock,
+      entry: () => ({ generation: 0, members: [node.key], validators: [node.key] }),
+      speaksForCell: () => false,
+      stopVoting: async () => [],
+      votedHeight: () => disk.log,
+      voteFrom: async (height) => (disk.log = height),
+      sign: async (domain, body) => node.sign(domain, body),
+      follow: async (recovery) => (disk.recovery = recovery),
+    })
+    await recoverer.request({ without, accept: [], isWithdrawn: false })
+    return { node, disk, recoverer }
+  }
+
+  async function exchange(signers) {
+    for (let round = 0; round < 4; round++)
+      for (const { node, recoverer } of signers) {
+        await recoverer.step()
+        for (const other of signers) if (other.node !== node) other.recoverer.hear(node, recoverer.standing)
+      }
+  }
+
+  it('moves no log while the clock of one signer is far ahead, and finishes when that clock is set', async () => {
+    let aheadMs = 365 * DAY_MS
+    const signers = [await signerOf('a', ['b']), await signerOf('c', ['b'], () => mesh.state.time + aheadMs)]
+    await exchange(signers)
+    expect(signers.map(({ disk }) => disk.log)).to.deep.equal([0, 0])
+    aheadMs = 0
+    await exchange(signers)
+    expect(signers.map(({ disk }) => disk.recovery.certificate.height)).to.deep.equal([6, 6])
+  })
+
+  for (const [cells, isAccepted] of [
+    ['ab', false],
+    ['cd', false],
+    ['abc', true],
+  ] as const) {
+    it(`${isAccepted ? 'verifies' : 'needs a checkpoint'} when ${[...cells].join(', ')} of four operators sign it`, async () => {
+      mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1 })
+      const before = mesh.state
+      const without = ['a', 'b', 'c', 'd'].filter((cell) => !cells.includes(cell))
+      const signers = await Promise.all([...cells].map((cell) => signerOf(cell, without)))
+      await exchange(signers)
+      const { statement, certificate } = signers[0]!.disk.recovery
+      const header = readHeader(headerCodec.encode(statement.block.header))
+      const trusted = { ...before, cid: before.head, next: readSet(encodeSet(before.validators)) }
+      const validators = readSet(encodeSet(statement.state.validators))
+      const target = { header, cid: certificate.value, validators, certificate }
+      const verify = () => verifySkip(trusted, target, { now: header.time, trustingMs: 1e9, verify: verifyStrict })
+      if (isAccepted) expect(verify().signers).to.have.length(3)
+      else expect(verify).to.throw('--checkpoint').with.property('code', 'E_LIGHT_RECOVERY')
+    })
+  }
+
+  it('is not followed to a height or a time from which the chain could not go on, unless the operator says so', async () => {
+    const [thief, member] = mesh.cell('b')
+    const operators = [{ ...mesh.operator('b'), members: [thief.key], validators: [thief.key] }]
+    for (const lie of [{ height: 2 ** 48 }, { time: 8.6e15 }]) {
+      const record = { height: 10, after: 3, removed: [], abandoned: [], operators, time: mesh.state.time, ...lie }
+      const statement = statementOf(recoveredState(mesh.state, record), mesh.ports)
+      const signature = thief.sign(DOMAIN.vote, signedBody(statement))
+      const { bytes } = sealRecovery(statement, [{ validator: thief.key, signature }])
+      const followed = []
+      const ports = { isStalled: () => true, fetch: async () => bytes, follow: async (one) => followed.push(one) }
+      const recoverer = recovererOf(member, ports)
+      const told = { request: null, pledge: null, followed: [{ ...record, value: statement.block.value }] }
+      recoverer.hear(thief, told)
+      await recoverer.step()
+      expect([followed, recoverer.accepted]).to.deep.equal([[], []])
+      await recoverer.trust({ height: record.height, cid: statement.block.value })
+      recoverer.hear(thief, told)
+      await recoverer.step()
+      expect(followed).to.have.length(1)
+    }
+  })
+
   it('is still asked for while a chain with a future time goes on, unlike any other', async () => {
     const [plain, rewinding] = [recovererOf(mesh.cell('a')[0]), recovererOf(mesh.cell('a')[0])]
     const terms = { without: [], accept: [], isWithdrawn: false }
@@ -93,13 +204,15 @@ describe('the statement of a recovery', () => {
     expect([plain.without, rewinding.without]).to.deep.equal([undefined, []])
   })
 
-  it('ignores a request that is dated so late that nobody could withdraw it', async () => {
+  it('ignores a request that is dated so late that nobody could withdraw it, or that would never lapse', async () => {
     const [thief, member] = mesh.cell('b')
     const recoverer = recovererOf(member)
-    const request = { without: [], accept: [], at: 2 ** 48, issued: 8.64e15, isWithdrawn: false }
-    recoverer.hear(thief, { request, pledge: null, followed: [] })
-    await recoverer.step()
-    expect(recoverer.without).to.equal(undefined)
+    for (const lie of [{ issued: 8.64e15 }, { at: 2 ** 48 }]) {
+      const request = { without: [], accept: [], at: 3, issued: mesh.state.time, isWithdrawn: false, ...lie }
+      recoverer.hear(thief, { request, pledge: null, followed: [] })
+      await recoverer.step()
+      expect(recoverer.without).to.equal(undefined)
+    }
   })
 
   it('takes one node for its whole cell only when the operator accepts it', () => {
