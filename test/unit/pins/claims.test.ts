@@ -12,6 +12,7 @@ import { AgreedPins } from '../../../node/pins/pinset.ts'
 import { GuestPins } from '../../../node/pins/remote-pins.ts'
 import { serveGuest } from '../../../node/pins/serve-guests.ts'
 import { OwnPins } from '../../../node/pins/standalone-pins.ts'
+import { claimUntil } from '../../../node/pins/timed-claims.ts'
 import { usualTime } from '../../../protocols/shared/usual-time.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { collect } from '../../helpers/collect.ts'
@@ -273,6 +274,15 @@ for (const isHalfUpgraded of [false, true]) {
 }
 
 describe('claims in a cell', () => {
+  it('drop the label of a job when the owner pins the content, and keep the owner’s name when a job uses it', async () => {
+    const cell = new Cell()
+    await cell.pins.add(V2, { name: 'mine' }, NEVER)
+    await claimUntil({ cell, self: SELF }, [V1, V2], { by: 'job', name: 'job input', expires: LATER() })
+    expect(pinOf(cell.tree, V1).name).to.equal('job input')
+    for (const cid of [V1, V2]) await cell.pins.add(cid, {}, NEVER)
+    expect([V1, V2].map((cid) => pinOf(cell.tree, cid).name)).to.deep.equal(['', 'mine'])
+  })
+
   it('give a pin the most copies that any asks for, and fewer when that claim expires', async () => {
     const cell = new Cell()
     await cell.follow(V1, { replicationMin: 1, replicationMax: 1 })
