@@ -11,15 +11,20 @@ import type { StableDocument } from './routes.ts'
 import type { Source } from './source.ts'
 import { survey } from './survey.ts'
 
+const LABEL_TIMEOUT_MS = 10_000
+
 /** Reads through the API of a released node, which has no routes for `kairos stable`. */
 export async function apiSource(io: Io): Promise<Source> {
   const client = createClient(io)
   const self = await client.ask(showId)
+  // An interrupted caller still needs these calls to give its lease back.
+  const { flags, env, isStale } = io
+  const lasting = () => createClient({ flags, env, isStale, signal: AbortSignal.timeout(LABEL_TIMEOUT_MS) } as Io)
   return {
     self,
     signal: io.signal,
     now: () => Date.now(),
-    members: async () => (await client.ask(listMembers)).members,
+    members: async () => (await lasting().ask(listMembers)).members,
     validators: () => client.ask(showValidators),
     peers: async () => (await client.ask(listPeers)).peers,
     async status(peer) {
@@ -31,7 +36,7 @@ export async function apiSource(io: Io): Promise<Source> {
     },
     pins: (page) => client.ask(listPins, page),
     pinStatuses: (page) => client.ask(listPinStatuses, page),
-    label: (peer, key, value) => client.ask(labelMember, { peer, key, value }),
+    label: (peer, key, value) => lasting().ask(labelMember, { peer, key, value }),
   }
 }
 

@@ -6,6 +6,7 @@ import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
 import { writeOutput } from '../cli/output.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../cli/program.ts'
+import { withOrderlyEnd } from '../cli/termination.ts'
 import { printable } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { askWithout, proveStable, releaseStop, showStable, type StableDocument } from './routes.ts'
@@ -107,10 +108,12 @@ async function ask(io: Io, { without, allowPause, dryRun, output, from }: Flags)
   const client = createClient(io)
   if (without !== undefined) {
     const question = { peer: without, allowPause: allowPause === true, dryRun: dryRun === true }
-    const document = await client.ask(askWithout, question).catch(async (error: unknown) => {
-      const source = await releasedSource(io, error)
-      return (await import('./stop.ts')).askToStop(source, question)
-    })
+    const document = await client.ask(askWithout, question).catch((error: unknown) =>
+      withOrderlyEnd(io, async (ending) => {
+        const source = await releasedSource(ending, error)
+        return (await import('./stop.ts')).askToStop(source, question)
+      }),
+    )
     return { document }
   }
   const document = await client.ask(showStable).catch(async (error: unknown) => {

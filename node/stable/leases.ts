@@ -3,6 +3,7 @@ import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf, leaseText, type Lease } f
 import type { Member, Source } from './source.ts'
 import { hasVeto } from './stop-checks.ts'
 import { statusOf, type Seen, type Survey } from './survey.ts'
+import { endExpiredTurns, inTurn } from './turn.ts'
 import type { Missing } from './types.ts'
 
 /** A change of validators takes about four epochs. */
@@ -40,14 +41,22 @@ export async function endLease(source: Source, peerId: string, isRunning: boolea
 
 export async function endFinishedLeases(source: Source, members: readonly Member[]): Promise<Holder[]> {
   const { held, over } = await readLeases(source, members)
+  await endExpiredTurns(source, members)
   for (const { peerId, labels, isRunning } of over) {
-    // `members` may be seconds old, and the member may have taken a new lease since.
-    const current = holdersAmong(await source.members()).find((holder) => holder.peerId === peerId)
-    if (current === undefined) continue
-    if (current.labels[LEASE_LABEL] === labels[LEASE_LABEL]) await endLease(source, peerId, isRunning)
-    else held.push(current)
+    const current = await endLeaseIf(source, peerId, labels[LEASE_LABEL]!, isRunning)
+    if (current !== undefined) held.push(current)
   }
   return held
+}
+
+/** Ends a lease unless another caller has written a new one since. @returns the holder of that new lease */
+async function endLeaseIf(source: Source, peerId: string, text: string, isRunning: boolean) {
+  return inTurn(source, peerId, async (members) => {
+    const current = holdersAmong(members).find((holder) => holder.peerId === peerId)
+    if (current?.labels[LEASE_LABEL] !== text) return current
+    await endLease(source, peerId, isRunning)
+    return undefined
+  })
 }
 
 export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[] {
@@ -59,16 +68,37 @@ export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[
     }))
 }
 
-/**
- * Writes the label and then reads all labels. Both steps are linearizable, so of two callers at least one sees the
- * other's label. It gets that obstacle in `missing`, and must withdraw.
- */
-export async function takeLease(source: Source, node: Seen): Promise<{ untilMs: number; missing: Missing[] }> {
-  const now = source.now()
-  const lease = { untilMs: now + LEASE_MS, uptimeMs: Math.max(0, now - (node.status?.startedAt ?? now)) }
-  await source.label(node.peerId, LEASE_LABEL, leaseText(lease))
-  const missing = leaseObstacles(holdersAmong(await source.members()), node)
-  return { untilMs: lease.untilMs, missing }
+export interface Taken {
+  untilMs: number
+  /** Gives the lease back, unless another caller may be about to stop the node under it. */
+  withdraw(): Promise<unknown>
+}
+
+/** @returns the lease, or the reasons why the node does not get it */
+export async function takeLease(source: Source, node: Seen): Promise<Taken | Missing[]> {
+  const { peerId } = node
+  const taken = await inTurn(source, peerId, async (members) => {
+    const holders = holdersAmong(members)
+    const obstacles = leaseObstacles(holders, node)
+    if (obstacles.length > 0) return obstacles
+    const [now, earlier] = [source.now(), holders[0]?.lease]
+    // The text must differ from the earlier lease's, so that the caller who wrote that one no longer withdraws it.
+    const untilMs = Math.max(now + LEASE_MS, (earlier?.untilMs ?? 0) + 1)
+    const text = leaseText({ untilMs, uptimeMs: Math.max(0, now - (node.status?.startedAt ?? now)) })
+    await source.label(peerId, LEASE_LABEL, text)
+    // Released nodes take no turns. They also write and then read, so at least one of two callers sees the other.
+    const missing = leaseObstacles(holdersAmong(await source.members()), node)
+    if (missing.length > 0 && earlier === undefined) await source.label(peerId, LEASE_LABEL, null)
+    const withdraw = async () => earlier ?? endLeaseIf(source, peerId, text, true)
+    return missing.length > 0 ? missing : { untilMs, withdraw }
+  })
+  return taken ?? [{ check: 'lease', message: 'another caller is taking or ending a lease; ask again' }]
+}
+
+/** `kairos stable release` or a released node may have removed the lease while the caller was still checking. */
+export function checkLease({ members, cellProblem }: Survey, node: Seen): Missing[] {
+  if (cellProblem !== undefined || holdersAmong(members).some(({ peerId }) => peerId === node.peerId)) return []
+  return [{ check: 'lease', message: `the lease of ${node.name} was ended during the checks; ask again` }]
 }
 
 /** Moves the node's vote to the other members of its cell, and waits until the chain no longer needs it. */
@@ -77,6 +107,12 @@ export async function handOver(source: Source, { chain }: Survey, node: Seen): P
   await source.unlist?.(node.peerId, chain.height + Math.ceil(LEASE_MS / epochMs) + HAND_OVER_EPOCHS)
   const deadline =
     performance.now() + Math.min(LEASE_MS / 4, Math.max(MIN_HAND_OVER_MS, HAND_OVER_EPOCHS * idleEpochMs))
-  while (hasVeto({ chain: await source.validators() }, node.peerId) && performance.now() < deadline)
+  let view = await source.validators()
+  // An attestation from before the hand-over may still list the node, and must reach the chain first.
+  const attested = view.pending?.attested ?? 0
+  const isNeeded = (): boolean => (view.pending?.landed ?? attested) < attested || hasVeto({ chain: view }, node.peerId)
+  while (isNeeded() && performance.now() < deadline) {
     await delay(LOOK_MS, undefined, { signal: source.signal })
+    view = await source.validators()
+  }
 }

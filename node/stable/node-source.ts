@@ -1,8 +1,11 @@
 import { memberOf } from '../../consensus/cell-state/index.ts'
+import { powersOf } from '../../consensus/light/powers.ts'
+import { peerIdFromKey } from '../../protocols/admission/index.ts'
 import { query } from '../../protocols/query/index.ts'
+import { factsOf } from '../chain/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { peerIdOf } from '../network/index.ts'
-import type { Source } from './source.ts'
+import type { Chain, Source } from './source.ts'
 
 const STATUS_TIMEOUT_MS = 5000
 
@@ -15,7 +18,7 @@ export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
     signal,
     now: node.clock.now,
     members: () => operations.cell.members({ stale: false }),
-    validators: () => node.mesh.validators(),
+    validators: async () => ({ ...pendingOf(node), ...(await node.mesh.validators()) }),
     peers: () => node.network.peers(),
     status: (peerId) =>
       peerId === self ? operations.status() : askPeer(node, peerId, { what: 'status', params: {} }, { signal }),
@@ -28,6 +31,18 @@ export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
         await cellState.submit({ type: 'member-leaving', peerId, until })
     },
   }
+}
+
+function pendingOf({ cellState, membership, mesh: { state } }: NodeContext): Pick<Chain, 'pending'> {
+  const own = state.operators.find(({ cell }) => cell === membership.self.cell)
+  if (cellState === undefined || own === undefined) return {}
+  const [attested, landed] = [cellState.attested?.index ?? 0, own.attested?.index ?? 0]
+  const trees = attested > landed ? [cellState.attested!.tree, cellState.tree] : [cellState.tree]
+  const sets = trees
+    .flatMap((tree) => factsOf(own.cell, tree, state) ?? [])
+    .map(({ validators }) => powersOf(state.operators.map((one) => (one === own ? { ...one, validators } : one))))
+    .map((set) => set.map(({ key, power }) => ({ peerId: peerIdFromKey(key), power })))
+  return { pending: { sets, attested, landed } }
 }
 
 /** @returns the last row of the peer's answer */

@@ -1,4 +1,4 @@
-import { seats } from '../../consensus/cell-state/index.ts'
+import { labelsOf, seats } from '../../consensus/cell-state/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
@@ -9,6 +9,7 @@ import { nodeSource } from './node-source.ts'
 import { askWithout, proveStable, releaseStop, showStable } from './routes.ts'
 import { Signer } from './signer.ts'
 import { askToStop, releaseLease } from './stop.ts'
+import { isTurnLabel } from './turn.ts'
 import type { Stability } from './types.ts'
 
 const LEASES_EVERY_MS = 2000
@@ -49,6 +50,7 @@ export function create(node: NodeContext): RunningFeature<Stability> {
 
 async function endLeases(node: NodeContext, signal: AbortSignal): Promise<void> {
   const { tree } = node.cellState!
-  if (!seats(tree).some(({ peerId }) => hasStopLease(tree, peerId, 0))) return
+  const hasTurn = (peerId: string): boolean => [...labelsOf(tree, peerId)].some(({ key }) => isTurnLabel(key))
+  if (!seats(tree).some(({ peerId }) => hasStopLease(tree, peerId, 0) || hasTurn(peerId))) return
   await endFinishedLeases(nodeSource(node, signal), await node.cell!.members({ stale: true }))
 }

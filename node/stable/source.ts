@@ -5,6 +5,19 @@ import type { PinDocument, PinStatusDocument } from '../pins/index.ts'
 
 export type Member = Pick<CellMemberRow, 'peerId' | 'name' | 'counts' | 'copies' | 'labels'>
 
+export type Powers = readonly { peerId: string; power: number }[]
+
+export interface Chain extends ValidatorsDocument {
+  /** What the own cell has agreed and the chain may not have yet. Only an upgraded member knows this. */
+  pending?: {
+    /** The validator sets that the cell's attestations will bring about. */
+    sets: Powers[]
+    /** The log index of the cell's latest attestation, and that of the latest one on the chain. */
+    attested: number
+    landed: number
+  }
+}
+
 interface PinPage {
   allocatedTo?: string
   after?: string
@@ -21,7 +34,7 @@ export interface Source {
   now(): number
   /** A linearizable read. @throws {CodedError} E_NO_QUORUM */
   members(): Promise<Member[]>
-  validators(): Promise<ValidatorsDocument>
+  validators(): Promise<Chain>
   /** The members of the mesh that the node knows. */
   peers(): Promise<{ peerId: string; name: string; cell: string | null; role: string | null }[]>
   /** The peer's answer to `kairos query status`. It may throw or return anything. */

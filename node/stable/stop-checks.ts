@@ -1,13 +1,11 @@
 import { isQuorum } from '../../consensus/chain/validators.ts'
 import { pinsOnlyAt, type Tally } from './pin-checks.ts'
-import type { Source } from './source.ts'
+import type { Powers, Source } from './source.ts'
 import { cellFault, chainFault, type Seen, type Survey } from './survey.ts'
 import type { Missing } from './types.ts'
 
 /** A pause is an obstacle that waiting does not remove, because the mesh is too small to do without the node. */
 export type Obstacle = Missing & { isPause?: true }
-
-type Powers = readonly { peerId: string; power: number }[]
 
 export function checkCell(found: Survey, node: Seen): Obstacle[] {
   if (node.cell === found.ownCell && found.cellProblem !== undefined)
@@ -22,12 +20,14 @@ export function checkCell(found: Survey, node: Seen): Obstacle[] {
   return [{ check: 'cell', message: `${message}, because it has only ${size}`, isPause: true }]
 }
 
-/** The validators that decide the next epoch, and those that decide the one after it. */
-function validatorSets({ chain }: Pick<Survey, 'chain'>): Powers[] {
-  return [
-    chain.operators.flatMap(({ members }) => members.filter(({ isValidator }) => isValidator)),
-    chain.next.validators,
-  ]
+/** The validators of the next epoch, of the one after it, and of those that follow the cell's pending attestations. */
+function validatorSets({ chain }: Pick<Survey, 'chain'>, asked: string): Powers[] {
+  const listed = chain.operators.flatMap(({ members }) => members)
+  const next: Powers = listed.filter(({ power }) => power > 0)
+  // A member that its cell no longer lists still decides one more epoch, and only the total shows its power.
+  const power = chain.total - next.reduce((sum, one) => sum + one.power, 0)
+  const peerId = listed.some((one) => one.peerId === asked) ? '' : asked
+  return [power > 0 ? [...next, { peerId, power }] : next, chain.next.validators, ...(chain.pending?.sets ?? [])]
 }
 
 function hasQuorum(set: Powers, counts: (peerId: string) => boolean): boolean {
@@ -37,11 +37,11 @@ function hasQuorum(set: Powers, counts: (peerId: string) => boolean): boolean {
 
 /** Whether no epoch can be decided without this validator. */
 export function hasVeto(found: Pick<Survey, 'chain'>, peerId: string): boolean {
-  return validatorSets(found).some((set) => !hasQuorum(set, (other) => other !== peerId))
+  return validatorSets(found, peerId).some((set) => !hasQuorum(set, (other) => other !== peerId))
 }
 
 export function checkChain(found: Survey, node: Seen): Obstacle[] {
-  const sets = validatorSets(found)
+  const sets = validatorSets(found, node.peerId)
   const validators = new Set(sets.flat().map(({ peerId }) => peerId))
   if (!validators.has(node.peerId)) return []
   const others = found.nodes.filter(({ peerId }) => peerId !== node.peerId && validators.has(peerId))

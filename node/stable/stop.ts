@@ -1,7 +1,7 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { LEASE_LABEL, leaseOf } from './lease.ts'
-import { endFinishedLeases, endLease, handOver, leaseObstacles, readLeases, takeLease } from './leases.ts'
+import { checkLease, endFinishedLeases, endLease, handOver, leaseObstacles, readLeases, takeLease } from './leases.ts'
 import type { Source } from './source.ts'
 import { canHandOver, checkCell, checkChain, checkPins, hasVeto, type Obstacle } from './stop-checks.ts'
 import { statusOf, survey, type Seen, type Survey } from './survey.ts'
@@ -47,13 +47,8 @@ async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun:
   const answer = verdict(obstacles, advice)
   if (!answer.isStable || isDryRun) return answer
 
-  // An earlier caller may be about to stop the node, so a refusal must not take that caller's lease away.
-  const hadLease = holders.some(({ peerId }) => peerId === node.peerId)
-  const { untilMs, missing } = await takeLease(source, node)
-  if (missing.length > 0) {
-    if (!hadLease) await source.label(node.peerId, LEASE_LABEL, null)
-    return verdict(missing, [])
-  }
+  const taken = await takeLease(source, node)
+  if (Array.isArray(taken)) return verdict(taken, [])
   let last: StopVerdict | undefined
   try {
     if (willHandOver) await handOver(source, found, node)
@@ -64,10 +59,13 @@ async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun:
     const pins = obstacles.filter(({ check }) => check === 'pins')
     const isSame = !willHandOver && answering(later) === answering(found)
     const pinsNow = isSame || later.cellProblem !== undefined ? pins : await checkPins(source, later, node)
-    last = verdict([...checkCell(later, node), ...checkChain(later, node), ...pinsNow], [...advice, ...notes])
-    return last.isStable ? { ...last, leaseUntil: new Date(untilMs).toISOString() } : last
+    last = verdict(
+      [...checkLease(later, node), ...checkCell(later, node), ...checkChain(later, node), ...pinsNow],
+      [...advice, ...notes],
+    )
+    return last.isStable ? { ...last, leaseUntil: new Date(taken.untilMs).toISOString() } : last
   } finally {
-    if (last?.isStable !== true && !hadLease) await endLease(source, node.peerId, true)
+    if (last?.isStable !== true) await taken.withdraw()
   }
 }
 

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
-import type { ValidatorsDocument } from '../chain/index.ts'
-import { statusSchema, type Member, type Source, type Status } from './source.ts'
+import { statusSchema, type Chain, type Member, type Source, type Status } from './source.ts'
 
 /** A node that is only a moment behind gets this long to catch up. */
 const SECOND_LOOK_MS = 500
@@ -19,7 +18,7 @@ export interface Seen {
 }
 
 export interface Survey {
-  chain: ValidatorsDocument
+  chain: Chain
   /** The members of the asked node's own cell. It is empty if that node has no cell. */
   members: Member[]
   /** Why the members could not be read. */

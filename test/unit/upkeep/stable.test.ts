@@ -1,8 +1,11 @@
+import { setTimeout as delay, setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
+import * as fc from 'fast-check'
 import { LEASE_MS, leaseText } from '../../../node/stable/lease.ts'
 import { endFinishedLeases } from '../../../node/stable/leases.ts'
 import { askToStop } from '../../../node/stable/stop.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rounds, SEED } from '../../helpers/seeds.ts'
 
 const NOW = 1_800_000_000_000
 const NAMES = ['a', 'b', 'c']
@@ -20,7 +23,12 @@ const HEALTHY = {
 function cellOf(changes = {}) {
   const labels = { a: {}, b: {}, c: {} }
   const down = new Set()
-  const listed = ['a', 'b'].map((name) => ({ peerId: name, name, isValidator: name === 'a', power: 1 }))
+  const listed = ['a', 'b'].map((name) => ({
+    peerId: name,
+    name,
+    isValidator: name === 'a',
+    power: name === 'a' ? 1 : 0,
+  }))
   const source = {
     self: { peerId: 'b', name: 'b', cell: 'home', role: 'full' },
     signal: new AbortController().signal,
@@ -28,13 +36,14 @@ function cellOf(changes = {}) {
     members: async () => NAMES.map((name) => ({ peerId: name, name, counts: 'voter', labels: { ...labels[name] } })),
     validators: async () => ({
       height: 1,
+      total: 1,
       operators: [{ cell: 'home', members: listed }],
       next: { validators: [listed[0]] },
     }),
     peers: async () => NAMES.map((name) => ({ peerId: name, name, cell: 'home', role: 'full' })),
     status: async (peerId) => (down.has(peerId) ? undefined : HEALTHY),
     pinStatuses: async () => ({ statuses: [], next: null }),
-    label: async (peerId, key, value) => (labels[peerId] = value === null ? {} : { [key]: value }),
+    label: async (peerId, key, value) => (value === null ? delete labels[peerId][key] : (labels[peerId][key] = value)),
     ...changes,
   }
   const ask = (peer) => askToStop(source, { peer, allowPause: false, dryRun: false })
@@ -90,5 +99,120 @@ describe('the question whether a node can be stopped', () => {
     await ask('b')
     expect(await endFinishedLeases(source, old)).to.have.length(1)
     expect(labels.b).to.have.keys('stopping')
+  })
+})
+
+describe('callers that ask at the same time', () => {
+  /** The steps with which a node of 754b92c takes the lease. */
+  async function askReleased({ members, label }, peer) {
+    const holders = async () => (await members()).filter(({ labels }) => labels.stopping).map(({ name }) => name)
+    const before = await holders()
+    if (before.some((name) => name !== peer)) return false
+    await label(peer, 'stopping', leaseText({ untilMs: NOW + LEASE_MS, uptimeMs: 1_000_000 }))
+    if ((await holders()).every((name) => name === peer)) return true
+    if (!before.includes(peer)) await label(peer, 'stopping', null)
+    return false
+  }
+  const askUpgraded = async (source, peer) =>
+    (await askToStop(source, { peer, allowPause: false, dryRun: false })).isStable
+
+  /** Lets the callers read and write labels in the order of the schedule. @returns the nodes that got a yes */
+  async function race(callers, schedule, { source, labels } = cellOf()) {
+    const waiting = new Map()
+    const gated =
+      (at, call) =>
+      async (...args) => {
+        await new Promise((resolve) => waiting.set(at, resolve))
+        return call(...args)
+      }
+    let isOver = false
+    const answers = Promise.all(
+      callers.map(([ask, peer], at) =>
+        ask({ ...source, members: gated(at, source.members), label: gated(at, source.label) }, peer),
+      ),
+    ).finally(() => (isOver = true))
+    for (const order = [...schedule]; !isOver;) {
+      await (waiting.size === 0 ? delay(1) : setImmediate())
+      const at = order.shift() ?? [...waiting.keys()][0]
+      waiting.get(at)?.()
+      waiting.delete(at)
+    }
+    const granted = new Set((await answers).flatMap((isYes, at) => (isYes ? [callers[at][1]] : [])))
+    expect(granted.size).to.be.at.most(1)
+    for (const peer of granted) expect(labels[peer]).to.have.keys('stopping')
+    return [...granted]
+  }
+  const THREE = ['b', 'b', 'c'].map((peer) => [askUpgraded, peer])
+  const schedules = (callers) => fc.array(fc.nat(callers - 1), { minLength: 30, maxLength: 60 })
+  const check = (callers, cell = () => undefined) =>
+    Promise.all(
+      fc
+        .sample(schedules(callers.length), { seed: SEED, numRuns: rounds(300) })
+        .map((schedule) => race(callers, schedule, cell())),
+    )
+
+  it('keep the first yes when all have surveyed before it', async () => {
+    expect(await race(THREE, [0, 1, 2, ...Array(8).fill(0), 1, 2, 1, 1, 2])).to.eql(['b'])
+  })
+
+  it('get a yes for exactly one node in any order', async () => {
+    expect((await check(THREE)).flat()).to.have.length(rounds(300))
+  })
+
+  it('do not lose a new lease to a member that ends the expired one', async () => {
+    const expired = () => {
+      const cell = cellOf()
+      cell.labels.b.stopping = leaseText({ untilMs: NOW - 1, uptimeMs: 0 })
+      return cell
+    }
+    const sweep = async (source) => void (await endFinishedLeases(source, await source.members()))
+    expect((await check([[sweep], ...THREE.slice(1)], expired)).flat()).to.not.eql([])
+  })
+
+  it('exclude a released caller, and are excluded by it', async () => {
+    const granted = await check([...THREE.slice(0, 2), [askReleased, 'c']])
+    expect([...new Set(granted.flat())]).to.have.members(['b', 'c'])
+  })
+
+  it('ignore and remove the turn of a caller that has died', async () => {
+    const { labels, ask } = cellOf()
+    labels.c['stopping.turn.0'] = new Date(NOW).toISOString()
+    expect(await ask('b')).to.include({ isStable: true })
+    expect(labels.c).to.eql({})
+  })
+})
+
+describe('a change of validators that is under way', () => {
+  const powers = (given) => Object.entries(given).map(([peerId, power]) => ({ peerId, name: peerId, power }))
+  /** The cell beside another operator, whose one validator has half of the power. */
+  const chainOf = (listed, next, pending) => ({
+    height: 1,
+    total: 12,
+    policy: { epochMs: 1000, idleEpochMs: 1000 },
+    operators: [
+      { cell: 'home', members: powers(listed).map((one) => ({ ...one, isValidator: one.peerId in next })) },
+      { cell: 'away', members: [{ peerId: 'x', name: 'x', power: 6, isValidator: true }] },
+    ],
+    next: { validators: powers({ ...next, x: 6 }) },
+    pending,
+  })
+  const WITHOUT_A = { b: 3, c: 3 }
+
+  it('needs a validator for one more epoch after its cell has stopped listing it', async () => {
+    const reasonsAt = (chain) => cellOf({ validators: async () => chain }).reasons('a')
+    expect(await reasonsAt(chainOf({ b: 0, c: 0 }, WITHOUT_A))).to.include('needs the vote of a')
+    expect(await reasonsAt(chainOf(WITHOUT_A, WITHOUT_A))).to.equal('')
+  })
+
+  it('needs a node that an attestation in flight makes a validator', async () => {
+    const chain = chainOf(WITHOUT_A, WITHOUT_A, { sets: [powers({ a: 6, x: 6 })], attested: 2, landed: 1 })
+    expect(await cellOf({ validators: async () => chain }).reasons('a')).to.include('needs the vote of a')
+  })
+
+  it('ends a hand-over only when the earlier attestations are on the chain', async () => {
+    let landed = 0
+    const validators = async () => chainOf(WITHOUT_A, WITHOUT_A, { sets: [], attested: 4, landed: ++landed })
+    expect(await cellOf({ validators, unlist: async () => {} }).ask('a')).to.include({ isStable: true })
+    expect(landed).to.be.above(4)
   })
 })
