@@ -19,16 +19,13 @@ export const GUEST = String.raw`(log, opening) => {
     return (sum >>> 0) / 4294967296
   }
 
-  const show = (value) => {
-    try {
-      return typeof value === 'object' && !(value instanceof Error) ? stringify(value) : String(value)
-    } catch {
-      return String(value)
-    }
-  }
-  const print = (...values) => log(values.map(show).join(' ').slice(0, 1000))
-  globalThis.console = { log: print, info: print, warn: print, error: print, debug: print }
-  const copy = (value) => (value === undefined ? undefined : parse(stringify(value)))
+  const { checkJson, toJson, show, throwUnhandled } = takeRuntime((_, text) => {
+    for (const line of text.split('\n', 100)) log(line.slice(0, 1000))
+  })
+  const copy = (value, place, use = 'kept') => (value === undefined ? undefined : parse(toJson(value, place, use)))
+  // JSON would turn NaN into null, which cancels a timer.
+  const delayOf = (delay) => (typeof delay === 'string' || Number.isFinite(delay) ? delay : 'invalid')
+  const paramsOf = (skill, params) => copy(params, 'the parameters of ' + skill, 'output')
 
   const me = {
     name,
@@ -37,13 +34,15 @@ export const GUEST = String.raw`(log, opening) => {
     state: Object.fromEntries(state.map(([key, text]) => [key, parse(text)])),
     memory: {},
     from: null,
-    log: print,
-    after: (name, delay, data) => void step.timers.push({ name, delay: delay ?? 'missing', data: copy(data) }),
+    log: (...values) => console.log(...values),
+    after: (name, delay, data) =>
+      void step.timers.push({ name, delay: delayOf(delay), data: copy(data, 'the data of the timer ' + name) }),
     cancel: (name) => void step.timers.push({ name, delay: null }),
-    send: (to, method, arg) => void step.sends.push({ to, method, arg: copy(arg) }),
-    do: (skill, params = {}, tag) => void step.effects.push({ skill, params: copy(params), tag: copy(tag) }),
+    send: (to, method, arg) => void step.sends.push({ to, method, arg: copy(arg, 'the message to ' + to) }),
+    do: (skill, params = {}, tag) =>
+      void step.effects.push({ skill, params: paramsOf(skill, params), tag: copy(tag, 'the tag of ' + skill) }),
     call: (skill, params = {}) =>
-      new Promise((resolve, reject) => step.calls.push({ skill, params: copy(params), resolve, reject })),
+      new Promise((resolve, reject) => step.calls.push({ skill, params: paramsOf(skill, params), resolve, reject })),
   }
 
   let loading
@@ -58,22 +57,28 @@ export const GUEST = String.raw`(log, opening) => {
   }
 
   function changes() {
+    checkJson(me.state, 'me.state', 'kept')
     const now = new Map(Object.entries(me.state).map(([key, value]) => [key, stringify(value)]))
     const removed = [...saved.keys()].filter((key) => now.get(key) === undefined)
     const set = [...now].filter(([key, text]) => text !== undefined && text !== saved.get(key))
     for (const key of removed) saved.delete(key)
     for (const [key, text] of set) saved.set(key, text)
-    // The next step must see the same values as a new instance would, so a Date becomes a string here.
+    // The next step must see the same values as a new instance would, so keys share no objects.
     return { removed, set: set.map(([key, text]) => [key, (me.state[key] = parse(text))]) }
   }
 
   function report() {
     const { reply, timers, sends, effects, calls } = step
     if ('error' in step) throw step.error
-    if ('reply' in step) return { done: { ...changes(), reply, timers, sends, effects } }
-    if (calls.length === 0) throw new Error('the step waits for a promise that nothing can settle')
-    step.asked = calls.splice(0)
-    return { calls: step.asked.map(({ skill, params }) => ({ skill, params })) }
+    // A call that the method has not awaited is still part of the step.
+    if (calls.length > 0) {
+      step.asked = calls.splice(0)
+      return { calls: step.asked.map(({ skill, params }) => ({ skill, params })) }
+    }
+    throwUnhandled()
+    if (!('reply' in step)) throw new Error('the step waits for a promise that nothing can settle')
+    checkJson(reply, 'the reply', 'output')
+    return { done: { ...changes(), reply, timers, sends, effects } }
   }
 
   return (text) => {

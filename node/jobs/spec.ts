@@ -37,7 +37,10 @@ export const fields = {
   timeLimitSeconds: z.number().min(0.001).max(86_400, 'give at most one day'),
 }
 
-/** Everything that determines a result. `v` must rise when the sandbox or its engine changes what a program computes. */
+/**
+ * Everything that determines a result. `v` must rise when the sandbox or its engine changes a result that was right.
+ * Released nodes cannot decode another `v`, so a correction of wrong results keeps it.
+ */
 const spec = z.strictObject({
   v: z.literal(1),
   program: cid,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { QuickJS, type JSException, type QuickJSOptions } from 'quickjs-wasi'
+import { installRuntime, Rejections } from './runtime/install.ts'
 import { resolveImport, type Script } from './script.ts'
 
 /** Allows about 1000 nested calls. */
@@ -23,19 +24,21 @@ function compile(name: string): WebAssembly.Module {
 }
 
 /**
- * Creates a QuickJS instance with `TextEncoder` and `TextDecoder`, in UTC, that can reach nothing outside itself.
+ * Creates a QuickJS instance with the globals of runtime/install.ts, in UTC, that can reach nothing outside itself.
  * The caller must discard the instance after any error that is not a `JSException`.
  */
 export async function createEngine(options: EngineOptions): Promise<QuickJS> {
   const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0 } = options
   compiled ??= { engine: compile('quickjs.wasm'), encoding: compile('encoding.so') }
-  return QuickJS.create({
+  const rejections = new Rejections()
+  const vm = await QuickJS.create({
     wasm: compiled.engine,
     extensions: [{ name: 'encoding', wasm: compiled.encoding }],
     memoryLimit: memoryBytes,
     maxStackSize: MAX_STACK_BYTES,
     timezoneOffset: 0,
     interruptHandler: shouldStop,
+    onUnhandledRejection: rejections.track,
     moduleLoader,
     wasi: (memory) => ({
       clock_time_get(_clock: number, _precision: bigint, at: number) {
@@ -48,6 +51,8 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
       },
     }),
   })
+  installRuntime(vm, rejections)
+  return vm
 }
 
 /** Lets the code that the host evaluates import `./MAIN`, and the script its own files. */

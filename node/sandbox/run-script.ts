@@ -10,18 +10,16 @@ import { existing, resolve } from './wasi/resolve.ts'
 /** QuickJS asks whether to stop after this many calls and jumps. */
 const FUEL_PER_POLL = 10_000
 
-/** Runs inside QuickJS. It installs `console`, and calls the script's default export with the `job` object. */
-const PRELUDE = `async (host, main, given) => {
-  const encode = (data) => typeof data === 'string' ? new TextEncoder().encode(data)
+/**
+ * Runs inside QuickJS, and calls the script's default export with the `job` object. It returns the promise of that call,
+ * and the check for unhandled rejections.
+ */
+const PRELUDE = `(host, main, given) => {
+  const print = (stream, line) => host[stream](encode(line + '\\n'))
+  const { toJson, throwUnhandled } = takeRuntime(print, { hasDataOnStdout: true })
+  const encode = (data, place) => typeof data === 'string' ? new TextEncoder().encode(data)
     : ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-    : data instanceof ArrayBuffer ? new Uint8Array(data) : encode(JSON.stringify(data) + '\\n')
-  const show = (value) => {
-    if (typeof value !== 'object' || value instanceof Error) return String(value)
-    try { return JSON.stringify(value) } catch { return String(value) }
-  }
-  const printer = (print) => (...values) => print(encode(values.map(show).join(' ') + '\\n'))
-  const [log, error] = [printer(host.stdout), printer(host.stderr)]
-  globalThis.console = { log, info: log, error, warn: error, debug: error }
+    : data instanceof ArrayBuffer ? new Uint8Array(data) : encode(toJson(data, place, 'output') + '\\n')
   const read = (path, { offset = 0, length = Infinity } = {}) => host.read(String(path), offset, length)
   const job = {
     ...JSON.parse(given),
@@ -30,12 +28,16 @@ const PRELUDE = `async (host, main, given) => {
     size: async (path) => host.size(String(path)),
     list: async (path = '.') => JSON.parse(host.list(String(path))),
     stdin: async () => new TextDecoder().decode(host.stdin()),
-    write: (path, data) => Promise.resolve(host.write(String(path), encode(data))),
+    write: (path, data) => Promise.resolve(host.write(String(path), encode(data, 'the data for ' + path))),
   }
-  const { default: run } = await import(main)
-  if (typeof run !== 'function') throw new TypeError(main.slice(2) + ' must have a function as its default export')
-  const value = await run(job)
-  if (value !== undefined) host.stdout(encode(typeof value === 'string' && !value.endsWith('\\n') ? value + '\\n' : value))
+  async function start() {
+    const { default: run } = await import(main)
+    if (typeof run !== 'function') throw new TypeError(main.slice(2) + ' must have a function as its default export')
+    const value = await run(job)
+    const line = typeof value === 'string' && !value.endsWith('\\n') ? value + '\\n' : value
+    if (value !== undefined) host.stdout(encode(line, 'the result'))
+  }
+  return { promise: start(), throwUnhandled }
 }`
 
 const PROBLEMS: Partial<Record<Errno['name'], string>> = {
@@ -133,11 +135,13 @@ export async function runScript(script: Script, world: World): Promise<number> {
     const host = hostObject(vm, world, (reason) => (stopped ??= reason))
     const env = Object.fromEntries(Object.entries(task.env).sort(([a], [b]) => (a < b ? -1 : 1)))
     const texts = [`./${script.main}`, JSON.stringify({ args: task.args, env })].map((text) => vm.newString(text))
-    const promise = vm.callFunction(vm.evalCode(PRELUDE, '<host>', EvalFlags.STRICT), vm.undefined, host, ...texts)
+    const started = vm.callFunction(vm.evalCode(PRELUDE, '<host>', EvalFlags.STRICT), vm.undefined, host, ...texts)
+    const promise = started.getProp('promise')
     vm.executePendingJobs()
-    if (promise.promiseState === 0) throw new Stop('exception', 'the script waits for a promise that never settles')
-    const settled = await vm.resolvePromise(promise)
-    if ('error' in settled) throw new JSException(settled.error)
+    const settled = promise.promiseState === 0 ? undefined : await vm.resolvePromise(promise)
+    if (settled !== undefined && 'error' in settled) throw new JSException(settled.error)
+    vm.callFunction(started.getProp('throwUnhandled'), vm.undefined)
+    if (settled === undefined) throw new Stop('exception', 'the script waits for a promise that never settles')
   } catch (error) {
     stopped ??= stopOf(error, world)
   }

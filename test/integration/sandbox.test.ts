@@ -81,6 +81,15 @@ describe('the sandbox', () => {
       expect((await run(program)).message).to.match(says)
   })
 
+  it('runs atomic instructions on unshared memory, and traps a wait', async () => {
+    const body = `(i32.atomic.store offset=100 (i32.const 0) (i32.const 5)) (atomic.fence)
+      (drop (i64.atomic.rmw32.cmpxchg_u (i32.const 100) (i64.const 5) (i64.const 7)))
+      (call $exit (i32.add (i32.atomic.load (i32.const 100)) (memory.atomic.notify (i32.const 100) (i32.const 1))))`
+    expect((await run(command(body), { fuel: 1e6 })).exitCode).to.equal(7)
+    const wait = '(drop (memory.atomic.wait32 (i32.const 100) (i32.const 0) (i64.const -1)))'
+    expect((await run(command(wait))).cause).to.equal('trap')
+  })
+
   it('gives every computed NaN the same bits', async () => {
     const zero = (type: string) => `(${type}.load (i32.const 400))`
     const bytes = await printed(

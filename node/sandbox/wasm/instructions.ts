@@ -43,6 +43,14 @@ function skipBulk(reader: Reader): void {
   if (code >= 8 && code <= 14 && code % 2 === 0) reader.number()
 }
 
+/** The memory is unshared, so these are ordinary loads and stores. A wait traps, and a notification wakes nobody. */
+function skipAtomic(reader: Reader): void {
+  const code = reader.number()
+  if (code > 0x4e || (code > 3 && code < 0x10)) throw unsupported(`the instruction 0xfe ${code}`)
+  if (code === 3) reader.byte()
+  else skipMemoryArgument(reader)
+}
+
 function skipRare(reader: Reader, code: number): void {
   if (code === 0x0e) {
     for (let labels = reader.number() + 1; labels > 0; labels--) reader.number()
@@ -54,7 +62,7 @@ function skipRare(reader: Reader, code: number): void {
     reader.type()
     reader.list(() => [reader.byte() < 2 && reader.number(), reader.number()])
   } else if (code === 0xfc) skipBulk(reader)
-  else if (code === 0xfe) throw unsupported('threads')
+  else if (code === 0xfe) skipAtomic(reader)
   else if (code === 0xfb) throw unsupported('garbage-collected types')
   else throw unsupported(`the instruction 0x${code.toString(16)}`)
 }

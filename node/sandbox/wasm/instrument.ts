@@ -39,7 +39,7 @@ function checkExports(reader: Reader): void {
 /** Gives a memory or a table a maximum of at most `cap`. */
 function capped(reader: Reader, cap: number, tooLarge: Stop): number[] {
   const flags = reader.byte()
-  if (flags > 1) throw unsupported(flags & 2 ? 'shared memory' : '64-bit addresses')
+  if (flags > 1) throw unsupported(flags & 2 ? 'shared memory for threads' : '64-bit addresses')
   const minimum = reader.number()
   if (minimum > cap) throw tooLarge
   return [1, ...leb(minimum), ...leb(Math.min(flags === 1 ? reader.number() : cap, cap))]
