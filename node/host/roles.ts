@@ -14,6 +14,12 @@ export interface RoleServices {
   dht: 'server' | 'client'
   /** Whose connections the node relays if it is reachable. An unreachable node of any role uses relays. */
   relay: 'mesh' | 'cell' | 'none'
+  /** @deprecated The node does not read this field. */
+  clock: boolean
+  /** @deprecated The node does not read this field. */
+  phaseGossip: 'publish' | 'listen' | 'forward'
+  /** @deprecated The node does not read this field. The key `witnessing.layers` chooses the layers. */
+  witnessLog: readonly WitnessLayer[]
 }
 
 /** What each role runs of the core. A feature lists its own `roles`. */
@@ -26,6 +32,9 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'allocations',
     dht: 'server',
     relay: 'cell',
+    clock: true,
+    phaseGossip: 'publish',
+    witnessLog: ['micro', 'meso', 'macro'],
   },
   light: {
     emissary: true,
@@ -35,6 +44,9 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'cache',
     dht: 'client',
     relay: 'none',
+    clock: true,
+    phaseGossip: 'publish',
+    witnessLog: ['micro'],
   },
   witness: {
     emissary: false,
@@ -44,6 +56,9 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'witness-log',
     dht: 'server',
     relay: 'none',
+    clock: true,
+    phaseGossip: 'listen',
+    witnessLog: ['micro', 'meso', 'macro', 'epoch'],
   },
   relay: {
     emissary: false,
@@ -54,5 +69,8 @@ export const ROLES: Readonly<Record<Role, RoleServices>> = {
     content: 'forward',
     dht: 'server',
     relay: 'mesh',
+    clock: false,
+    phaseGossip: 'forward',
+    witnessLog: [],
   },
 }

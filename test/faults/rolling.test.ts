@@ -56,8 +56,8 @@ for (const release of RELEASES)
     it('is upgraded one by one, one of them is taken back, and answers linearizably and decides epochs all the time', async function () {
       this.timeout(8 * LONGEST_START_MS)
       await cell.stage.did('a', ['stable', '--wait'])
-      // The chain's only validator is `a`, and a released node cannot hand its vote over.
-      expect((await cell.stage.kairos('a', ['stable', '--without', 'a'])).stdout).to.include('the chain would pause')
+      // The chain's only validator is `a`, and the first two releases cannot hand its vote over.
+      if (release !== '754b92c') expect((await cell.stage.kairos('a', ['stable', '--without', 'a'])).stdout).to.include('the chain would pause')
       await restart('b', 'b', { bin: undefined })
       await restart('a', 'b', { bin: undefined })
       await restart('c', 'c', { bin: undefined })

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const FIXTURES = new URL('../fixtures/released/', import.meta.url)
@@ -23,11 +23,15 @@ export interface Surface {
   keys: Record<string, { type: string; allowed: string; default: unknown }>
   errors: Record<string, [exit: number, status: number]>
   metrics: Record<string, { type: string; labels: string[] }>
-  values: string[]
 }
 
 export function readSurface(release: string): Surface {
   return readFixture(release, 'surface.json') as Surface
+}
+
+/** The paths that a release exported, by entry point, in the form of `pathsOf`. */
+export function readExports(release: string): Record<string, string[]> {
+  return readFixture(release, 'exports.json') as Record<string, string[]>
 }
 
 /** Names of types in the place of values. */
@@ -40,8 +44,9 @@ export function readDocuments(
   return readFixture(release, 'documents.json') as ReturnType<typeof readDocuments>
 }
 
-/** Bytes that nodes of a release sent, by the name of their codec. */
+/** Bytes that nodes of a release sent, by the name of their codec. Not every release has such a recording. */
 export function readFrames(release: string): Record<string, Uint8Array[]> {
+  if (!existsSync(new URL(`${release}/frames.json`, FIXTURES))) return {}
   const frames = readFixture(release, 'frames.json') as Record<string, string[]>
   return Object.fromEntries(
     Object.entries(frames).map(([name, texts]) => [name, texts.map((text) => Buffer.from(text, 'base64'))]),

@@ -8,6 +8,7 @@ const PROFILE = ['--profile', 'test', '-q']
 
 for (const release of RELEASES) {
   describe(`a node of release ${release} and one of today`, () => {
+    const knowsVersion5 = release === '754b92c'
     let checkout: Checkout | undefined
     let stage: Stage
     let oldNode: RunningProcess
@@ -48,7 +49,7 @@ for (const release of RELEASES) {
       }
     })
 
-    it('have no mesh clock while the validator is the old one, and say so', async () => {
+    if (!knowsVersion5) it('have no mesh clock while the validator is the old one, and say so', async () => {
       await eventually('the old node is named', async () => {
         const { sources } = await read<{ sources: { state: string }[] }>('new', 'time', 'sources')
         return sources[0]?.state === 'unsupported'
@@ -110,7 +111,18 @@ for (const release of RELEASES) {
       }
     })
 
-    it('refuse a public pin before they agree on the pin, and name the node to upgrade', async () => {
+    if (knowsVersion5)
+      it('publish what either of them has added', async () => {
+        for (const [by, other] of [
+          ['old', 'new'],
+          ['new', 'old'],
+        ]) {
+          const cid = (await stage.did(by, ['add', '-Q', '-', '--pin', '--public'], { ...binOf(by), input: `public of ${by}` })).trim()
+          expect(await read(other, 'pin', 'ls', cid)).to.include({ public: true })
+        }
+      })
+
+    if (!knowsVersion5) it('refuse a public pin before they agree on the pin, and name the node to upgrade', async () => {
       const input = 'not public yet'
       const cid = (await stage.did('new', ['add', '-Q', '-'], { input })).trim()
       const follow = release === '6a3f853' ? [] : [['pin', 'add', '@draft', '--follow', '--public']]
@@ -130,7 +142,7 @@ for (const release of RELEASES) {
       expect(await did('old', 'pin', 'ls')).not.to.include(cid)
     })
 
-    it('tell today’s command line to restart the old node for a new verb or flag', async () => {
+    if (!knowsVersion5) it('tell today’s command line to restart the old node for a new verb or flag', async () => {
       expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(/needs an upgrade\n.*restart the node/)
       const { stderr } = await stage.kairos('old', ['add', '-', '--pin', '--public'], { input: 'public' })
       expect(stderr).to.match(/does not know --public and needs an upgrade\n.*restart the node/)
@@ -150,7 +162,7 @@ for (const release of RELEASES) {
       }
     })
 
-    it('switch the arithmetic only after the upgrade, and then turn the release away', async function () {
+    if (!knowsVersion5) it('switch the arithmetic only after the upgrade, and then turn the release away', async function () {
       this.timeout(3 * LONGEST_START_MS)
       const motion = ['validators', 'move', 'policy', 'arithmetic=sites']
       expect((await stage.kairos('new', motion)).stderr).to.include(

@@ -4,8 +4,8 @@ import { ROUTES } from '../../helpers/routes.ts'
 import { createProgram } from '../../../node/cli/program.ts'
 import { VERBS, ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/configuration.ts'
-import * as library from '../../../node/index.ts'
-import { RELEASES, readSurface } from '../../helpers/releases.ts'
+import { ENTRY_POINTS, pathsOf } from '../../helpers/export-shapes.ts'
+import { RELEASES, readExports, readSurface } from '../../helpers/releases.ts'
 
 /** What a program that was written against a release relies on: it may grow, and nothing of it may go. */
 for (const release of RELEASES) {
@@ -56,9 +56,12 @@ for (const release of RELEASES) {
       }
     })
 
-    it('exports every value of the library', () => {
-      expect(Object.keys(library)).to.include.members(released.values)
-    })
+    for (const [entry, paths] of Object.entries(readExports(release)))
+      it(`exports every value of ${entry}, with all its fields and methods`, async () => {
+        const library = await import(`../../../${ENTRY_POINTS[entry]}`)
+        const today = new Set(Object.entries(library).flatMap(([name, value]) => pathsOf(value, name)))
+        expect(paths.filter((path) => !today.has(path))).to.deep.equal([])
+      })
   })
 }
 
