@@ -30,7 +30,12 @@ export function answerOutside({ membership, content }: NodeContext, origins: Ori
  *
  * @returns undefined if one did, and otherwise the reason for a refusal
  */
-export async function doubtAbout(node: NodeContext, cid: CID, signal: AbortSignal): Promise<string | undefined> {
+export async function doubtAbout(
+  node: NodeContext,
+  origins: Origins,
+  cid: CID,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const { content, membership, operations } = node
   const keys = recordKeysOf(cid)
   if ((await content.built.find(keys)) === 'built') return undefined
@@ -53,8 +58,11 @@ export async function doubtAbout(node: NodeContext, cid: CID, signal: AbortSigna
     if (!patience.aborted) throw error
   }
   signal.throwIfAborted()
-  if (witness !== undefined)
+  if (witness !== undefined) {
+    // A followed name is tried again and again, and must not become public when that node is away.
+    await origins.suspect(cid)
     return `according to ${witness}, ${cid} came from outside, in an incomplete archive or as a single block`
+  }
   const asking = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
   if (isInherited || (await Promise.all(released.map((peer) => content.isHeldBy(peer, cid, asking)))).includes(true))
     return undefined

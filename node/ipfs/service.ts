@@ -63,7 +63,7 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
         if (sources.isEmpty) throw noSources()
       },
       resolve: (path, signal) => resolve(parts, path, signal),
-      doubtAbout: (cid, signal) => doubtAbout(node, cid, signal),
+      doubtAbout: (cid, signal) => doubtAbout(node, origins, cid, signal),
       watchArchive: watch,
       records: (address, signal) => sources.records(address, signal),
     },
