@@ -82,7 +82,7 @@ describe('the gateway of a cell', () => {
     const page = await get(`/ipfs/${site}/index.html`)
     expect(page.text).to.equal('<h1>home</h1>')
     expect(page.headers).to.include({
-      'content-type': 'text/html; charset=utf-8',
+      'content-type': 'text/html',
       'content-security-policy': 'sandbox',
       'x-content-type-options': 'nosniff',
       'access-control-allow-origin': '*',
