@@ -21,6 +21,7 @@ const ADVICE = new Set([
   'record operators',
   'record trust',
   'record upgrade',
+  'reports',
 ])
 
 /** The checks whose findings are the same on every node of a cell, so that only its leader sends them. */

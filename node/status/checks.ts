@@ -1,4 +1,5 @@
 import { access, constants } from 'node:fs/promises'
+import { countsSites } from '../../consensus/chain/sites.ts'
 import type { Parts } from '../host/node-context.ts'
 import { bad, good, warning, type Finding } from '../host/findings.ts'
 import { expectsPeers } from './expects-peers.ts'
@@ -113,13 +114,25 @@ function signal({ coherence }: Parts): Finding {
   )
 }
 
-function reporting({ pool, membership }: Parts): Finding {
+/** Only the signal `default` makes a node report, so operators that do not have it are not missed. */
+export function reporting({ pool, membership, mesh, coherence }: Parts): Finding {
+  const { operators, policy } = mesh.state
   const { weightReporting } = pool.global()
-  const weighed = membership.genesis.operators.length > 1
-  return finding(
+  const message = `${Math.round(weightReporting * 100)} % of the weight reports`
+  if (membership.genesis.operators.length < 2 || weightReporting >= 2 / 3) return good('reports', message)
+  const heard = new Set(pool.rows().flatMap(({ role, cell }) => (role === 'full' ? [cell] : [])))
+  if (coherence.signal.state !== 'none' && membership.self.role === 'full') heard.add(membership.self.cell)
+  const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
+  if (measuring.length === 0) return good('reports', 'no operator has the signal default, so none reports')
+  const weightOf = (some: typeof operators): number => some.reduce((sum, { weight }) => sum + weight, 0)
+  // A chain that names no sites cannot tell an operator without a signal from one that has long been silent.
+  if (countsSites(policy) && 3 * weightOf(measuring) < 2 * weightOf(operators)) {
+    const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
+    return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${others.join(', ')}`)
+  }
+  return bad(
     'reports',
-    !weighed || weightReporting >= 2 / 3,
-    `${Math.round(weightReporting * 100)} % of the weight reports`,
+    message,
     'a decision needs at least 67 %: find the stale nodes with kairos coherence, and start them',
   )
 }
