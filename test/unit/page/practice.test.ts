@@ -67,6 +67,45 @@ describe('practice: a person that is heard', () => {
     expect(disturbed.coherence).to.be.closeTo(clean.coherence, 0.02)
   })
 
+  /** Five minutes of intervals that swing around their mean with each breath. */
+  function swinging(meanMs: number, swingMs: number, cycle: number): number[] {
+    const intervals: number[] = []
+    for (let time = 0; time < 300; time += intervals.at(-1)! / 1000)
+      intervals.push(meanMs + swingMs * Math.cos((2 * Math.PI * time) / cycle))
+    return intervals
+  }
+  const deep = [750, 857, 1000, 1200].flatMap((mean) =>
+    [200, 250].flatMap((swing) => [5, 8, 10, 12].map((cycle) => [mean, swing, cycle] as const)),
+  )
+
+  it('keeps every beat of strong, regular breathing', () => {
+    for (const [mean, swing, cycle] of deep) {
+      const [listening, intervals] = [new Listening(cycle), swinging(mean, swing, cycle)]
+      listening.beats(intervals)
+      const kept = listening.recent.map(({ interval }) => interval)
+      expect(kept, `${mean} ± ${swing} in ${cycle} s`).to.deep.equal(intervals.slice(-kept.length))
+      expect(listening.coherence).to.be.above(0.95)
+    }
+  })
+
+  it('drops missed and extra beats during strong breathing', () => {
+    // With ±250 ms in 5 s, half of a long interval can pass for the next short one.
+    for (const [mean, swing, cycle] of deep.filter(([, swing, cycle]) => swing === 200 || cycle > 5)) {
+      const [listening, intervals] = [new Listening(cycle), swinging(mean, swing, cycle)]
+      const heard = intervals.flatMap((one, k) => {
+        if (k % 37 === 10) return [one / 2, one / 2]
+        return k % 37 === 28 ? [] : [k % 37 === 29 ? one + intervals[k - 1]! : one]
+      })
+      listening.beats(heard)
+      const name = `${mean} ± ${swing} in ${cycle} s`
+      expect(
+        listening.recent.filter(({ interval }) => !intervals.includes(interval)),
+        name,
+      ).to.deep.equal([])
+      expect(listening.coherence, name).to.be.above(0.9)
+    }
+  })
+
   it('goes on in a recording where an interval is missing', () => {
     const listening = new Listening(CYCLE_S)
     expect(listening.beats([800, NaN, ...Array<number>(60).fill(800)])).to.be.closeTo(49.6, 1e-9)

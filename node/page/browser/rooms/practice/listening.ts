@@ -16,13 +16,19 @@ export const LEAST_BREATHS = MIN_EFFECTIVE_SAMPLES
 
 /** Of the pulse, as one reading each. */
 const READINGS_A_BREATH = 32
-/** Between two beats that count; a longer gap is left open. */
-const MAX_GAP_S = 3
+/** Between two beats that count; a longer gap is left open. One missed beat of a slow pulse makes such a gap. */
+const MAX_GAP_S = 4.5
 /** Ends of what hearts do, in milliseconds. */
 const [LEAST_BEAT_MS, MAX_BEAT_MS] = [300, 2000]
-/** A beat that differs more from those before it came early, or was not heard. */
-const MAX_CHANGE = 0.25
+/** An interval may always differ by this share from those before it. */
+const USUAL_CHANGE = 0.25
+/** Deep breathing allows this many typical changes from beat to beat. */
+const TYPICAL_CHANGES = 2.5
+/** A missed beat doubles an interval and an extra beat halves it, which no breath does. */
+const MAX_RATIO = 1.6
 const NEIGHBOURS = 5
+/** The typical change is the median over this many intervals, so a few artefacts do not raise it. */
+const REMEMBERED = 32
 
 /** What one breath has added. */
 export interface Heard {
@@ -55,6 +61,8 @@ export class Listening {
   #transducer: TransducerState
   #intervals: number[] = []
   #reading = -1
+  /** Intervals that were left out since the last one that counted. */
+  #dropped = 0
 
   /** @param cycle - seconds of one breath of the pacer */
   constructor(cycle: number) {
@@ -85,7 +93,8 @@ export class Listening {
    * @param interval - milliseconds since the beat before
    */
   beat(time: number, interval: number): void {
-    if (!this.#isUsual(interval)) return
+    this.#dropped = this.#isUsual(interval) ? 0 : this.#dropped + 1
+    if (this.#dropped > 0) return
     const before = this.recent.at(-1)
     this.recent = [...this.recent.filter((beat) => beat.time > time - RECENT_S), { time, interval }]
     if (before === undefined || time <= before.time || time - before.time > MAX_GAP_S) return
@@ -120,13 +129,29 @@ export class Listening {
 
   #isUsual(interval: number): boolean {
     if (!(interval >= LEAST_BEAT_MS && interval <= MAX_BEAT_MS)) return false
-    const middle = this.#intervals.toSorted((a, b) => a - b)[this.#intervals.length >> 1] ?? interval
-    this.#intervals = [...this.#intervals.slice(1 - NEIGHBOURS), interval]
-    return Math.abs(interval - middle) <= MAX_CHANGE * middle
+    const before = this.#intervals
+    this.#intervals = [...before.slice(1 - REMEMBERED), interval]
+    const middle = median(before.slice(-NEIGHBOURS)) ?? interval
+    const last = this.recent.at(-1)?.interval ?? middle
+    const isJump = interval >= MAX_RATIO * last || last >= MAX_RATIO * interval
+    const isSecondPart = this.#dropped === 1 && (before.at(-1) ?? last) + interval < (1 + USUAL_CHANGE) * last
+    if ((isJump && this.#dropped === 0) || isSecondPart) return false
+    if (Math.abs(interval - middle) <= USUAL_CHANGE * middle) return true
+    // The median lags behind a pulse that swings widely, so an interval may also continue the last one that counted.
+    const typical = median(before.slice(1).map((one, k) => Math.abs(one - before[k]!))) ?? 0
+    const allowed = Math.max(USUAL_CHANGE * last, TYPICAL_CHANGES * typical)
+    if (Math.abs(interval - last) <= allowed && !isJump) return true
+    // The pulse has moved on during an artefact, but it stays within its recent range.
+    const range = this.recent.slice(-REMEMBERED).map((beat) => beat.interval)
+    return this.#dropped > 0 && interval >= Math.min(...range) && interval <= Math.max(...range)
   }
 
   #take(sample: Sample): void {
     this.#transducer = step(this.#transducer, sample)
     this.heard.push({ time: sample.time, coherence: this.coherence })
   }
+}
+
+function median(values: readonly number[]): number | undefined {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]
 }
