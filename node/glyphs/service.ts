@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
+import { followedLinks } from '../content/index.ts'
 import type { RunningFeature } from '../host/feature.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { readsOf, type PinDocument } from '../pins/index.ts'
@@ -131,6 +132,8 @@ class Glyphs {
     try {
       for (const file of glyph.media ?? []) await lease.add(CID.parse(file.cid))
       await content.put(cid, bytes, lease)
+      // A glyph with links may name private content, so publishing it needs a confirmation.
+      if (followedLinks(cid, bytes).length === 0) await content.built.add([cid])
       await pin(cid.toString())
     } finally {
       lease.release()
