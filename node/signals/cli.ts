@@ -77,6 +77,7 @@ function registerAdd(signal: Command, io: Io): void {
     .option('--delay <duration>', 'a known latency, which is taken off each time', durationArgument)
     .option('--field <name>', 'the field that holds the value; a.b for nested JSON')
     .option('--time-field <name>', 'the JSON field that holds the time')
+    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
     .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
     .action(async (name: string, { rhythm, rate, slot, delay, ...flags }: AddFlags) => {
@@ -163,7 +164,8 @@ function comparisonText(signal: SignalComparison, width: number | undefined): st
   const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
   const head = `together: ${togetherText(signal)}\n${table}`
   if (input === null) return head
-  const { source, times, readings, dropped, bad, problem } = input
-  const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad`
+  const { source, times, readings, dropped, bad, skipped = 0, problem } = input
+  const others = skipped === 0 ? '' : `; ${skipped} messages without the field`
+  const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad${others}`
   return `${head}${printable(counts)}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
 }

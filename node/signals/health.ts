@@ -18,6 +18,9 @@ export function findingsOf(signals: readonly SignalComparison[], self: string): 
       const cause = input.problem ?? 'no reading has arrived for three slots'
       return [warning(check, `stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
     }
+    // A device that sends only what has changed may not have sent the field yet.
+    const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
+    if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
     if (!isDefault && input.problem !== null) return [warning(check, input.problem, `check what the sensor sends`)]
     if (named('stalled') !== '') return [warning(check, `stalled at ${named('stalled')}`, `${look} on that node`)]
     if (named('different') !== '')

@@ -1,5 +1,6 @@
 import type { IClientOptions, MqttClient } from 'mqtt'
 import { messageOf } from '../../protocols/shared/errors.ts'
+import { Zone } from '../coherence/index.ts'
 import type { NamedSignal } from './own-signal.ts'
 import { parsePayload } from './payload.ts'
 import { brokerOf } from './settings.ts'
@@ -17,6 +18,7 @@ const WRONG_VERSION: readonly unknown[] = [1, 132]
 export async function subscribe(signal: NamedSignal): Promise<() => void> {
   const { connect } = (await import('mqtt')).default
   const { url, topic, ...credentials } = brokerOf(signal.settings.mqtt!)
+  const zone = signal.settings.zone === undefined ? undefined : new Zone(signal.settings.zone)
   let client: MqttClient
   let timer: NodeJS.Timeout | undefined
   let protocolVersion: 4 | 5 = 5
@@ -49,7 +51,7 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
       }),
     )
     // A retained message is old, although it arrives as if it were new.
-    current.on('message', (_topic, payload, { retain }) => retain || receive(signal, payload))
+    current.on('message', (_topic, payload, { retain }) => retain || receive(signal, payload, zone))
     current.once('close', () => {
       signal.connectionProblem = `cannot reach the broker ${url}: ${reason}`
       current.end(true)
@@ -65,11 +67,12 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
   }
 }
 
-function receive(signal: NamedSignal, payload: Buffer): void {
+function receive(signal: NamedSignal, payload: Buffer, zone: Zone | undefined): void {
   if (payload.length > MAX_MESSAGE_BYTES) return signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
   // An empty message only deletes a retained one.
   if (payload.length === 0) return
-  const { problems, ...batch } = parsePayload(payload.toString(), signal.settings)
+  const { problems, lacksField, ...batch } = parsePayload(payload.toString(), { ...signal.settings, zone })
+  if (lacksField && batch.values.length === 0) signal.noteSkipped()
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
   signal.take(batch)
 }

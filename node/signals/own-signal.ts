@@ -63,7 +63,7 @@ export class NamedSignal implements OwnSignal {
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
   readonly #counted = new CountedTimes()
-  readonly #counts = { readings: 0, dropped: 0, bad: 0 }
+  readonly #counts = { readings: 0, dropped: 0, bad: 0, skipped: 0 }
   #position = 0
   #lastLength = 1
   /** When the count last agreed with the clock, in monotonic seconds. */
@@ -71,6 +71,8 @@ export class NamedSignal implements OwnSignal {
   #times: SignalInput['times']
   #lastStamp = -Infinity
   #heardAt: number
+  /** A message without the field has arrived since the last reading. */
+  #lacksField = false
   #problem = { text: '', at: -Infinity }
 
   constructor(settings: SignalSettings, init: NamedSignalInit) {
@@ -95,17 +97,27 @@ export class NamedSignal implements OwnSignal {
   get input(): SignalInput {
     const broker = this.settings.mqtt === undefined ? undefined : brokerOf(this.settings.mqtt)
     const recent = this.#init.now() - this.#problem.at < PROBLEM_MS ? this.#problem.text : null
+    // Such messages are normal between readings. Without readings, they suggest that the field is misspelt.
+    const isMissed = this.#lacksField && (this.#counts.readings === 0 || this.isStalled)
+    const missed = isMissed
+      ? `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`
+      : null
     return {
       source: broker === undefined ? 'push' : `${broker.url}/${broker.topic}`,
       times: this.#times,
       ...this.#counts,
-      problem: this.connectionProblem ?? recent,
+      problem: this.connectionProblem ?? recent ?? missed,
     }
   }
 
   /** No later reading will complete the last slot of a level that has stalled. */
   tick(): void {
     if (this.series.omega === null && this.isStalled) this.#maker.flush()
+  }
+
+  noteSkipped(): void {
+    this.#counts.skipped += 1
+    this.#lacksField = true
   }
 
   noteBad(problem: string, count = 1): void {
@@ -128,6 +140,7 @@ export class NamedSignal implements OwnSignal {
     this.#counts.readings += present - dropped
     this.#counts.dropped += dropped
     if (present > dropped) this.#heardAt = this.#init.now()
+    if (present > 0) this.#lacksField = false
     return { accepted: present - dropped, dropped }
   }
 

@@ -1,13 +1,22 @@
+import type { Zone } from '../coherence/index.ts'
 import { quoted } from './line-protocol.ts'
 import type { Batch } from './own-signal.ts'
 import { MAX_READING, type SignalSettings } from './routes.ts'
 
-type Selection = Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level'>
+interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level'> {
+  /** The zone of times that name none. */
+  zone?: Zone | undefined
+}
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
+const SWITCH = /^(?:(on|true)|off|false)$/i
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ]([\d:]+)(\.\d+)? ?(Z|[+-]\d\d:?\d\d)?$/
+const NEEDS_RATE = 'an array of samples needs a rate; add the signal with --rate'
 
 export interface ParsedPayload extends Batch {
   problems: string[]
+  /** The message is about something else, as when a device sends only what has changed. */
+  lacksField?: true
 }
 
 /** Reads an MQTT message: a number, a JSON object with a number or an array of samples, or an array of either. */
@@ -15,12 +24,19 @@ export function parsePayload(payload: string, selection: Selection): ParsedPaylo
   const parsed: ParsedPayload = { values: [], times: [], problems: [] }
   const text = payload.trim()
   const document = jsonOf(text)
-  if (!Array.isArray(document)) readItem(document, selection, parsed)
+  const isIndexed = /^\d+(?:\.|$)/.test(selection.field ?? '') && valueAt(document, selection.field!) !== undefined
+  if (!Array.isArray(document) || isIndexed) readItem(document, selection, parsed)
   else for (const item of document) readItem(item, selection, parsed)
-  const isUntimed = parsed.values.length > 1 && selection.rateHz === undefined && parsed.times.every(Number.isNaN)
-  if (isUntimed && selection.level !== true)
-    return { values: [], times: [], problems: ['an array of samples needs a rate; add the signal with --rate'] }
-  return parsed
+  if (parsed.values.length < 2 || selection.rateHz !== undefined || !parsed.times.every(Number.isNaN)) return parsed
+  // The elements could be samples in time, or different quantities such as the three phases of a meter.
+  const first = Array.isArray(document)
+    ? `0${isObject(document[0]) ? `.${selection.field ?? 'value'}` : ''}`
+    : `${selection.field ?? 'value'}.0`
+  return { values: [], times: [], problems: [`${NEEDS_RATE}, or choose one element with --field ${first}`] }
+}
+
+function isObject(item: unknown): item is object {
+  return typeof item === 'object' && item !== null
 }
 
 /** What is not JSON stays text, which may still be a number such as `+21.5`. */
@@ -32,18 +48,19 @@ function jsonOf(text: string): unknown {
   }
 }
 
-function readItem(item: unknown, { field = 'value', timeField, rateHz }: Selection, parsed: ParsedPayload): void {
-  const isObject = typeof item === 'object' && item !== null
-  const found = isObject ? valueAt(item, field) : item
-  const time = timeField === undefined ? NaN : timeOf(valueAt(item, timeField))
+function readItem(item: unknown, { field, timeField, rateHz, zone }: Selection, parsed: ParsedPayload): void {
+  const found = isObject(item) ? valueAt(item, field ?? 'value') : item
+  // Devices publish words such as Online beside their JSON.
+  const isWord = field !== undefined && typeof item === 'string' && /^\p{L}/u.test(item)
+  if (found === undefined || isWord) return void (parsed.lacksField = true)
+  const time = timeField === undefined ? NaN : timeOf(valueAt(item, timeField), zone)
   const samples: unknown[] = Array.isArray(found) ? found : [found]
-  if (found === undefined) return void parsed.problems.push(`the message has no field ${quoted(field)}; see --field`)
   if (timeField !== undefined && Number.isNaN(time))
     return void parsed.problems.push(
-      `the field ${quoted(timeField)} holds no Unix time and no ISO 8601 time with a zone`,
+      `the field ${quoted(timeField)} holds no Unix time and no ISO 8601 time with a zone; for local times, add the signal with --zone`,
     )
   if (timeField !== undefined && samples.length > 1 && rateHz === undefined)
-    return void parsed.problems.push('an array of samples needs a rate; add the signal with --rate')
+    return void parsed.problems.push(`${NEEDS_RATE}, or choose one element with --field ${field ?? 'value'}.0`)
   for (const [k, sample] of samples.entries()) {
     const value = numberOf(sample)
     if (Number.isNaN(value) && sample !== null)
@@ -54,24 +71,35 @@ function readItem(item: unknown, { field = 'value', timeField, rateHz }: Selecti
   }
 }
 
-/** A key with a dot in it takes precedence over a nested one. */
+/** A key may contain dots at any depth. A longer key takes precedence over a nested one. */
 function valueAt(item: unknown, path: string): unknown {
-  const own = (from: unknown, key: string): unknown =>
-    typeof from === 'object' && from !== null && Object.hasOwn(from, key) ? Reflect.get(from, key) : undefined
-  return own(item, path) ?? path.split('.').reduce(own, item)
+  if (!isObject(item)) return undefined
+  if (Object.hasOwn(item, path)) return Reflect.get(item, path)
+  for (let dot = path.lastIndexOf('.'); dot > 0; dot = path.lastIndexOf('.', dot - 1)) {
+    const key = path.slice(0, dot)
+    const found = Object.hasOwn(item, key) ? valueAt(Reflect.get(item, key), path.slice(dot + 1)) : undefined
+    if (found !== undefined) return found
+  }
+  return undefined
 }
 
 function numberOf(sample: unknown): number {
+  const state = typeof sample === 'string' ? SWITCH.exec(sample.trim()) : null
+  if (state !== null) return state[1] === undefined ? 0 : 1
   const isNumber = typeof sample === 'number' || typeof sample === 'boolean'
   const value = isNumber || (typeof sample === 'string' && DECIMAL.test(sample.trim())) ? Number(sample) : NaN
   return Math.abs(value) <= MAX_READING ? value : NaN
 }
 
 /** @returns Unix seconds. The magnitude of a number tells seconds from milliseconds, microseconds and nanoseconds. */
-function timeOf(stamp: unknown): number {
+function timeOf(stamp: unknown, zone: Zone | undefined): number {
   const number = numberOf(stamp)
   if (number >= 1e8) return number / (number < 1e11 ? 1 : number < 1e14 ? 1e3 : number < 1e17 ? 1e6 : 1e9)
-  const parts = typeof stamp === 'string' ? /^(\d{4}-\d\d-\d\d[T ][\d:]+)(\.\d+)?(Z|[+-]\d\d:?\d\d)$/.exec(stamp) : null
+  const [, date, clock, fraction = 0, offset] = (typeof stamp === 'string' ? ISO_TIME.exec(stamp) : null) ?? []
   // `Date.parse` would cut the fraction to milliseconds, which are 18° of mains.
-  return parts === null ? NaN : Date.parse(`${parts[1]}${parts[3]}`) / 1000 + Number(parts[2] ?? 0)
+  const time = date === undefined ? NaN : Date.parse(`${date}T${clock}${offset ?? 'Z'}`) / 1000 + Number(fraction)
+  if (offset !== undefined || Number.isNaN(time)) return time
+  // In the hour that occurs twice, a live reading belongs to the nearer one.
+  const distance = (one: number): number => Math.abs(one - Date.now() / 1000)
+  return zone?.timesOf(time).sort((a, b) => distance(a) - distance(b))[0] ?? NaN
 }

@@ -27,6 +27,7 @@ const settings = z.strictObject({
   delayMs: z.number().min(0).max(3_600_000).exactOptional().describe('A known latency, which is taken off each time'),
   field: text('The field that holds the value; `a.b` for nested JSON'),
   timeField: text('The JSON field that holds the time'),
+  zone: text('The time zone of times that name none, such as `Europe/Berlin` or `+01:00`'),
   measurement: text('Read only the lines of this measurement'),
   tag: z.record(lineOfText(200), lineOfText(200)).exactOptional().describe('Read only the lines with these tags'),
 })
@@ -39,6 +40,7 @@ const ownInput = z
     readings: count.describe('Readings that were accepted since the node started'),
     dropped: count.describe('Readings with a repeated, backward or future time'),
     bad: count.describe('Lines or messages that could not be read'),
+    skipped: count.exactOptional().describe('MQTT messages without the field'),
     problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
   })
   .meta({ id: 'SignalInput' })

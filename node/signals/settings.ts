@@ -1,4 +1,5 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { Zone } from '../coherence/index.ts'
 import type { SignalSettings } from './routes.ts'
 import type { Shape } from './types.ts'
 
@@ -32,6 +33,10 @@ export function checkSettings(settings: SignalSettings): void {
   need(!(phases && level), 'a level has no phases', 'leave out --phases, or give --rhythm')
   need(times !== 'count' || rateHz !== undefined, 'counted readings need a rate', 'give --rate')
   need(!push || settings.timeField === undefined, 'line protocol has its own times', 'leave out --time-field')
+  if (settings.zone !== undefined) {
+    need(settings.timeField !== undefined, 'a zone applies to the times in the messages', 'give --time-field')
+    void new Zone(settings.zone)
+  }
   const selects = settings.measurement !== undefined || settings.tag !== undefined
   need(push || !selects, 'only line protocol has measurements and tags', 'leave out --measurement and --tag')
   if (mqtt !== undefined) {

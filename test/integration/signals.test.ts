@@ -137,7 +137,7 @@ describe('named signals on two nodes', function () {
       await publish('1', true)
       await add('one', `volts --mqtt mqtt://me:secret@127.0.0.1:${port}/hall/# --rhythm 50Hz --rate 1000`)
       await eventually('it has subscribed', async () => (await input()).problem === null)
-      for (const payload of [`[${'1,'.repeat(50_000)}1]`, 'off', '[1,2,3]']) await publish(payload)
+      for (const payload of [`[${'1,'.repeat(50_000)}1]`, 'offline', '[1,2,3]']) await publish(payload)
       await eventually('readings arrive', async () => (await input()).readings > 0)
       expect(await input()).to.include({
         readings: 3,

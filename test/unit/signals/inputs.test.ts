@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { Zone } from '../../../node/coherence/index.ts'
 import { parseLines } from '../../../node/signals/line-protocol.ts'
 import { parsePayload } from '../../../node/signals/payload.ts'
 import { brokerOf, checkSettings } from '../../../node/signals/settings.ts'
@@ -51,6 +52,13 @@ describe('an MQTT message', () => {
     [' +21.5\r\n', {}, [21.5]],
     ['{"value":"7"}', {}, [7]],
     ['{"a":{"b":2}}', { field: 'a.b' }, [2]],
+    ['ON', {}, [1]],
+    ['{"POWER":"off"}', { field: 'POWER' }, [0]],
+    ['{"air":{"pm2.5":{"mean":4}}}', { field: 'air.pm2.5.mean' }, [4]],
+    ['{"power":[4,5,6]}', { field: 'power.1' }, [5]],
+    ['[4,5,6]', { field: '2' }, [6]],
+    ['{"energy":5}', { field: 'power', timeField: 't' }, []],
+    ['Online', { field: 'power' }, []],
     ['[1,null,3]', { rateHz: 10 }, [1, NaN, 3]],
   ])
     it(`may be ${text.trim()}`, () => expect(parsePayload(text, selection)).to.deep.include({ values, problems: [] }))
@@ -67,10 +75,20 @@ describe('an MQTT message', () => {
     }
   })
 
+  it('may carry local times if a zone is given', () => {
+    const timeOf = (t, zone) =>
+      parsePayload(JSON.stringify({ t, value: 1 }), { timeField: 't', zone: new Zone(zone) }).times[0]
+    expect(timeOf('2027-01-15T09:00:00', 'Europe/Berlin')).to.equal(1_800_000_000)
+    expect(timeOf('2027-07-15 09:00', 'Europe/Berlin')).to.equal(Date.UTC(2027, 6, 15, 7) / 1000)
+    expect(timeOf('2027-01-15T02:30:00', '-05:30')).to.equal(1_800_000_000)
+    expect(timeOf('2027-01-15T08:00:00Z', 'Asia/Tokyo')).to.equal(1_800_000_000)
+    expect(() => new Zone('Berlin')).to.throw('no time zone')
+  })
+
   it('says what is wrong with it', () => {
     const problem = (text, selection = {}) => parsePayload(text, selection).problems[0]
     expect(problem('21,5')).to.equal('"21,5" is not a number')
-    expect(problem('{"a":1}')).to.contain('no field "value"')
+    expect(problem('{"value":[1,2]}', { level: true })).to.contain('--field value.0')
     expect(problem('[1,2]')).to.contain('--rate')
     expect(problem('{"value":1,"t":"2027-01-15 09:00"}', { timeField: 't' })).to.contain('with a zone')
   })
