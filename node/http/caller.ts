@@ -24,6 +24,11 @@ export interface Caller {
    * whether the token has ended.
    */
   refusal?(action?: string, resource?: Resource): CodedError | undefined
+  /**
+   * Says whether the caller has made the resource itself, which allows an action that its rights do not cover. Without
+   * a resource, the answer says whether there may be such resources. The dispatcher adds this to the caller of a token.
+   */
+  owns?(action: string, resource?: string): boolean
   /** When the caller's token expires, in Unix milliseconds. */
   expiresAtMs?: number
   /** Aborts when the caller's token expires or is revoked. */

@@ -1,10 +1,12 @@
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { authenticateOwner, checkRight, type Admit, type Caller, type Credentials } from './caller.ts'
+import { mediaTypeOf } from './media-type.ts'
 import { validateParams } from './params.ts'
 import { checkAction, checkResources, withoutSuggestion } from './rights.ts'
-import type { Route } from './route.ts'
+import { CAR_TYPE, type Route } from './route.ts'
 import type { Call, Handler } from './serve.ts'
 import { cidIn, subjectOf } from './subject.ts'
+import { Uploads } from './uploads.ts'
 
 /** The journal's record of a call to an `admin` route. It holds no secrets and no content. */
 export interface ApiCall {
@@ -21,6 +23,9 @@ export interface ApiCall {
 /** Decides on a call whose parameters are valid, and throws to refuse it. */
 export type Authorizer = (route: Route, call: Pick<Call, 'caller' | 'params'>) => void | Promise<void>
 
+/** Answers `Caller.owns` for the resources of one feature. */
+export type Ownership = (caller: Caller, action: string, resource?: string) => boolean
+
 /** One call as a transport carries it. There are two transports: HTTP and calls within the process. */
 export abstract class Exchange<Response> {
   readonly route: Route
@@ -29,6 +34,7 @@ export abstract class Exchange<Response> {
   params!: Call['params']
   /** The last CID that the answer named. */
   createdCid: string | undefined
+  onCid: ((cid: string) => void) | undefined
 
   constructor(route: Route, caller: Caller) {
     this.route = route
@@ -37,6 +43,7 @@ export abstract class Exchange<Response> {
 
   readonly answered = (document: unknown): void => {
     this.createdCid = cidIn(document) ?? this.createdCid
+    if (this.createdCid !== undefined) this.onCid?.(this.createdCid)
   }
 
   readonly recheck = (): void => {
@@ -57,6 +64,8 @@ export class Dispatcher {
   readonly authenticators: Admit[] = []
   readonly authorizers: Authorizer[] = []
   readonly callListeners: ((call: ApiCall) => void)[] = []
+  readonly ownerships: Ownership[] = []
+  readonly #uploads = new Uploads()
   readonly #token: string
 
   constructor(token: string) {
@@ -67,6 +76,7 @@ export class Dispatcher {
   async authenticate(credentials: Credentials): Promise<Caller> {
     for (const authenticator of this.authenticators) {
       const caller = await authenticator(credentials)
+      if (caller?.may !== undefined) caller.owns ??= (action, resource) => this.#owns(caller, action, resource)
       if (caller !== undefined) return caller
     }
     return authenticateOwner(credentials.headers.authorization, this.#token)
@@ -89,6 +99,7 @@ export class Dispatcher {
       checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)
       if (handler === undefined) throw notInRole(route)
+      this.#watchUpload(call)
       const response = await call.respond(await handler.answer(call))
       if (record !== undefined) call.onOutcome(response, record)
       return response
@@ -96,6 +107,20 @@ export class Dispatcher {
       record?.(codeOf(error))
       throw withoutSuggestion(call.caller, error)
     }
+  }
+
+  #owns(caller: Caller, action: string, resource: string | undefined): boolean {
+    const isUpload = action === 'content.read' && resource !== undefined && this.#uploads.has(caller, resource)
+    return isUpload
+      ? caller.refusal?.('job.run') === undefined
+      : this.ownerships.some((owns) => owns(caller, action, resource))
+  }
+
+  /** An archive of blocks does not count, because it can link to content whose bytes the caller does not have. */
+  #watchUpload(call: Exchange<unknown> & Call): void {
+    const { route, caller } = call
+    if (route.path !== '/api/v1/add' || caller.tokenName === undefined) return
+    if (mediaTypeOf(call.header('content-type')) !== CAR_TYPE) call.onCid = this.#uploads.begin(caller.tokenName)
   }
 
   #recorder(call: Exchange<unknown>): (outcome: string) => void {

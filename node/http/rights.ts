@@ -16,7 +16,8 @@ export const ALL_RESOURCES: Resource = Object.freeze({ prefix: '' })
 
 /** Handlers use this to leave out of lists and streams what the caller may not see. */
 export function mayAccess(caller: Caller, action: string, resource: Resource): boolean {
-  return caller.may?.(action, resource) ?? true
+  if (caller.may?.(action, resource) ?? true) return true
+  return typeof resource === 'string' && caller.owns?.(action, resource) === true
 }
 
 /** For needs that only a handler can know. @throws {CodedError} E_FORBIDDEN, or E_UNAUTHORIZED if the token has ended */
@@ -29,7 +30,7 @@ export function demand(caller: Caller, action: string, resource: Resource): void
 export function checkAction(caller: Caller, { policy, action, isOpenToTokens, path }: Route): void {
   if (caller.may === undefined || policy === 'none') return
   const refusal = caller.refusal?.(action)
-  if (refusal !== undefined) throw refusal
+  if (refusal !== undefined && (action === undefined || !caller.owns?.(action))) throw refusal
   if (action !== undefined || isOpenToTokens) return
   throw new CodedError('E_FORBIDDEN', `only the owner of the node may call ${path}`, {
     hint: 'no capability token allows this; run the command without --token and KAIROS_TOKEN',

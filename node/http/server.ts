@@ -4,7 +4,7 @@ import type { Service } from '../host/service.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 import type { Admit, Caller } from './caller.ts'
-import { Dispatcher, type ApiCall, type Authorizer } from './dispatcher.ts'
+import { Dispatcher, type ApiCall, type Authorizer, type Ownership } from './dispatcher.ts'
 import type { Takeovers } from './first-bytes.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
@@ -33,6 +33,8 @@ export interface FeatureApi {
   authenticate(token: string): Promise<Caller>
   /** Registers a check for every call of every transport. */
   authorize(authorizer: Authorizer): void
+  /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
+  recognizeOwners(ownership: Ownership): void
   /**
    * Creates a server on another port. The feature must start and stop it. Its routes that need a token are served only
    * while the API is, because the journal and other features' authorisers may not be running before and after.
@@ -82,6 +84,7 @@ export class ApiHost {
         call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
         authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
+        recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
         stopping: this.#stopping.signal,
         socketProblem: () => this.#socket?.problem,
         createListener: (options) =>

@@ -5,6 +5,7 @@ import { jobAssign, jobForget, jobReport, MAX_JOBS } from './commands.ts'
 import { place, type Candidate } from './placement.ts'
 import { RETENTION_MS } from './results.ts'
 import { needOf, type Roster } from './roster.ts'
+import type { Submitters } from './submitters.ts'
 
 /** The first job of a cell waits this long for the offers of nodes that are still loading the feature. */
 const OFFERS_WAIT_MS = 3000
@@ -21,14 +22,16 @@ export class Assigner {
   readonly #node: NodeContext
   readonly #book: Book
   readonly #roster: Roster
+  readonly #submitters: Submitters
   #firstJobAt: number | undefined
   #isBusy = false
   #isStale = false
 
-  constructor(node: NodeContext, book: Book, roster: Roster) {
+  constructor(node: NodeContext, book: Book, roster: Roster, submitters: Submitters) {
     this.#node = node
     this.#book = book
     this.#roster = roster
+    this.#submitters = submitters
   }
 
   /** Plans never overlap, so that no slot is given twice. A failed proposal is planned again at the next call. */
@@ -56,6 +59,7 @@ export class Assigner {
     if (isEarly && nodes.some(({ offer, absence }) => offer === undefined && absence === undefined)) return requests
     const moves: [string, number, string][] = []
     for (const job of open.toSorted((a, b) => Number(a.terms.isIdle) - Number(b.terms.isIdle))) {
+      if (this.#submitters.withdrawalOf(job) !== undefined) continue
       const blocked = job.isAssigned ? this.#loss(job, nodes) : this.#dependency(job)
       if (typeof blocked === 'object' && requests.length < 64) requests.push(blocked)
       const node = blocked !== undefined || job.isAssigned ? undefined : place(needOf(job), nodes)

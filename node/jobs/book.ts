@@ -1,8 +1,11 @@
+import { featureMapKeys } from '../../consensus/cell-state/index.ts'
 import type { CellState } from '../cell/index.ts'
 import { jobs, type Job } from './commands.ts'
 import { specCodec, type Spec } from './spec.ts'
 
 export type Entry = Job & { id: string; parsed: Spec }
+
+const OTHER_KEYS = ['job-offers', 'tokens'].map(featureMapKeys)
 
 /** The cell's jobs, decoded once. Listeners hear of every change of the agreed state that may concern jobs. */
 export class Book {
@@ -22,7 +25,8 @@ export class Book {
     reload()
     return this.#cell.subscribe((keys) => {
       const ids = keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length))
-      if (ids.length > 0 || keys.some((key) => key.includes('job-offers'))) this.#update(ids, true)
+      if (ids.length > 0 || keys.some((key) => OTHER_KEYS.some((start) => key.startsWith(start))))
+        this.#update(ids, true)
     }, reload)
   }
 

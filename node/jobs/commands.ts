@@ -11,6 +11,7 @@ import { bytes } from '../../protocols/shared/fields.ts'
 export const MAX_JOBS = 4096
 export const MAX_SPEC_BYTES = 1792
 export const MAX_RETRIES = 3
+const MAX_SUBMITTERS = 12
 
 const cid = z.string().max(64)
 const count = z.int().min(0)
@@ -57,6 +58,16 @@ const job = z.strictObject({
 })
 const offer = z.strictObject({ slots: count, memoryBytes: count, isIdle: z.boolean() })
 
+/** `token` is `SUBJECT/ID`, and `signer` is the member that issued it. */
+const caller = z.strictObject({
+  name: text(140),
+  token: text(96).exactOptional(),
+  signer: peerIdSchema.exactOptional(),
+})
+/** A submitter waits for the job's latest run, or has only submitted an earlier one. */
+const submitter = caller.extend({ isWaiting: z.boolean() })
+
+export type Submitter = z.infer<typeof submitter>
 export type Job = z.infer<typeof job>
 export type Terms = Job['terms']
 export type End = z.infer<typeof end>
@@ -64,6 +75,13 @@ export type Offer = z.infer<typeof offer>
 
 export const jobs = defineFeatureMap('jobs', job, { maxKeys: MAX_JOBS, maxBytes: MAX_JOBS * 4200 })
 export const offers = defineFeatureMap('job-offers', offer, { maxKeys: 128, maxBytes: 32_768 })
+export const submitters = defineFeatureMap('job-submitters', z.array(submitter).max(MAX_SUBMITTERS), {
+  maxKeys: MAX_JOBS,
+  maxBytes: MAX_JOBS * 4200,
+})
+
+const submission = z.strictObject({ job: cid, spec: job.shape.spec, terms, rerun: z.boolean() })
+export type Submission = z.infer<typeof submission>
 
 const OK: Result = { ok: true }
 
@@ -71,7 +89,7 @@ const OK: Result = { ok: true }
 export const jobSubmit = defineCommand({
   type: 'job-submit',
   since: 5,
-  schema: { job: cid, spec: job.shape.spec, terms, rerun: z.boolean() },
+  schema: submission.shape,
   grows: 1,
   returns: z.boolean(),
   apply(draft, { job: id, spec, terms, rerun }) {
@@ -93,6 +111,49 @@ export const jobSubmit = defineCommand({
       ...(first !== undefined && { first }),
     })
     return result.ok ? { ok: true, value: false } : result
+  },
+})
+
+/** Adds a submitter to a job's list. A full list loses its oldest token, because the owner's wish must outlast theirs. */
+export function withSubmitter(
+  list: readonly Submitter[],
+  by: z.infer<typeof caller>,
+  before: Job | undefined,
+  isRemembered: boolean,
+): Submitter[] {
+  const isNewRun = before?.end !== undefined && !isRemembered
+  const others = list
+    .filter(({ name, token }) => name !== by.name || token !== by.token)
+    .map((one) => ({ ...one, isWaiting: one.isWaiting && !isNewRun }))
+  if (others.length === MAX_SUBMITTERS)
+    others.splice(
+      Math.max(
+        0,
+        others.findIndex(({ token }) => token !== undefined),
+      ),
+      1,
+    )
+  return [...others, { ...by, isWaiting: !isRemembered }]
+}
+
+/** Does what `job-submit` does, and records the submitter. */
+export const jobSubmitBy = defineCommand({
+  type: 'job-submit-by',
+  since: 6,
+  schema: { ...submission.shape, by: caller },
+  grows: 2,
+  returns: z.boolean(),
+  apply(draft, fields) {
+    const before = jobs.get(draft.tree, fields.job)
+    const result = jobSubmit.apply(draft, fields)
+    if (!result.ok) return result
+    // `job-forget` is released, so it cannot remove the submitters of the jobs that it forgets.
+    if (submitters.use(draft.tree).keys >= Math.min(MAX_JOBS, jobs.use(draft.tree).keys + 64))
+      for (const id of Array.from(submitters.keys(draft.tree)))
+        if (jobs.get(draft.tree, id) === undefined) submitters.delete(draft, id)
+    const list = (before && submitters.get(draft.tree, fields.job)) ?? []
+    const recorded = submitters.set(draft, fields.job, withSubmitter(list, fields.by, before, result.value))
+    return recorded.ok ? result : recorded
   },
 })
 
@@ -178,4 +239,4 @@ export const jobOffer = defineCommand({
   },
 })
 
-export const COMMANDS = [jobSubmit, jobAssign, jobReport, jobCancel, jobForget, jobOffer]
+export const COMMANDS = [jobSubmit, jobSubmitBy, jobAssign, jobReport, jobCancel, jobForget, jobOffer]

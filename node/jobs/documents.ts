@@ -2,6 +2,7 @@ import type { Book, Entry } from './book.ts'
 import { heldBy, obstacle, type Candidate, type Need } from './placement.ts'
 import { needOf, type Roster } from './roster.ts'
 import type { JobDocument, NodeVerdict } from './routes.ts'
+import type { Submitters } from './submitters.ts'
 
 export const stateOf = ({ end, isAssigned }: Entry): JobDocument['state'] =>
   end?.state ?? (isAssigned ? 'assigned' : 'waiting')
@@ -23,7 +24,11 @@ function whyWaiting(book: Book, { parsed: { after } }: Entry, nodes: readonly No
   return groups.map(([obstacle, group]) => `${group.map(({ node }) => node).join(', ')}: ${obstacle}`).join('; ')
 }
 
-export function documentOf(book: Book, roster: Roster, job: Entry, candidates = roster.candidates()): JobDocument {
+export function documentOf(
+  { book, roster, submitters }: { book: Book; roster: Roster; submitters: Submitters },
+  job: Entry,
+  candidates = roster.candidates(),
+): JobDocument {
   const { end } = job
   const state = stateOf(job)
   const nodes = state === 'waiting' ? verdictsOf(roster, needOf(job), candidates) : undefined
@@ -31,6 +36,7 @@ export function documentOf(book: Book, roster: Roster, job: Entry, candidates = 
     id: job.id,
     name: job.terms.name,
     program: job.parsed.program,
+    submitters: [...new Set(submitters.of(job.id).map(({ name }) => name))],
     state,
     node: job.node === undefined || state === 'waiting' ? null : roster.nameOf(job.node),
     reason: nodes === undefined ? (end?.message ?? null) : whyWaiting(book, job, nodes),

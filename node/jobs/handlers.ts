@@ -1,9 +1,10 @@
 import { text } from 'node:stream/consumers'
 import { z } from 'zod'
-import { execute, requestOf } from '../../consensus/cell-state/index.ts'
+import { requestOf } from '../../consensus/cell-state/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
-import { mayAccess } from '../http/rights.ts'
+import { demand, mayAccess } from '../http/rights.ts'
+import type { Caller } from '../http/caller.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import type { Book, Entry } from './book.ts'
 import { jobCancel, jobs, jobSubmit } from './commands.ts'
@@ -15,12 +16,14 @@ import { keep } from './results.ts'
 import type { Roster } from './roster.ts'
 import { cancelJob, jobLogs, listJobs, planJob, runJob, showJob, type JobRequest } from './routes.ts'
 import { submissionOf } from './submission.ts'
+import type { Submitters } from './submitters.ts'
 
 export interface Parts {
   node: NodeContext
   book: Book
   roster: Roster
   executor: Executor
+  submitters: Submitters
 }
 
 const offerRow = z.object({ slots: z.int(), memoryBytes: z.int(), isIdle: z.boolean() })
@@ -30,6 +33,12 @@ function find({ node, book }: Parts, id: string): Entry {
   if (first !== undefined && second === undefined) return book.get(first)!
   const message = first === undefined ? `the cell has no job ${id}` : `several jobs begin with ${id}`
   throw new CodedError('E_JOB_UNKNOWN', message, { hint: '`kairos job ls -l` lists the jobs' })
+}
+
+function findReadable(parts: Parts, caller: Caller, id: string): Entry {
+  const job = find(parts, id)
+  demand(caller, 'job.read', job.id)
+  return job
 }
 
 async function untilEnded(parts: Parts, id: string, waitSeconds: number, signal: AbortSignal): Promise<Entry> {
@@ -74,7 +83,7 @@ function withOffers({ node, roster, executor }: Parts, signal: AbortSignal): Pro
 }
 
 export function changeHandlers(parts: Parts): Handler[] {
-  const { node, book, roster } = parts
+  const { node } = parts
   const cell = node.cellState!
   return [
     serve(runJob, async ({ params, caller, signal }) => {
@@ -84,15 +93,15 @@ export function changeHandlers(parts: Parts): Handler[] {
       })
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
-      const isRemembered = await execute(cell, jobSubmit, { job: id, spec, terms, rerun: params.rerun })
+      const isRemembered = await parts.submitters.submit({ job: id, spec, terms, rerun: params.rerun }, caller)
       await keep(node, kept, 'job input')
-      return { ...documentOf(book, roster, await untilEnded(parts, id, params.waitSeconds, signal)), isRemembered }
+      return { ...documentOf(parts, await untilEnded(parts, id, params.waitSeconds, signal)), isRemembered }
     }),
     serve(cancelJob, async ({ params }) => {
       await cell.read()
       const { id } = find(parts, params.id)
       await cell.submit(requestOf(jobCancel, { job: id }))
-      return documentOf(book, roster, find(parts, id))
+      return documentOf(parts, find(parts, id))
     }),
   ]
 }
@@ -110,21 +119,22 @@ export function readHandlers(parts: Parts): Handler[] {
       const result = before?.end?.state === 'done' && before.terms.agree >= terms.agree ? before.end.result! : null
       return { id, node: chosen ? roster.nameOf(chosen.peerId) : null, result, nodes: verdictsOf(roster, need, nodes) }
     }),
-    serve(listJobs, async function* ({ params: { state, stale } }) {
+    serve(listJobs, async function* ({ params: { state, stale }, caller }) {
       if (!stale) await cell.read()
       const candidates = roster.candidates()
       for (const job of book.all())
-        if (state === undefined || stateOf(job) === state) yield documentOf(book, roster, job, candidates)
+        if ((state === undefined || stateOf(job) === state) && mayAccess(caller, 'job.read', job.id))
+          yield documentOf(parts, job, candidates)
     }),
-    serve(showJob, async ({ params: { id, waitSeconds, stale }, signal }) => {
+    serve(showJob, async ({ params: { id, waitSeconds, stale }, caller, signal }) => {
       if (!stale) await cell.read()
-      const job = await untilEnded(parts, find(parts, id).id, waitSeconds, signal)
+      const job = await untilEnded(parts, findReadable(parts, caller, id).id, waitSeconds, signal)
       const progress = job.isAssigned ? await progressOf(parts, job, signal).catch(() => {}) : undefined
-      return { ...documentOf(book, roster, job), ...(progress && { phase: progress.phase }) }
+      return { ...documentOf(parts, job), ...(progress && { phase: progress.phase }) }
     }),
-    serve(jobLogs, async ({ params, signal }) => {
+    serve(jobLogs, async ({ params, caller, signal }) => {
       await cell.read()
-      const job = find(parts, params.id)
+      const job = findReadable(parts, caller, params.id)
       let stderr = job.end?.log === undefined ? '' : await text(node.content.cat(job.end.log, {}, signal))
       if (job.isAssigned) stderr = Buffer.from((await progressOf(parts, job, signal)).log).toString()
       return { id: job.id, state: stateOf(job), stderr, result: job.end?.result ?? null }

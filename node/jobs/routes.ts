@@ -18,6 +18,7 @@ const job = z
     id: z.string().describe('The CID of the job’s document'),
     name: z.string(),
     program: z.string(),
+    submitters: z.array(z.string()).exactOptional().describe('Who submitted it, such as `owner` or `token:shop`'),
     state,
     node: z.string().nullable().describe('The node to which it is or was assigned'),
     reason: z.string().nullable().describe('Why it waits, or how it ended'),
@@ -56,6 +57,9 @@ const request = z.strictObject({
 })
 export type JobRequest = z.output<typeof request>
 
+/** The handler decides, because a token that may run jobs may read its own without `job.read`. */
+const ownJobs = { resources: () => [], takesNoPrefix: true } as const
+
 export const runJob = defineRoute({
   method: 'POST',
   path: '/api/v1/jobs/run',
@@ -88,6 +92,7 @@ export const listJobs = defineRoute({
   path: '/api/v1/jobs/ls',
   policy: 'read',
   action: 'job.read',
+  ...ownJobs,
   summary: 'Lists the jobs of the cell, oldest first.',
   params: z.strictObject({ state: state.exactOptional().describe('Only jobs in this state'), stale }),
   answers: { rows: job },
@@ -98,6 +103,7 @@ export const showJob = defineRoute({
   path: '/api/v1/jobs/status',
   policy: 'read',
   action: 'job.read',
+  ...ownJobs,
   summary: 'Shows a job, and why it waits or how it ended.',
   params: z.strictObject({ id, waitSeconds, stale }),
   answers: { document: job },
@@ -108,6 +114,7 @@ export const jobLogs = defineRoute({
   path: '/api/v1/jobs/logs',
   policy: 'read',
   action: 'job.read',
+  ...ownJobs,
   summary: 'Returns what a job has written to stderr, also while it runs.',
   params: z.strictObject({ id }),
   answers: { document: z.object({ id: z.string(), state, stderr: z.string(), result: cid }) },

@@ -14,6 +14,7 @@ import { Executor } from './executor.ts'
 import { changeHandlers, readHandlers, type Parts } from './handlers.ts'
 import { Guests } from './operators/guests.ts'
 import { Roster } from './roster.ts'
+import { Submitters } from './submitters.ts'
 
 const LONG_WAIT_MS = 600_000
 
@@ -29,7 +30,8 @@ function servePeers({ node, executor }: Parts, guests: Guests): Promise<void> {
   })
 }
 
-function checks({ node, book, roster }: Parts): Finding[] {
+function checks(parts: Parts): Finding[] {
+  const { node, book } = parts
   const isLate = ({ isAssigned, terms, changedMs }: Entry): boolean =>
     !isAssigned && !terms.isIdle && node.clock.now() - changedMs > LONG_WAIT_MS
   const late = book.open().find(isLate)
@@ -37,7 +39,7 @@ function checks({ node, book, roster }: Parts): Finding[] {
   const job = disputed ?? late
   if (job === undefined) return [good('jobs', `${book.open().length} waiting or running`)]
   const problem = disputed ? 'has a disputed result' : 'has waited for over 10 minutes'
-  const message = `a job ${problem}: ${documentOf(book, roster, job).reason}`
+  const message = `a job ${problem}: ${documentOf(parts, job).reason}`
   return [warning('jobs', message, `look at \`kairos job status ${job.id}\``)]
 }
 
@@ -78,28 +80,33 @@ export function create(node: NodeContext, config: JobsConfig): RunningFeature {
   const book = new Book(cell)
   const roster = new Roster(node, book)
   const executor = new Executor(node, config, book)
-  const assigner = new Assigner(node, book, roster)
+  const submitters = new Submitters(node, book)
+  const assigner = new Assigner(node, book, roster, submitters)
   const guests = new Guests(node, config)
-  const parts: Parts = { node, book, roster, executor }
+  const parts: Parts = { node, book, roster, executor, submitters }
   const offer = offering(parts)
   let unfollow: (() => void) | undefined
   function react(): void {
     if (unfollow === undefined) return
     offer()
     executor.reconcile()
+    submitters.cancelWithdrawn().catch(() => {})
     void assigner.wake()
   }
-  function tick(signal: AbortSignal): void {
+  function tick(signal: AbortSignal): Promise<void> {
     executor.tick()
     if (cell.isLeader && book.open().length > 0) roster.probeAll(signal)
     else roster.forget()
     react()
+    return submitters.tidy()
   }
+  node.api.recognizeOwners((...question) => submitters.owns(...question))
   book.onChange(observe(parts))
   // The cell must finish its turn before anything is proposed.
   book.onChange(() => setImmediate(react))
   return {
     async start() {
+      await submitters.start()
       unfollow = book.follow()
       await servePeers(parts, guests)
     },

@@ -68,8 +68,8 @@ export async function submissionOf(
   if (given.length > 32) throw tooLarge()
   if (after !== undefined && AFTER_INPUT in request.inputs)
     throw invalid(`the input "${AFTER_INPUT}" is the result of the job that this one follows`, 'rename the input')
-  // The job will read a result whose CID is not known yet, so no narrower right can cover it.
-  if (after !== undefined) demand(caller, 'content.read', ALL_RESOURCES)
+  // The job will read a result whose CID is not known yet, so no prefix can cover that of somebody else's job.
+  if (after !== undefined && !caller.owns?.('content.read', after)) demand(caller, 'content.read', ALL_RESOURCES)
   const parsed: Spec = {
     v: 1,
     program: await resolve(request.program, false),

@@ -31,7 +31,8 @@ export const verdictsText = (nodes: readonly NodeVerdict[]): string =>
 
 export function jobText(job: JobDocument, width: number | undefined): string {
   const { id, name, program, state, phase, node, cause, reason, result, votes, retries, changed } = job
-  const shown = { id, name, program, state, phase, node, cause, reason, result, votes, retries, changed }
+  const submitter = job.submitters?.join(', ')
+  const shown = { id, name, program, submitter, state, phase, node, cause, reason, result, votes, retries, changed }
   const pairs = Object.entries(shown).flatMap(([label, value]): [string, string][] =>
     value ? [[label, `${value}`]] : [],
   )
