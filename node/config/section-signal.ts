@@ -36,6 +36,11 @@ export const signal = z
     phase_column: text('Column of phases in rad, when there is no `block`; by default phase.'),
     reference_column: text('Column with the phase of a second signal, which takes the place of the oscillator.'),
     time_column: text('Column of times: seconds, Unix times or dates. Without it, times are derived from rate_hz.'),
+    zone: text('Time zone of times that name none, such as Europe/Berlin; by default UTC.'),
+    where: z
+      .array(z.string())
+      .exactOptional()
+      .describe('Conditions of the form COLUMN=VALUE, which choose one series of a file that holds several.'),
     times: z
       .enum(['host', 'utc', 'count'])
       .exactOptional()

@@ -22,7 +22,11 @@ export const register: Register = (program, io) => {
     .description('forecast a signal, coherence, disk use or a file')
     .argument('[what]', 'a signal, coherence, disk, or a CSV, NDJSON or EDF file; without it, the series are listed')
     .option('--for <duration>', 'how far ahead; by default an hour, or as far as the history allows', durationArgument)
-    .option('--season <duration>', 'the rhythm of a file; by default a day and a week', durationArgument)
+    .option(
+      '--season <duration>',
+      'the rhythm of a file; by default a day and a week, or a year for months',
+      durationArgument,
+    )
   recordingFlags(command).action(async (what: string | undefined, { for: forSeconds, ...ofFile }: Flags) => {
     if (what === undefined) {
       if (forSeconds !== undefined || Object.keys(ofFile).length > 0)

@@ -2,7 +2,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { diskAction, fillingOf, fillingText } from './filling.ts'
 import { forecastSeries, longestHorizon, seasonsOf, type SeriesForecast } from './mix.ts'
 import type { Forecast } from './routes.ts'
-import { numberText, spanText } from './text.ts'
+import { MONTH_MS, numberText, spanText } from './text.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -25,7 +25,9 @@ export interface Subject {
 export function forecastOf(subject: Subject, forMs: number | undefined): Forecast {
   const { name, kind, stepMs, endMs, values, seasons = seasonsOf(stepMs) } = subject
   const longest = Math.min(MAX_HORIZON, longestHorizon(values))
-  const wanted = Math.max(1, Math.ceil((forMs ?? (kind === 'disk' ? DAY_MS : HOUR_MS)) / stepMs - 1e-6))
+  // Months differ in length, so 31 days are one of them.
+  const slack = stepMs % MONTH_MS === 0 ? (2 * DAY_MS) / stepMs : 1e-6
+  const wanted = Math.max(1, Math.ceil((forMs ?? (kind === 'disk' ? DAY_MS : HOUR_MS)) / stepMs - slack))
   const horizon = forMs === undefined ? Math.min(wanted, longest) : wanted
   if (horizon < 1 || horizon > longest) throw shortHistory(subject, longest)
   const { coverage, ...paths } = forecastSeries(values, { horizon, seasons })

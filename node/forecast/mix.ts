@@ -1,5 +1,6 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { membersOf, type Member } from './members.ts'
+import { MONTH_MS } from './text.ts'
 
 const LEVEL = 0.95
 const ORIGINS = 40
@@ -153,7 +154,7 @@ function quarterOf(ahead: number, reach: number): number {
 
 /** A day and a week in steps, as far as they are whole numbers of steps. */
 export function seasonsOf(stepMs: number): number[] {
-  const lengths = [86_400_000, 604_800_000].map((ms) => ms / stepMs)
+  const lengths = (stepMs % MONTH_MS === 0 ? [12 * MONTH_MS] : [86_400_000, 604_800_000]).map((ms) => ms / stepMs)
   return lengths
     .filter((length) => length > 1.5 && Math.abs(length - Math.round(length)) < 1e-3 * length)
     .map(Math.round)

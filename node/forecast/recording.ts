@@ -4,18 +4,20 @@ import type { Io } from '../cli/io.ts'
 import { durationArgument, repeatedArgument } from '../cli/program.ts'
 import { printable } from '../cli/text.ts'
 import { parseRate } from '../config/units.ts'
+import { MONTH_MS } from './text.ts'
 
 /** The step of a node, which a recording gets too if it is long enough to learn from at that step. */
 const USUAL_STEP_MS = 300_000
 const ENOUGH_STEPS = 576
 const SHORT_RECORDING_STEPS = 10_000
 const MAX_STEPS = 2_000_000
-/** Unix time in 1973. Smaller times count from the beginning of a recording. */
-const LEAST_DATE_MS = 1e11
+const DAY_MS = 86_400_000
 
 export interface RecordingFlags {
   column?: string
   timeColumn?: string
+  zone?: string
+  where?: string[]
   rate?: number
   step?: number
   missing?: string[]
@@ -40,7 +42,9 @@ export function recordingFlags(command: Command): Command {
   )
   return command
     .option('--column <name>', 'the column of the file, by name or number')
-    .option('--time-column <name>', 'the column of times; by default one that is named like time or date')
+    .option('--time-column <name>', 'the column of times, or DATE,TIME for two; by default the one with dates')
+    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .option('--where <column=value>', 'read only the rows with this value; repeatable', repeatedArgument)
     .option('--rate <hz>', 'rows per second, also as 1/3600, if the file has no times', rateArgument)
     .option('--step <duration>', 'use means over this time; by default 5m, or what suits the file', durationArgument)
     .option('--missing <value>', 'a number or word that marks a missing value; repeatable', repeatedArgument)
@@ -49,7 +53,16 @@ export function recordingFlags(command: Command): Command {
 
 export async function readRecording(file: string, flags: RecordingFlags, io: Io): Promise<Recording> {
   const { readColumn } = await import('../coherence/index.ts')
-  const { column, times, values, isTimed, warnings } = await readColumn({ ...flags, file, rateHz: flags.rate }, io)
+  const read = await readColumn({ ...flags, file, rateHz: flags.rate }, io)
+  const { column, times, values, isTimed, isDated, calendarColumn, warnings } = read
+  if (calendarColumn !== undefined && flags.step === undefined)
+    throw new CodedError(
+      'E_INPUT_TIME',
+      `the column ${calendarColumn} holds no whole dates, so the step is not known`,
+      {
+        hint: 'write dates as 2026-01-31 and months as 2026-01, or give the time between rows with --step, such as 1d',
+      },
+    )
   for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
   if (!isTimed) io.note('the recording has no times, so each row counts as one step; see --time-column and --rate')
   const givenMs = flags.step && 1000 * flags.step
@@ -69,11 +82,11 @@ export async function readRecording(file: string, flags: RecordingFlags, io: Io)
     sums[stepAt(timesMs[at]!)]! += value
     counts[stepAt(timesMs[at]!)]! += 1
   }
-  const msOf = (step: number): number => timesMs[0]! + step * stepMs
+  const msOf = (step: number): number =>
+    stepMs % MONTH_MS === 0 ? monthsLater(timesMs[0]!, (step * stepMs) / MONTH_MS) : timesMs[0]! + step * stepMs
   const momentOf = (step: number): string => {
     if (!isTimed) return `row ${step + 1}`
-    const isDate = msOf(0) >= LEAST_DATE_MS && msOf(step) < 8e15
-    return isDate
+    return isDated && msOf(step) < 8e15
       ? new Date(msOf(step)).toISOString().replace('.000', '')
       : `${Number((msOf(step) / 1000).toPrecision(9))} s`
   }
@@ -88,8 +101,21 @@ function spacingOf(times: readonly number[]): number {
 
 function stepOf(times: readonly number[]): number {
   const [spacingMs, spanMs] = [spacingOf(times), 1000 * (times.at(-1)! - times[0]!)]
+  // The median of months is 30 or 31 days, and such a step would drift through the calendar.
+  const months = Math.round(spacingMs / MONTH_MS)
+  const isMonthly = months > 0 && Math.abs(spacingMs - months * MONTH_MS) < 1.5 * DAY_MS
+  const driftMs = spanMs - Math.round(spanMs / (months * MONTH_MS)) * months * MONTH_MS
+  if (isMonthly && Math.abs(driftMs) < 4 * DAY_MS) return months * MONTH_MS
   if (spanMs >= ENOUGH_STEPS * USUAL_STEP_MS) return Math.max(spacingMs, USUAL_STEP_MS)
   return spacingMs * Math.max(1, Math.round(spanMs / spacingMs / SHORT_RECORDING_STEPS))
+}
+
+/** A day that the later month lacks becomes its last day. */
+function monthsLater(ms: number, months: number): number {
+  const date = new Date(ms)
+  const day = date.getUTCDate()
+  date.setUTCMonth(date.getUTCMonth() + months)
+  return date.getUTCDate() === day ? date.getTime() : date.setUTCDate(0)
 }
 
 function rateArgument(text: string): number {

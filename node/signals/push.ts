@@ -32,7 +32,10 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
     const signal = registry.pushTarget(name)
     const { bad, problems, ...batch } = parseLines(text, signal.settings, call.params.precision)
     const { accepted } = signal.take(batch)
-    if (bad === 0) return new Reply(204, {})
+    // Once the field has arrived, a batch with only other fields is no mistake.
+    const isOther = bad > 0 && batch.values.length === 0 && signal.input.readings > 0
+    if (isOther) signal.noteSkipped()
+    if (bad === 0 || isOther) return new Reply(204, {})
     signal.noteBad(problems[0]!, bad)
     const more = bad > problems.length ? `; and ${bad - problems.length} more` : ''
     // Telegraf does not send a batch again if the message contains "partial write".

@@ -40,7 +40,7 @@ const ownInput = z
     readings: count.describe('Readings that were accepted since the node started'),
     dropped: count.describe('Readings with a repeated, backward or future time'),
     bad: count.describe('Lines or messages that could not be read'),
-    skipped: count.exactOptional().describe('MQTT messages without the field'),
+    skipped: count.exactOptional().describe('Messages and pushed batches without the field'),
     problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
   })
   .meta({ id: 'SignalInput' })

@@ -3,6 +3,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { lineBytes } from '../ingest/lines.ts'
 import { bytes, FILE_AHEAD } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
+import { isCalendarName } from '../ingest/time-columns.ts'
 import { until } from '../ingest/transforms.ts'
 import { beginsLikeEdf, readEdfHeader } from './edf.ts'
 import { edfTable } from './edf-table.ts'
@@ -12,15 +13,23 @@ import type { AnalyzeOptions } from './options.ts'
 
 /** Beyond this many rows, neighbours are averaged, so that a recording of any length fits into memory. */
 const MAX_ROWS = 2 ** 20
-const TIME_HEADER = /(?:^|[,;\t{]) *"?((?:date[ _-]?)?time(?:[ _-]?stamp)?|date|ts|t)"? *(?:[,;\t:]|$)/im
+/** Unix time in 1973. Smaller numbers count from the beginning of a recording. */
+const LEAST_DATE_S = 1e8
 
-type Options = Pick<AnalyzeOptions, 'file' | 'column' | 'timeColumn' | 'rateHz' | 'missing' | 'onBadSample'>
+type Options = Pick<
+  AnalyzeOptions,
+  'file' | 'column' | 'timeColumn' | 'zone' | 'where' | 'rateHz' | 'missing' | 'onBadSample'
+>
 
 export interface Column {
   column: string
   /** In seconds. If the recording has neither times nor a rate, they are the numbers of the rows. */
   times: number[]
   isTimed: boolean
+  /** The times are Unix times, and do not count from the beginning of the recording. */
+  isDated: boolean
+  /** A column that counts days, weeks, months or years, but was not read as the time. */
+  calendarColumn?: string | undefined
   /** NaN is a missing value. */
   values: number[]
   warnings: string[]
@@ -48,7 +57,7 @@ export async function readColumn(
 }
 
 async function readTable(options: Options, input: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<Column> {
-  const { file, column, rateHz, missing, onBadSample } = options
+  const { file, column, timeColumn, zone, where, rateHz, missing, onBadSample } = options
   const source = until(input, signal)
   const { chunks } = await readHead(source)
   const head = Buffer.concat(chunks)
@@ -56,8 +65,7 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
     throw new CodedError('E_INPUT_SYNTAX', 'an EDF recording cannot be read from a pipe', {
       hint: 'give the path of the file',
     })
-  const time = options.timeColumn ?? (rateHz === undefined ? timeHeaderIn(head, column) : undefined)
-  const read: Column = { column: column ?? '', times: [], values: [], isTimed: true, warnings: [] }
+  const read: Column = { column: column ?? '', times: [], values: [], isTimed: true, isDated: false, warnings: [] }
   const add = thinning(read)
   let row = 0
   const arrival = (): number => {
@@ -65,10 +73,13 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
     return row++
   }
   const values = column === undefined ? undefined : [column]
-  const reader = new TableReader(
+  const reader: TableReader = new TableReader(
     {
       values,
-      time,
+      time: timeColumn,
+      findsTime: rateHz === undefined,
+      zone,
+      where,
       rateHz,
       arrival: rateHz === undefined ? arrival : undefined,
       missing,
@@ -80,7 +91,7 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
       open(names) {
         if (names.length !== 1)
           throw new CodedError('E_INPUT_COLUMN', `${file} has ${names.length} columns of numbers`, {
-            hint: `name one with --column: ${names.join(', ')}`,
+            hint: `name one with --column: ${(names.length > 0 ? names : reader.names).join(', ')}`,
           })
         read.column = names[0]!
       },
@@ -96,19 +107,12 @@ async function readTable(options: Options, input: AsyncIterable<Uint8Array>, sig
   for await (const some of pipe(whole(), lineBytes())) reader.take(some)
   signal.throwIfAborted()
   reader.end()
-  if (!read.values.some(Number.isFinite)) throw new CodedError('E_INPUT_EMPTY', `${file} holds no readings`)
-  return read
-}
-
-function timeHeaderIn(head: Buffer, column: string | undefined): string | undefined {
-  const [, name] =
-    TIME_HEADER.exec(
-      head
-        .subarray(0, 4096)
-        .toString()
-        .replace(/[\0\ufeff\ufffd]/g, ''),
-    ) ?? []
-  return name === column ? undefined : name
+  if (!read.values.some(Number.isFinite))
+    throw new CodedError('E_INPUT_EMPTY', `${file} holds no readings`, where && { hint: 'check --where' })
+  read.isDated = read.times[0]! >= LEAST_DATE_S || reader.form.includes(', times as dates')
+  return read.isTimed
+    ? read
+    : { ...read, calendarColumn: reader.names.find((name) => name !== read.column && isCalendarName(name)) }
 }
 
 /** Returns a function that appends a row, as the mean of as many rows as `MAX_ROWS` demands. */

@@ -1,4 +1,4 @@
-import { lineBytes } from '../ingest/lines.ts'
+import { lineBytes, type LineBytes } from '../ingest/lines.ts'
 import { bytes } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
 import type { AnalyzeOptions } from './options.ts'
@@ -48,9 +48,9 @@ export async function readHead(source: AsyncIterator<Uint8Array>): Promise<Head>
  */
 export async function evenRate({ chunks, isAll }: Head, options: AnalyzeOptions): Promise<number | undefined> {
   const times: number[] = []
-  const { column, phaseColumn, timeColumn } = options
+  const { column, phaseColumn, timeColumn, zone, where } = options
   const reader = new TableReader(
-    { values: [column ?? phaseColumn ?? ''], time: timeColumn, onBadSample: 'invalid', ahead: isAll ? Infinity : 0 },
+    { values: [column ?? phaseColumn ?? ''], time: timeColumn, zone, where, onBadSample: 'invalid', ahead: Infinity },
     {
       // A bad row has the time of the one before.
       row: (time) => void (time > (times.at(-1) ?? -Infinity) && times.push(time)),
@@ -59,10 +59,11 @@ export async function evenRate({ chunks, isAll }: Head, options: AnalyzeOptions)
     },
   )
   try {
-    for await (const some of lineBytes()(from(chunks))) reader.take(some)
-    if (isAll) reader.end()
+    const pieces: LineBytes[] = []
+    for await (const some of lineBytes()(from(chunks))) pieces.push(some)
     // The last line of a part may be cut.
-    else times.pop()
+    for (const some of isAll ? pieces : pieces.slice(0, -1)) reader.take(some)
+    reader.end()
   } catch {
     return undefined
   }

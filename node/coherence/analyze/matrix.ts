@@ -25,7 +25,17 @@ const SMOOTH = 0.5
 /** Which columns to compare, and how. */
 export interface MatrixOptions extends Pick<
   AnalyzeOptions,
-  'file' | 'block' | 'rateHz' | 'timeColumn' | 'omega' | 'periodS' | 'bandwidth' | 'onBadSample' | 'missing'
+  | 'file'
+  | 'zone'
+  | 'where'
+  | 'block'
+  | 'rateHz'
+  | 'timeColumn'
+  | 'omega'
+  | 'periodS'
+  | 'bandwidth'
+  | 'onBadSample'
+  | 'missing'
 > {
   /** raw real samples, with `block` */
   readonly columns?: readonly string[] | undefined
@@ -123,10 +133,13 @@ async function analyzeTable(options: MatrixOptions, deps: IngestDeps): Promise<M
   }
 }
 
-function tableOptions({ columns, phaseColumns, timeColumn, rateHz, onBadSample, missing, block }: MatrixOptions) {
+function tableOptions(options: MatrixOptions) {
+  const { columns, phaseColumns, timeColumn, zone, where, rateHz, onBadSample, missing, block } = options
   return {
     values: columns ?? phaseColumns,
     time: timeColumn,
+    zone,
+    where,
     rateHz,
     onBadSample,
     missing,

@@ -20,6 +20,10 @@ export interface AnalyzeOptions {
   readonly rateHz?: number | undefined
   /** seconds; the first sample only starts the clock */
   readonly timeColumn?: string | undefined
+  /** the time zone of times that name none; default UTC */
+  readonly zone?: string | undefined
+  /** conditions of the form COLUMN=VALUE, which a row must meet to be read */
+  readonly where?: readonly string[] | undefined
   /** rad/s */
   readonly omega?: number | undefined
   /** 2π/ω, seconds */
@@ -64,6 +68,8 @@ export function signalOf(options: AnalyzeOptions): SignalConfig {
     block,
     rate_hz: rateHz,
     time_column: timeColumn,
+    zone: options.zone,
+    where: options.where,
     omega,
     period_s: periodS,
     speed: 'max',

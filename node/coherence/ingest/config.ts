@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { checkBlocks } from '../goertzel.ts'
+import { Zone } from './zone.ts'
 
 export type SyntheticShape = 'tone' | 'chirp' | 'noise'
 
@@ -32,6 +33,10 @@ export interface SignalConfig {
   reference_column?: string | undefined
   /** column of times; NDJSON takes `t` when it is there */
   time_column?: string | undefined
+  /** the time zone of times that name none; default UTC */
+  zone?: string | undefined
+  /** conditions of the form COLUMN=VALUE, which a row must meet to be read */
+  where?: readonly string[] | undefined
   /** samples per second. Without a time column it gives the times; with one it makes gaps count as lost samples */
   rate_hz?: number | undefined
   /** stdin: which clock the times come from (docs/signals.md, "Times"); by default they tell it themselves */
@@ -94,6 +99,7 @@ export function checkSignal(config: SignalConfig, tauMax?: number): void {
     value === undefined || (typeof value === 'number' && value > 0 && value < Infinity)
   need(config.omega === undefined || config.period_s === undefined, 'give omega or period_s, not both')
   need(Number.isFinite(signalOmega(config)) && positive(config.period_s), 'omega must be finite and period_s above 0')
+  if (config.zone !== undefined) void new Zone(config.zone)
   need(positive(rate), 'rate_hz must be a positive number')
   need(speed === 'max' || positive(speed), 'speed must be a positive number of seconds per second, or max')
   need((config.noise ?? 0) >= 0, 'noise must be 0 or more')

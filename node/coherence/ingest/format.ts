@@ -3,12 +3,18 @@ import { type Cells, CsvCells, JsonCells, parseObject } from './cells.ts'
 import type { NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
 import { fieldsOf, type Row, type Separator } from './quotes.ts'
+import { completed, dateAndTime, findTimeColumns, isDated, type Sample, type TimeColumns } from './time-columns.ts'
 
 /** Which columns to read, by name or by number from 1. */
 export interface Wanted {
   /** default every column whose first row holds a number, but the times */
   readonly values: readonly string[] | undefined
+  /** one column, or those of the date and of the time of day with a comma between them */
   readonly time: string | undefined
+  /** Without `time`, the times are looked for. */
+  readonly findsTime?: boolean
+  /** characters to read ahead until it is clear how times are written; default none, for a stream that may be slow */
+  readonly ahead?: number
   /** default by what the input looks like */
   readonly format?: 'csv' | 'ndjson' | undefined
   /** how many rows may be above the header; default 50 */
@@ -22,8 +28,7 @@ export interface Format {
   readonly names: readonly string[]
   /** the columns to read */
   readonly values: readonly number[]
-  /** -1 for no column of times */
-  readonly time: number
+  readonly time: TimeColumns | undefined
   /** the first row that holds data */
   readonly from: number
   /** for people */
@@ -41,6 +46,8 @@ const SEPARATOR_NAMES = { ',': 'commas', ';': 'semicolons', '\t': 'tabs', '|': '
 const HEADER_ROWS = 50
 const SCORED_ROWS = 50
 const UNIT_ROWS = 2
+/** Services and loggers number their rows in these columns. */
+const COUNTER = /^(?:table|entry_id|record|id|index|no\.?|#)$/i
 
 /**
  * Finds out how a recording is written, by its first rows.
@@ -51,11 +58,12 @@ const UNIT_ROWS = 2
  */
 export function findFormat(
   rows: readonly Row[],
-  wanted: Wanted,
+  asked: Wanted,
   numbers: NumberReader,
   isAll: boolean,
 ): Format | undefined {
   const filled = rows.filter((row): row is Filled => row.text !== null)
+  const wanted = { ...asked, times: timeNames(asked.time, filled) }
   const given = /^sep=([,;\t|])$/i.exec(filled[0]?.text.trim() ?? '')?.[1] as Separator | undefined
   const separators = given === undefined ? SEPARATORS : [given]
   const lines = given === undefined ? filled : filled.slice(1)
@@ -84,15 +92,24 @@ export function isPart(text: string): boolean {
   return /[^\s,;|\p{Cc}]/u.test(text) && !text.startsWith('```')
 }
 
-/** All names that are looked for, the time last. */
-function askedOf({ values = [], time }: Wanted): readonly string[] {
-  return time === undefined ? values : [...values, time]
+/** A name with a comma stands for two columns, unless the header has it in one. */
+function timeNames(time: string | undefined, lines: readonly Filled[]): string[] {
+  if (time?.includes(',') !== true) return time === undefined ? [] : [time]
+  const hasName = (text: string, mark: Separator) =>
+    text.includes(mark) && fieldsOf(text, mark)?.some((name) => sameName(name, time))
+  const isWhole = lines.slice(0, HEADER_ROWS).some(({ text }) => SEPARATORS.some((mark) => hasName(text, mark)))
+  return isWhole || time.split(',').length !== 2 ? [time] : time.split(',')
+}
+
+/** All names that are looked for, those of the time last. */
+function askedOf({ values = [], times }: Search['wanted']): readonly string[] {
+  return [...values, ...times]
 }
 
 interface Search {
   readonly lines: readonly Filled[]
   readonly separators: readonly Separator[]
-  readonly wanted: Wanted
+  readonly wanted: Wanted & { readonly times: readonly string[] }
   readonly numbers: NumberReader
 }
 
@@ -100,7 +117,7 @@ interface Header {
   readonly separator: Separator
   readonly names: readonly string[]
   readonly values: readonly number[]
-  readonly time: number
+  readonly times: readonly number[]
   /** in the lines */
   readonly from: number
   /** number of its line; undefined for a file without one */
@@ -134,13 +151,13 @@ function headerAt({ lines, wanted }: Search, at: number, separator: Separator): 
   const isData = names.some(isNumeric)
   if (!isNamed && !beginsTable(lines.slice(at), names, separator)) return undefined
   const hasHeader = isNamed || !isData
-  const time = wanted.time === undefined ? -1 : found.at(-1)!
+  const times = found.slice(wanted.values?.length ?? 0)
   const values = wanted.values === undefined ? [] : found.slice(0, wanted.values.length)
   return {
     separator,
     names: names.map((name, k) => (hasHeader && name !== '' ? name : `${k + 1}`)),
     values,
-    time,
+    times,
     from: hasHeader ? at + 1 : at,
     line: hasHeader ? line : undefined,
   }
@@ -162,11 +179,11 @@ function beginsTable([first, ...rest]: readonly Filled[], names: readonly string
   const isData = names.some(isNumeric)
   if (!isComment(first!.text)) {
     const below = rest.filter(({ text }) => !isComment(text) && !isMarker(text))
-    return isAboveData(below, separator, isData ? names.length : undefined)
+    return isAboveData(below, separator, names)
   }
   const width = fieldsOf(rest[0]?.text ?? '', separator)?.length
   const isHeader = !isData && width === names.length && !names.some((name) => /[=:]/.test(name))
-  return isHeader && !isComment(rest[0]!.text) && isAboveData(rest, separator, undefined)
+  return isHeader && !isComment(rest[0]!.text) && isAboveData(rest, separator, names)
 }
 
 /** As numpy, MATLAB and many devices write comments. #N/A and #REF! are what spreadsheets write in cells. */
@@ -184,11 +201,16 @@ function isMarker(text: string): boolean {
 }
 
 /** Without names to look for, a table begins where rows of numbers follow each other. */
-function isAboveData(below: readonly Filled[], separator: Separator, width: number | undefined): boolean {
-  const rows = below.slice(0, 4).map(({ text }) => fieldsOf(text, separator) ?? [])
+function isAboveData(below: readonly Filled[], separator: Separator, names: readonly string[]): boolean {
+  const width = names.some(isNumeric) ? names.length : undefined
+  // Campbell's loggers write a row of units and a row of methods below this name.
+  const first = names[0] === 'TIMESTAMP' && below.length > UNIT_ROWS ? UNIT_ROWS : 0
+  const rows = below.slice(first, first + 4).map(({ text }) => fieldsOf(text, separator) ?? [])
   const data = width === undefined && rows[0]?.every(isUnit) === true ? rows.slice(1) : rows.slice(0, 3)
   if (width === undefined && data.length === 0) return false
-  return data.every((row) => row.some(isNumeric) && (width === undefined || row.length === width))
+  // A sensor that is away leaves a row with a date and no number.
+  const isRow = (row: string[]) => row.some(isNumeric) || (row.length === names.length && row.some(isDated))
+  return data.every((row) => isRow(row) && (width === undefined || row.length === width))
 }
 
 /** °C, m/s, [kPa], -, or nothing */
@@ -232,7 +254,7 @@ function withoutUnit(name: string): string {
 }
 
 /** @returns -1 for none. @throws CodedError E_INPUT_COLUMN when there are two */
-function columnOf(names: readonly string[], asked: string, line: number): number {
+export function columnOf(names: readonly string[], asked: string, line: number): number {
   const exact = [...names.keys()].filter((at) => names[at] === asked.trim())
   const alike = exact.length > 0 ? exact : [...names.keys()].filter((at) => sameName(names[at]!, asked))
   const same = alike.length > 0 ? alike : [...names.keys()].filter((at) => sameName(withoutUnit(names[at]!), asked))
@@ -247,14 +269,14 @@ function columnOf(names: readonly string[], asked: string, line: number): number
 }
 
 function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: boolean): Format | undefined {
-  const { separator, names, time, line } = header
+  const { separator, names, line } = header
   const units = line === undefined ? 0 : unitRows(lines, header, numbers)
   const from = header.from + units
   if (lines[from] === undefined && !isAll) return undefined
   const sample = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
-  // Comments and markers may come before the first sample.
-  const first = sample.find((fields) => fields.some((field, at) => at !== time && isNumeric(field))) ?? []
-  const numeric = [...names.keys()].filter((at) => at !== time && isNumeric(first[at] ?? ''))
+  const start = lines[from]?.line ?? Infinity
+  const time = timeColumnsOf({ names, rows: sample, values: header.values, line: start }, header.times, wanted)
+  const numeric = numericColumns(names, sample, time, wanted)
   // Nobody could tell two columns of one name apart.
   if (wanted.values === undefined) for (const at of numeric) columnOf(names, names[at]!, line ?? 1)
   const values = wanted.values === undefined ? numeric : header.values
@@ -269,14 +291,36 @@ function csvFormat({ lines, wanted, numbers }: Search, header: Header, isAll: bo
     names,
     values,
     time,
-    from: lines[from]?.line ?? Infinity,
+    from: start,
     text,
   }
 }
 
+/** @param named - the columns that were asked for as the time */
+function timeColumnsOf(sample: Sample, [first, second]: readonly number[], wanted: Wanted): TimeColumns | undefined {
+  if (first === undefined) return wanted.findsTime === true ? findTimeColumns(sample) : undefined
+  return second === undefined ? completed(sample, first, (wanted.ahead ?? 0) > 0) : dateAndTime(first, second)
+}
+
+function numericColumns(
+  names: readonly string[],
+  rows: Sample['rows'],
+  time: TimeColumns | undefined,
+  wanted: Wanted,
+): number[] {
+  const others = [...names.keys()].filter((at) => time?.columns.includes(at) !== true)
+  const numbersIn = (row: readonly string[]): number[] => others.filter((at) => isNumeric(row[at] ?? ''))
+  // Comments and markers may come before the first sample.
+  if (wanted.findsTime !== true) return numbersIn(rows.find((row) => numbersIn(row).length > 0) ?? [])
+  const numeric = others.filter((at) => rows.some((row) => isNumeric(row[at] ?? '')))
+  const measured = numeric.filter((at) => !COUNTER.test(names[at]!))
+  return measured.length > 0 ? measured : numeric
+}
+
 /** Rows of units below a header: no numbers, but words where the values should be. */
 function unitRows(lines: readonly Filled[], header: Header, numbers: NumberReader): number {
-  const { separator, names, values, time, from } = header
+  const { separator, names, values, times, from } = header
+  const time = times[0] ?? -1
   const columns = values.length > 0 ? values : [...names.keys()]
   let count = 0
   while (count < UNIT_ROWS && from + count < lines.length) {
@@ -284,7 +328,7 @@ function unitRows(lines: readonly Filled[], header: Header, numbers: NumberReade
     const isWords = columns.some((at) => /[\p{L}%°]/u.test(fields[at] ?? '') && !numbers.isMark(fields[at]!))
     const isDashes = fields.length > 1 && fields.every((field) => /^[\s-]*$/.test(field))
     const isUnits = isDashes || (time < 0 ? isWords : !/\d/.test(fields[time] ?? ''))
-    if (fields.some(isNumeric) || !isUnits) return count
+    if (fields.some(isNumeric) || fields.some(isDated) || !isUnits) return count
     count += 1
   }
   return count
@@ -303,9 +347,12 @@ function jsonFormat({ lines, wanted, numbers }: Search, from: number, isAll: boo
   const missing = found.indexOf(-1)
   if (missing >= 0 && !isEnough) return undefined
   if (missing >= 0) throw noColumn(top[0]!.line, asked[missing]!, names)
-  const time = wanted.time === undefined ? names.indexOf('t') : found.at(-1)!
-  const isValue = (at: number) => at !== time && isNumeric(`${objects[0]![names[at]!] ?? ''}`)
-  const values = wanted.values === undefined ? [...names.keys()].filter(isValue) : found.slice(0, wanted.values.length)
+  const rows = objects.map((row) => names.map((name) => (typeof row[name] === 'object' ? '' : String(row[name] ?? ''))))
+  const named = found.slice(0, wanted.values?.length ?? 0)
+  const time =
+    timeColumnsOf({ names, rows, values: named, line: top[0]!.line }, found.slice(named.length), wanted) ??
+    (names.includes('t') ? { columns: [names.indexOf('t')] } : undefined)
+  const values = wanted.values === undefined ? numericColumns(names, rows, time, wanted) : named
   return { cells: new JsonCells(names, numbers), names, values, time, from: top[0]!.line, text: 'NDJSON' }
 }
 
@@ -350,7 +397,7 @@ function missingColumn({ lines, separators, wanted }: Search): CodedError {
   })
 }
 
-function noColumn(line: number, name: string, names: readonly string[]): CodedError {
+export function noColumn(line: number, name: string, names: readonly string[]): CodedError {
   return new CodedError('E_INPUT_COLUMN', `line ${line}: there is no column "${name}"`, {
     hint: `the columns are: ${names.slice(0, 32).join(', ').slice(0, 512)}`,
   })

@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** What people and programs write where there is no value. */
 const MISSING = [
-  '|na|n/a|n.a.|nan|null|nil|none|nodata|no data|missing',
+  '|na|n/a|n.a.|nan|null|nil|none|nodata|no data|missing|unavailable|unknown',
   '-|--|---|----|–|—|?|.|..|...|*|**|***',
   '#n/a|#n/a n/a|#div/0!|#value!|#ref!|#num!|#null!|#name?',
 ].flatMap((marks) => marks.split('|'))

@@ -65,6 +65,8 @@ function tableOptions({ config, clock, ahead = 0, onElapsed, drops }: ReadingsOp
   return {
     values: reference === undefined ? [value] : [value, reference],
     time: config.time_column,
+    zone: config.zone,
+    where: config.where,
     format: config.format,
     // Whoever waits for a slow stream is soon told that its column is not there.
     headerRows: ahead > 0 ? undefined : LIVE_HEADER_ROWS,

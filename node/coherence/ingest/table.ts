@@ -4,11 +4,12 @@ import type { Cells } from './cells.ts'
 import { findFormat, isFilled, isPart, type Format, type Wanted } from './format.ts'
 import { type LineBytes, CR, LF, MAX_LINE_CHARS } from './lines.ts'
 import { MarkerRows } from './markers.ts'
-import { NumberReader } from './numbers.ts'
+import { excerpt, NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
 import { QuoteJoiner, type Row } from './quotes.ts'
 import { RepeatedTimes } from './repeats.ts'
 import { Sentinels } from './sentinels.ts'
+import { SeriesRows } from './series-rows.ts'
 import { TimeReader } from './times.ts'
 
 /** What to read of a table. */
@@ -23,8 +24,10 @@ export interface TableOptions extends Wanted {
   readonly missing?: readonly (string | number)[] | undefined
   /** the values are raw samples: among phases only the usual stand-ins for no value are named */
   readonly isRaw?: boolean
-  /** characters to read ahead until it is clear how times are written; default none, for a stream that may be slow */
-  readonly ahead?: number
+  /** the time zone of times that name none; default UTC */
+  readonly zone?: string | undefined
+  /** conditions of the form COLUMN=VALUE, which a row must meet to be read */
+  readonly where?: readonly string[] | undefined
   /** told how long after the one before a row is, seconds; Infinity of the first */
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   /** Decides whether a row is left out because of its time. `last` is the time of the last row that was kept. */
@@ -54,6 +57,10 @@ interface EarlyRow {
 const FAR_STEPS = 10
 /** So many rows that are late make it certain that the clock is another. */
 const LATE_ROWS = 5
+/** So many rows of a file, with those above its header, show where its times are and in which order. */
+const TELLING_ROWS = 100
+/** A file whose newest row comes first is held in memory. */
+const MAX_REVERSED_CHARS = 2 ** 26
 
 /**
  * Reads columns of a recording, whatever writes it: CSV of many kinds, or NDJSON.
@@ -77,6 +84,9 @@ export class TableReader {
   #openAt = 0
   #format: Format | undefined
   #markers: MarkerRows | undefined
+  #series: SeriesRows | undefined
+  #timeName = ''
+  #isDescending = false
   readonly #repeats = new RepeatedTimes((time, values) => this.#pass(time, values))
   /** the time of the last row that the sink has got */
   #passed = -Infinity
@@ -101,7 +111,7 @@ export class TableReader {
     this.#options = options
     this.#sink = sink
     this.#numbers = new NumberReader(options.missing)
-    this.#times = new TimeReader(this.#numbers)
+    this.#times = new TimeReader(this.#numbers, options.zone)
   }
 
   take({ bytes, isCut, isWide }: LineBytes): void {
@@ -114,6 +124,10 @@ export class TableReader {
       else for (const text of this.#decoded(bytes.subarray(from, to)).split('\r')) this.#join(text)
     }
     if (this.#format === undefined && this.#waitingChars >= this.#openAt) this.#open(false)
+    if (this.#isDescending && this.#waitingChars > MAX_REVERSED_CHARS)
+      throw new CodedError('E_INPUT_TIME', 'the newest row comes first, and the file is over 64 MiB', {
+        hint: 'sort it so that the oldest row comes first',
+      })
     if (this.#count >= this.#checkAt) this.#warnOfSentinels()
   }
 
@@ -139,7 +153,7 @@ export class TableReader {
     for (const row of this.#joiner.end()) this.#whole(row)
     if (this.#format === undefined) this.#open(true)
     if (this.#early !== undefined) this.#judge(this.#early, Infinity)
-    for (const text of this.#repeats.end()) this.#sink.warn(text)
+    for (const text of [...this.#repeats.end(), ...this.#times.warnings]) this.#sink.warn(text)
     if (this.#count > 0) this.#checkSeen()
     const markers = this.#markers?.count ?? 0
     if (markers > 0) this.#sink.warn(`rows that mark an event and hold no sample were skipped: ${markers}`)
@@ -148,11 +162,16 @@ export class TableReader {
     this.#warnOfSentinels()
   }
 
+  /** The names of all columns. */
+  get names(): readonly string[] {
+    return this.#format?.names ?? []
+  }
+
   /** How the input is written, for people. */
   get form(): string {
     const decimal = this.#numbers.decimal === ',' ? ', decimal comma' : ''
     const times = this.#times.form === undefined ? '' : `, times as ${this.#times.form}`
-    return `${this.#format?.text ?? 'nothing'}${decimal}${times}, ${this.#encoding}`
+    return `${this.#format?.text ?? 'nothing'}${decimal}${times}${this.#isDescending ? ', newest first' : ''}, ${this.#encoding}`
   }
 
   /** @param text - null for a line that was too long */
@@ -185,8 +204,15 @@ export class TableReader {
   /** Reads the rows that wait, when they tell how. */
   #open(isAll: boolean): void {
     const rows = this.#waiting
+    const { ahead = 0, time: timeName, findsTime, where } = this.#options
+    const isTimed = timeName !== undefined || findsTime === true
+    if (!isAll && isTimed && rows.length < TELLING_ROWS && this.#waitingChars < ahead) return
     const format = findFormat(rows, this.#options, this.#numbers, isAll)
-    if (format === undefined || !this.#knowsTimes(format, isAll)) return
+    if (format === undefined) return
+    this.#series = new SeriesRows(format, where)
+    this.#timeName = format.time?.columns.map((at) => format.names[at]).join(' and ') ?? ''
+    if (!this.#knowsTimes(format, isAll)) return
+    if (this.#isDescending && !isAll) return void (this.#openAt = Infinity)
     this.#format = format
     this.#markers = new MarkerRows(format, this.#numbers, rows)
     const { names, values, time } = format
@@ -194,24 +220,28 @@ export class TableReader {
     const unclear = this.#options.values === undefined ? emptyColumns(format, rows) : []
     this.#sink.open?.(
       values.map((at) => names[at]!),
-      unclear.filter((at) => at !== time).map((at) => names[at]!),
+      unclear.filter((at) => time?.columns.includes(at) !== true).map((at) => names[at]!),
     )
     this.#waiting = []
+    if (this.#isDescending) rows.reverse()
     for (const row of rows) if (row.line >= format.from) this.#single(format, row)
   }
 
   /** @throws CodedError E_INPUT_TIME when it must be known, and dates can be read in two ways */
-  #knowsTimes({ cells, time, from, names }: Format, isAll: boolean): boolean {
-    const rows = this.#waiting.filter(({ line }) => line >= from)
-    if (time < 0 || rows.length === 0) return true
-    const texts = rows.map((row) => cellOf(cells, row, time))
-    if (this.#times.learn(texts, isAll)) return true
+  #knowsTimes(format: Format, isAll: boolean): boolean {
+    if (format.time === undefined) return true
+    const rows = this.#waiting.filter(({ line }) => line >= format.from)
+    const texts = rows.map((row) => fromRow(format.cells, row, () => timeText(format)))
+    if (this.#times.learn(texts, this.#timeName, isAll)) {
+      this.#isDescending = (this.#options.ahead ?? 0) > 0 && this.#times.isDescending(texts)
+      return true
+    }
     // Each look goes over all that waits.
     this.#openAt = 2 * this.#waitingChars
     if (!isAll && this.#waitingChars < (this.#options.ahead ?? 0)) return false
     for (const [k, text] of texts.entries()) {
       try {
-        this.#times.read(text, names[time]!)
+        this.#times.read(text, this.#timeName)
       } catch (error) {
         if (error instanceof CodedError && error.code === 'E_INPUT_TIME') throw placedAt(rows[k]!.line, error)
       }
@@ -221,7 +251,10 @@ export class TableReader {
 
   /** Takes the row that the cells have opened. @param fault - why they have not */
   #row(format: Format, line: number, fault?: unknown): void {
-    if (fault === undefined && this.#markers!.take()) return
+    if (fault === undefined && (!this.#series!.isWanted() || this.#markers!.take())) return
+    // A live stream goes on, whatever one of its lines says.
+    const mixture = fault === undefined && (this.#options.ahead ?? 0) > 0 ? this.#series!.mixture() : undefined
+    if (mixture !== undefined) throw placedAt(line, mixture)
     let time: number | undefined
     this.#count += 1
     try {
@@ -231,11 +264,11 @@ export class TableReader {
       this.#refuse(error, line)
     }
     // Without its time a lost row is a gap between its neighbours; under a bare rate it still takes its place.
-    if (time === undefined && (format.time >= 0 || this.#options.arrival !== undefined)) return
+    if (time === undefined && (format.time !== undefined || this.#options.arrival !== undefined)) return
     if (this.#early !== undefined) this.#judge(this.#early, time!)
     if (time === undefined) this.#values.fill(NaN)
     else this.#read(format, line)
-    if (format.time >= 0 && this.#last > -Infinity && time! - this.#last > FAR_STEPS * this.#step) {
+    if (format.time !== undefined && this.#last > -Infinity && time! - this.#last > FAR_STEPS * this.#step) {
       this.#early = { time: time!, values: this.#values.slice(), line }
     } else this.#give(time ?? this.#regular(), this.#values)
   }
@@ -251,7 +284,7 @@ export class TableReader {
     const elapsed = time - this.#last
     if (elapsed > 0 && elapsed < Infinity) this.#step = elapsed
     this.#last = time
-    if (this.#format!.time >= 0) this.#repeats.add(time, values)
+    if (this.#format!.time !== undefined) this.#repeats.add(time, values)
     else this.#sink.row(time, values)
   }
 
@@ -262,12 +295,14 @@ export class TableReader {
   }
 
   /** @returns undefined if the row is dropped */
-  #time({ cells, time: column, names }: Format): number | undefined {
-    if (column < 0) return this.#options.arrival?.() ?? this.#regular()
+  #time(format: Format): number | undefined {
+    if (format.time === undefined) return this.#options.arrival?.() ?? this.#regular()
     const { scale } = this.#times
     const time =
-      scale === undefined ? this.#times.read(cells.text(column), names[column]!) : cells.number(column) / scale
-    if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${names[column]} is empty`)
+      scale === undefined
+        ? this.#times.read(timeText(format), this.#timeName)
+        : format.cells.number(format.time.columns[0]!) / scale
+    if (Number.isNaN(time)) throw new CodedError('E_INPUT_NUMBER', `${this.#timeName} is empty`)
     if (this.#options.drops?.(time, this.#last - this.#shift) === true) return undefined
     if (time + this.#shift >= this.#last) {
       this.#repeats.check(time + this.#shift)
@@ -275,6 +310,12 @@ export class TableReader {
       return time + this.#shift
     }
     if (this.#isRestarted(time)) return this.#last + this.#step
+    if (this.#times.form?.startsWith('dates') === true) {
+      const back = `${Number((this.#last - this.#shift - time).toPrecision(6))} s`
+      throw new CodedError('E_INPUT_TIME', `the time goes back by ${back} to ${excerpt(timeText(format).trim())}`, {
+        hint: 'sort the rows by time; if the clocks were changed, give --zone (signal.zone); if the file holds several series, choose one with --where (signal.where)',
+      })
+    }
     throw new CodedError('E_INPUT_TIME', `time ${time} s does not follow ${this.#last - this.#shift} s`)
   }
 
@@ -335,10 +376,17 @@ export class TableReader {
   }
 }
 
-function cellOf(cells: Cells, { text }: Row, column: number): string {
+/** The time of the row that the cells have opened, as one text. */
+function timeText({ cells, time }: Format): string {
+  const { columns, join } = time!
+  return join === undefined ? cells.text(columns[0]!) : join(columns.map((at) => cells.text(at).trim()))
+}
+
+/** @returns '' for a row that cannot be opened */
+function fromRow(cells: Cells, { text }: Row, read: () => string): string {
   try {
     cells.open(text ?? '')
-    return cells.text(column)
+    return read()
   } catch {
     return ''
   }
@@ -346,5 +394,7 @@ function cellOf(cells: Cells, { text }: Row, column: number): string {
 
 function emptyColumns({ cells, names, from }: Format, rows: readonly Row[]): number[] {
   const first = rows.find(({ line }) => line >= from)
-  return first === undefined ? [] : [...names.keys()].filter((at) => cellOf(cells, first, at).trim() === '')
+  return first === undefined
+    ? []
+    : [...names.keys()].filter((at) => fromRow(cells, first, () => cells.text(at)).trim() === '')
 }

@@ -1,16 +1,26 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { DateReader } from './dates.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
+import { WallClock } from './wall-clock.ts'
+import { offsetOf, Zone } from './zone.ts'
 
 const [DAY_S, HOUR_S] = [86_400, 3600]
 /** In days of a spreadsheet. */
 const [SERIAL_1970, SERIAL_2100] = [25_569, 73_051]
 /** So many numbers are no whole seconds by accident. */
 const SERIAL_ROWS = 8
-const YEAR_FIRST = /^(\d{4})[-/.]?(\d{1,2})[-/.]?(\d{1,2})$/
-const YEAR_LAST = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{2})$/
-const NAMED_MONTH = /^(\d{1,2})[-/. ]([a-z]{3})[a-z]*[-/., ]+(\d{4})$/i
-const MONTHS = 'January February March April May June July August September October November December'.split(' ')
-const TAIL = /^\s*(?:([ap])\.?m\.?)?\s*(?:(z|utc|gmt)|([+-]\d{2}):?(\d{2})?)?$/i
+/** So many rows show whether the newest comes first. */
+const ORDER_ROWS = 200
+const TAIL = /^\s*(?:([ap])\.?m\.?(?![a-z]))?\s*([a-z]*(?:[+-][\d:]+)?)(?: [a-z]{3,4})?$/i
+/** Loggers name their zone in the header, as in `Date Time, GMT+01:00`. */
+const HEADER_ZONE = /\b(?:GMT|UTC) ?([+-]\d\d?(?::?\d\d)?)/
+/** Dates that look like numbers, with the text that says the same. Months and years need a column that is named so. */
+const DIGIT_DATES = [
+  { name: /^/, form: /^((?:19|20)\d\d)(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$/, text: '$1-$2-$3' },
+  { name: /date|month|period/i, form: /^([12]\d{3})\.?(0[1-9]|1[0-2])$/, text: '$1-$2' },
+  { name: /date|month|period/i, form: /^(0[1-9]|1[0-2])\.([12]\d{3})$/, text: '$2-$1' },
+  { name: /date|year|period/i, form: /^([12]\d{3})$/, text: '$1-01' },
+]
 /** 202601311200 and 20260131120000, which are no milliseconds of our time. */
 const ALL_DIGITS = /^((?:19|20)\d{2})(0[1-9]|1[0-2])([0-2]\d|3[01])T?([01]\d|2[0-3])([0-5]\d)([0-5]\d)?(?=Z?$)/
 /** Unix times of our time are told apart by their length: seconds, milliseconds, microseconds, nanoseconds. */
@@ -21,41 +31,83 @@ const UNITS = [
   { from: -Infinity, scale: 1, name: 'seconds' },
 ] as const
 
-/** Reads times as one file writes them, each after the one before. Those without a zone count as UTC. */
+/** A header may name the unit of elapsed times, as in `time (ms)` or `t_min`. */
+const HEADER_UNITS = [
+  { header: /[ _([]ms[)\]]?$/i, scale: 1e3, name: 'milliseconds' },
+  { header: /[ _([][uµμ]s[)\]]?$/i, scale: 1e6, name: 'microseconds' },
+  { header: /[ _([]min[)\]]?$/i, scale: 1 / 60, name: 'minutes' },
+  { header: /[ _([]h[)\]]?$/i, scale: 1 / HOUR_S, name: 'hours' },
+]
+
+/** Reads times as one file writes them, each after the one before. Those without a zone count as UTC by default. */
 export class TimeReader {
   /** how the file writes them, for people; undefined before the first */
   form: string | undefined
   readonly #numbers: NumberReader
-  #isDayFirst: boolean | undefined
+  readonly #dates = new DateReader()
+  readonly #zone: Zone | undefined
+  #digitDate: (typeof DIGIT_DATES)[number] | undefined
   #scale: number | undefined
   /** numbers are days since 1900, as a spreadsheet counts them */
   #isSerial = false
   /** the date and the zone of the row before, with what they come to in seconds */
   #date = { text: '', seconds: 0 }
   #tail = { text: '', seconds: 0, half: '', isLocal: true }
-  readonly #wall = new WallClock()
+  /** It is absent while times are only compared with their neighbours. */
+  #wall: WallClock | undefined
 
-  constructor(numbers: NumberReader) {
+  /** @throws CodedError E_INVALID_INPUT for an unknown zone */
+  constructor(numbers: NumberReader, zone?: string) {
     this.#numbers = numbers
+    this.#zone = zone === undefined ? undefined : new Zone(zone)
   }
 
   /**
-   * Finds out by times that are still to be read whether the day or the month comes first.
+   * Finds out by times that are still to be read how they are written. It must be called before `read`.
    *
-   * @param isAll - nothing follows: then times of one day are the same either way
-   * @returns whether it is known, or makes no difference
+   * @param isAll - nothing follows
+   * @returns whether it is known if the day or the month comes first, or makes no difference
    */
-  learn(cells: readonly string[], isAll: boolean): boolean {
-    this.#isSerial = isSerial(cells)
-    const dates = cells.map((cell) => YEAR_LAST.exec(dateIn(cell))).filter((date) => date !== null)
-    const days = new Set(dates.map(([text]) => text))
-    const numbers = (at: number) => dates.map((date) => Number(date[at]))
-    if (dates.some(([, , mark]) => mark === '.') || numbers(1).some((day) => day > 12)) this.#isDayFirst = true
-    else if (numbers(3).some((day) => day > 12)) this.#isDayFirst = false
-    // Several rows of one day, and then the next: a step of a month between them makes no sense.
-    else if (days.size > 1 && days.size < dates.length) this.#isDayFirst = isNextDay([...days])
-    else if (days.size === 0 || isAll) this.#isDayFirst = days.size === 1 ? true : undefined
-    return this.#isDayFirst !== undefined || days.size === 0
+  learn(cells: readonly string[], name: string, isAll: boolean): boolean {
+    const [, offset] = HEADER_ZONE.exec(name) ?? []
+    this.#wall = new WallClock(this.#zone ?? (offset === undefined ? undefined : new Zone(offset)))
+    const first = cells
+      .slice(0, ORDER_ROWS)
+      .map((cell) => cell.trim())
+      .filter((cell) => /^\d/.test(cell))
+    const fits = (form: RegExp): boolean => first.length > 1 && first.every((cell) => form.test(cell))
+    this.#digitDate = DIGIT_DATES.find((one) => one.name.test(name) && fits(one.form))
+    this.#isSerial = isSerial(cells) || (/^(?:date|month)$/i.test(name) && fits(/^[34]\d{4}(?:[.,]\d+)?$/))
+    return this.#dates.learn(cells, isAll)
+  }
+
+  /** Tells by the first times of a file whether its newest row comes first. */
+  isDescending(cells: readonly string[]): boolean {
+    const [wall, form, scale] = [this.#wall, this.form, this.#scale]
+    this.#wall = undefined
+    const times = cells.slice(0, ORDER_ROWS).flatMap((cell) => {
+      try {
+        return this.read(cell, '')
+      } catch {
+        return []
+      }
+    })
+    this.#wall = wall
+    this.form = form
+    this.#scale = scale
+    const steps = (sign: number): number => times.filter((time, k) => sign * (time - times[k - 1]!) > 0).length
+    return steps(-1) > Math.max(1, 2 * steps(1))
+  }
+
+  /** What people should know if a change of the clocks was inferred. */
+  get warnings(): string[] {
+    const wall = this.#wall?.changedAt
+    if (wall === undefined) return []
+    const moment = new Date(wall * 1000).toISOString().slice(0, 16).replace('T', ' ')
+    return [
+      `the clocks seem to change for daylight saving time at ${moment}, so later times were moved by an hour; ` +
+        'give --zone (signal.zone) for exact times',
+    ]
   }
 
   /**
@@ -64,7 +116,8 @@ export class TimeReader {
    * @throws CodedError E_INPUT_NUMBER, E_INPUT_TIME, without line number
    */
   read(cell: string, name: string): number {
-    const text = cell.trim()
+    const digitDate = this.#digitDate
+    const text = digitDate === undefined ? cell.trim() : cell.trim().replace(digitDate.form, digitDate.text)
     const colon = text.indexOf(':')
     if (colon > 0) return this.#calendar(text, colon, name)
     const digits = ALL_DIGITS.exec(text)
@@ -72,7 +125,7 @@ export class TimeReader {
       const [whole, year, month, day, hour, minute, second = '00'] = digits
       return this.read(`${year}-${month}-${day}T${hour}:${minute}:${second}${text.slice(whole.length)}`, name)
     }
-    const date = /^\d+(?:[.,]\d*)?$/.test(text) ? undefined : this.#dateSeconds(text)
+    const date = /^\d+(?:[.,]\d*)?$/.test(text) ? undefined : this.#dates.read(text)
     if (date === undefined) return this.#number(text, name)
     this.form ??= 'dates'
     return date
@@ -84,7 +137,7 @@ export class TimeReader {
   }
 
   #number(text: string, name: string): number {
-    if (/[^\d.,+e-]/i.test(text)) throw unreadable(text, name)
+    if (/[^\d.,+e-]|\d-/i.test(text)) throw unreadable(text, name)
     const value = this.#numbers.read(text, name)
     if (Number.isNaN(value)) throw new CodedError('E_INPUT_NUMBER', `${name} is empty`)
     if (this.#isSerial) {
@@ -92,7 +145,9 @@ export class TimeReader {
       return Math.round((value - SERIAL_1970) * DAY_S * 1000) / 1000
     }
     if (this.#scale === undefined) {
-      const { scale, name: form } = UNITS.find(({ from }) => value >= from)!
+      const { scale, name: form } =
+        (value < 1e9 ? HEADER_UNITS.find(({ header }) => header.test(name)) : undefined) ??
+        UNITS.find(({ from }) => value >= from)!
       this.#scale = scale
       this.form = form
     }
@@ -114,16 +169,16 @@ export class TimeReader {
       date === '' ? 'times of day' : this.#tail.isLocal ? 'dates and times without a zone' : 'dates and times'
     const time = days + hours * HOUR_S + minutes * 60 + seconds
     if (!this.#tail.isLocal) return time - this.#tail.seconds
-    return this.#wall.next(time, date !== '')
+    return this.#wall?.next(time, date !== '') ?? time
   }
 
   #hours(hours: number, text: string): number {
     if (this.#tail.text !== text) {
-      const [matched, half = '', utc, hour, minute = '0'] = TAIL.exec(text) ?? []
-      if (matched === undefined) return NaN
-      const size = hour === undefined ? 0 : Math.abs(Number(hour)) * HOUR_S + Number(minute) * 60
-      const isLocal = utc === undefined && hour === undefined
-      this.#tail = { text, seconds: hour?.startsWith('-') === true ? -size : size, half: half.toLowerCase(), isLocal }
+      const [matched, half = '', zone = ''] = TAIL.exec(text) ?? []
+      const offset = offsetOf(zone)
+      // An abbreviation with several meanings is left to the zone that was given.
+      if (matched === undefined || (zone !== '' && offset === undefined && this.#zone === undefined)) return NaN
+      this.#tail = { text, seconds: offset ?? 0, half: half.toLowerCase(), isLocal: offset === undefined }
     }
     const { half } = this.#tail
     return half === '' ? hours : (hours % 12) + (half === 'p' ? 12 : 0)
@@ -131,74 +186,12 @@ export class TimeReader {
 
   #days(text: string): number | undefined {
     if (this.#date.text !== text) {
-      const seconds = this.#dateSeconds(text.replace(/[T\s,]+$/, '').trimStart())
+      const seconds = this.#dates.read(text.replace(/[T\s,_]+$/, '').trimStart())
       if (seconds === undefined) return undefined
       this.#date = { text, seconds }
     }
     return this.#date.seconds
   }
-
-  #dateSeconds(text: string): number | undefined {
-    const [, year, month, day] = YEAR_FIRST.exec(text) ?? []
-    if (year !== undefined) return dateSeconds(Number(year), Number(month), Number(day))
-    const [, namedDay, name = '', namedYear] = NAMED_MONTH.exec(text) ?? []
-    if (namedDay !== undefined) {
-      const month = MONTHS.findIndex((known) => known.toLowerCase().startsWith(name.toLowerCase())) + 1
-      return dateSeconds(Number(namedYear), month, Number(namedDay))
-    }
-    const [, first, mark, second, short = ''] = YEAR_LAST.exec(text) ?? []
-    if (first === undefined) return undefined
-    const isDayFirst =
-      this.#isDayFirst ?? (mark === '.' || Number(first) > 12 ? true : Number(second) > 12 ? false : undefined)
-    if (isDayFirst === undefined && first !== second) throw eitherWay(text, [Number(first), Number(second)])
-    this.#isDayFirst = isDayFirst
-    const [dayOf, monthOf] = isDayFirst === false ? [second, first] : [first, second]
-    return dateSeconds(Number(short.length === 2 ? `20${short}` : short), Number(monthOf), Number(dayOf))
-  }
-}
-
-/** March, September and October: when clocks go forward, in the north or in the south. */
-const SPRING = [2, 8, 9]
-
-/**
- * Clocks on a wall: they start over at midnight, and with daylight saving go forward an hour in spring and back in
- * autumn. Without a date only the first is known.
- */
-class WallClock {
-  #last = -Infinity
-  #step = NaN
-  #shift = 0
-
-  next(wall: number, hasDate: boolean): number {
-    if (!hasDate && wall + this.#shift < this.#last - DAY_S / 2) this.#shift += DAY_S
-    if (hasDate) this.#shift += this.#turned(wall)
-    const time = wall + this.#shift
-    if (time > this.#last) {
-      this.#step = time - this.#last
-      this.#last = time
-    }
-    return time
-  }
-
-  /** An hour, when that lets the times go on as before in the night of a Sunday; else 0. */
-  #turned(wall: number): number {
-    const ahead = wall + this.#shift - this.#last - this.#step
-    if (!(Math.abs(Math.abs(ahead) - HOUR_S) <= Math.min(this.#step / 2, 60))) return 0
-    const date = new Date(wall * 1000)
-    if (date.getUTCDay() !== 0 || date.getUTCHours() > 3) return 0
-    if (ahead < 0) return HOUR_S
-    return SPRING.includes(date.getUTCMonth()) ? -HOUR_S : 0
-  }
-}
-
-function dateSeconds(year: number, month: number, day: number): number | undefined {
-  const date = new Date(Date.UTC(year, month - 1, day))
-  return date.getUTCMonth() === month - 1 && date.getUTCDate() === day ? date.getTime() / 1000 : undefined
-}
-
-/** The part of a cell before its time. */
-function dateIn(cell: string): string {
-  return cell.trim().replace(/[T\s,]+\d{1,2}:.*$/, '')
 }
 
 /** Whether numbers are dates of a spreadsheet: days of our time, in whose many decimals whole seconds hide. */
@@ -209,16 +202,6 @@ function isSerial(cells: readonly string[]): boolean {
   return (
     isFine && days.length === SERIAL_ROWS && days.every((day) => day > SERIAL_1970 && day < SERIAL_2100 && isWhole(day))
   )
-}
-
-/** Whether one day follows the other when the day comes first, and not when the month does; undefined when neither. */
-function isNextDay(days: readonly string[]): boolean | undefined {
-  const numbers = days.map((day) => day.split(/[-/]/).map(Number))
-  const pairs = numbers.slice(1).map((day, at) => [numbers[at]!, day] as const)
-  const follows = (day: number, month: number) =>
-    pairs.some(([a, b]) => a[month] === b[month] && b[day] === a[day]! + 1)
-  const isDay = follows(0, 1)
-  return isDay === follows(1, 0) ? undefined : isDay
 }
 
 function isDigit(text: string, at: number): boolean {
@@ -235,12 +218,8 @@ function fractionEnd(text: string, from: number): number {
 }
 
 function unreadable(text: string, name: string): CodedError {
-  return new CodedError('E_INPUT_NUMBER', `${name} is not a time: ${excerpt(text)}`)
-}
-
-function eitherWay(text: string, [first, second]: readonly [number, number]): CodedError {
-  const message = `${excerpt(text)} can be ${first} ${MONTHS[second - 1]} or ${second} ${MONTHS[first - 1]}`
-  return new CodedError('E_INPUT_TIME', message, {
-    hint: 'write dates as 2026-01-31, or give the rate in place of the times',
-  })
+  const hint = /:\d\d ?[A-Z]{3,4}$/.test(text)
+    ? 'give the time zone with --zone (signal.zone), such as America/Chicago'
+    : 'write times as 2026-01-31 12:00 and months as 2026-01, or set on_bad_sample to invalid to skip the line'
+  return new CodedError('E_INPUT_NUMBER', `${name} is not a time: ${excerpt(text)}`, { hint })
 }
