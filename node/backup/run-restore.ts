@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { confirm } from '../cli/confirm.ts'
@@ -8,9 +7,10 @@ import { advise, type Io } from '../cli/io.ts'
 import { createTemporary, writeNew } from '../cli/output.ts'
 import { list, printable } from '../cli/text.ts'
 import { loadConfig } from '../configuration.ts'
-import { applyConfiguredPaths } from '../config/paths.ts'
+import { applyConfiguredPaths, resolvePaths } from '../config/paths.ts'
 import { atWorkplace, type Workplace } from '../cli/workplace.ts'
 import { writeFileDurable } from '../storage/files.ts'
+import { temporaryParent } from '../storage/temporary.ts'
 import { finishRestore } from './commit.ts'
 import { identityFor, lostKeyOf, type Identity } from './identity.ts'
 import { placesOf } from './places.ts'
@@ -28,7 +28,8 @@ export interface RestoreFlags {
 /** Verifies the whole backup before it touches the directory. A pipe cannot be read twice, so it is copied first. */
 export async function runRestore(io: Io, file: string, flags: RestoreFlags): Promise<void> {
   const isPipe = file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true
-  const temporary = isPipe ? createTemporary(tmpdir()) : undefined
+  const { root } = resolvePaths({ path: io.flags.path, env: io.env })
+  const temporary = isPipe ? createTemporary(temporaryParent(root)) : undefined
   try {
     const source = temporary === undefined ? file : join(temporary.path, 'backup')
     if (isPipe) await writeNew(source, file === '-' ? io.stdin : chunksOfFile(file, io.signal), 0o600)

@@ -1,11 +1,11 @@
 import { createReadStream, type Stats } from 'node:fs'
 import { lstat, open, readdir, readlink, stat } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { readInput } from '../cli/input.ts'
 import { createTemporary, writeNew } from '../cli/output.ts'
 import { countBuffers } from '../host/heap.ts'
+import { temporaryParent } from '../storage/temporary.ts'
 import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
 import type { TarEntry } from './tar/write.ts'
 
@@ -58,7 +58,7 @@ async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place>
 
 /** An archive states the size of a file before its bytes, so what comes through a pipe is kept in a temporary file. */
 async function* entryOfPipe({ path, name }: Place, { signal }: FilesOptions): AsyncIterable<TarEntry> {
-  const temporary = createTemporary(tmpdir())
+  const temporary = createTemporary(temporaryParent())
   try {
     const file = join(temporary.path, 'content')
     await writeNew(file, readInput(path, signal ?? new AbortController().signal))

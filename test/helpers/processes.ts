@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { temporaryParent } from '../../node/storage/temporary.ts'
 import { kairosHere, runHere, told, type NodeHere } from './here.ts'
 import { ended, startKairos, type Ended, type RunOptions } from './kairos.ts'
 
@@ -46,7 +46,7 @@ export class Stage {
   }
 
   static async open(): Promise<Stage> {
-    return new Stage(await mkdtemp(join(tmpdir(), 'k-')))
+    return new Stage(await mkdtemp(join(temporaryParent(), 'k-')))
   }
 
   path(...names: string[]): string {

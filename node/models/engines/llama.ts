@@ -2,10 +2,10 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { accessSync, constants, createReadStream, statSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { temporaryParent } from '../../storage/temporary.ts'
 import { readHeader } from '../formats/parse.ts'
 import { engineEnvironment, watchProcess, type Engine } from './engine.ts'
 import { askJson, runOpenAi, type Server } from './http.ts'
@@ -75,7 +75,7 @@ interface LlamaInit {
 /** Starts one llama-server on a private Unix socket, and waits until it has loaded the model. */
 export async function startLlama(init: LlamaInit, signal: AbortSignal): Promise<Engine> {
   const args = await argumentsOf(init)
-  const directory = await mkdtemp(join(tmpdir(), 'kairos-llama-'))
+  const directory = await mkdtemp(join(temporaryParent(), 'kairos-llama-'))
   const [socketPath, key] = [join(directory, 'api.sock'), randomBytes(32).toString('hex')]
   const server: Server = { name: 'llama-server', url: 'http://localhost', socketPath, key }
   const child = spawnLlama(init.program, [...args, '--host', socketPath], { LLAMA_API_KEY: key }, socketPath)
