@@ -14,6 +14,21 @@ describe('the files to deploy with', () => {
     expect(selector).to.deep.equal({ matchLabels: pairs })
   })
 
+  it('let Node use memory protection keys under systemd', () => {
+    const [, calls = ''] = /^SystemCallFilter=(.*)$/m.exec(read('systemd/kairos.service')) ?? []
+    expect(calls.split(' ')).to.include.members(['pkey_alloc', 'pkey_free', 'pkey_mprotect'])
+  })
+
+  it('let systemd keep the node when the kernel kills a runner for memory', () => {
+    expect(read('systemd/kairos.service')).to.match(/^OOMPolicy=continue$/m)
+  })
+
+  it('put the data folders of the package into the image too', () => {
+    const { files } = JSON.parse(read('../package.json')) as { files: string[] }
+    const needed = files.filter((name) => name.startsWith('bootstrap/')).map((name) => `!${name}`)
+    expect(read('../.dockerignore').split('\n')).to.include.members(needed)
+  })
+
   it('let systemd restart no node that a restart cannot help', () => {
     const [, codes = ''] = /^RestartPreventExitStatus=(.*)$/m.exec(read('systemd/kairos.service')) ?? []
     const { invalid, refused, io, denied, usage } = EXIT
