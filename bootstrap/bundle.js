@@ -1,7 +1,7 @@
 // The program and its libraries in a few large files: to find, read and link three thousand small ones takes half of a
 // node's start. `npm install` makes them; `node/bin.js` starts them for as long as nothing has changed since.
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { basename, extname, join, relative } from 'node:path'
+import { basename, dirname, extname, join, relative } from 'node:path'
 import { folder, freshBundle, madeOf, root } from '../node/fresh-bundle.js'
 import { lazyBuiltins } from './builtins.js'
 import { bundleCommands } from './bundle-commands.js'
@@ -35,6 +35,8 @@ const ON_DEMAND = [
 ]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g
+/** How a source names the main file of a runner process or of one of its threads (node/sandbox/runner.ts). */
+const RUNNER_FILE = /\bbeside\(import\.meta\.url, '([\w-]+)'\)/g
 /** `require` is for the libraries that are CommonJS. */
 const BANNER = `import { createRequire as createBundleRequire } from 'node:module'
 const require = createBundleRequire(import.meta.url), importUnbundled = (url) => import(url);`
@@ -49,7 +51,11 @@ export async function bundle() {
   // Otherwise Node reads each file to find out.
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   const times = Object.fromEntries(TOOLS.map((file) => [file, statSync(join(root, file)).mtimeMs]))
-  await buildBoth(build, program('node/main.ts', folder, times))
+  const runnerFiles = {}
+  const options = program('node/main.ts', folder, times, runnerFiles)
+  await buildBoth(build, options)
+  // From the sources, a runner and each of its threads would load the compiler that strips types, and keep its memory.
+  await build({ ...options, entryPoints: runnerFiles })
   removeOld()
   writeFileSync(`${madeOf}.new`, JSON.stringify(times))
   renameSync(`${madeOf}.new`, madeOf)
@@ -71,7 +77,7 @@ async function buildBoth(build, options) {
   await bundleScript(build, options)
 }
 
-const program = (entry, outdir, times = {}) => ({
+const program = (entry, outdir, times = {}, runnerFiles = undefined) => ({
   absWorkingDir: root,
   entryPoints: [entry],
   outdir,
@@ -85,7 +91,7 @@ const program = (entry, outdir, times = {}) => ({
   lineLimit: 500,
   logLevel: 'error',
   external: [LEVEL_BINDING, ...ON_DEMAND],
-  plugins: [sources(outdir, times), lazyBuiltins],
+  plugins: [sources(outdir, times, runnerFiles), lazyBuiltins],
   banner: { js: BANNER },
 })
 
@@ -102,8 +108,9 @@ function removeOld() {
  *
  * @param outdir - of the bundle
  * @param times - gets the last change of each, as it was when it was read
+ * @param runnerFiles - gets the main files of runners by their names in the bundle; without it they stay where they are
  */
-const sources = (outdir, times) => ({
+const sources = (outdir, times, runnerFiles) => ({
   name: 'sources',
   setup(build) {
     const note = (path) => (times[relative(root, path)] ??= statSync(path).mtimeMs)
@@ -112,7 +119,15 @@ const sources = (outdir, times) => ({
       note(path)
       const here = `new URL(${JSON.stringify(relative(outdir, path))}, import.meta.url).href`
       const loader = extname(path).slice(1)
-      const text = withDirectImports(readFileSync(path, 'utf8'), path, note).replaceAll('import.meta.url', here)
+      const inBundle = (call, name) => {
+        if (runnerFiles === undefined) return call
+        const bundled = `${basename(dirname(path))}-${name}`
+        runnerFiles[bundled] = join(dirname(path), `${name}.ts`)
+        return `new URL(${JSON.stringify(`${relative(dirname(path), outdir)}/${bundled}.js`)}, import.meta.url)`
+      }
+      const text = withDirectImports(readFileSync(path, 'utf8'), path, note)
+        .replace(RUNNER_FILE, inBundle)
+        .replaceAll('import.meta.url', here)
       // A script cannot import by itself.
       return { loader, contents: text.replace(UNBUNDLED_IMPORT, 'importUnbundled') }
     })

@@ -1,7 +1,8 @@
 import { CodedError, codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { programMemory } from '../host/memory.ts'
 import { Runner, type Script } from '../sandbox/index.ts'
 import { Lane, type Lost } from './lane.ts'
-import { MAX_AWAKE } from './limits.ts'
+import { MAX_AWAKE, MAX_AWAKE_BYTES, SMALL_INSTANCE_BYTES, STEP_MEMORY_BYTES } from './limits.ts'
 import { parseOutput, stepFailed, type Outcome, type SkillCall } from './outcome.ts'
 import { blameOf, HinderedStep, type Blame } from './retries.ts'
 import type { Opening, Turn } from './worker-messages.ts'
@@ -12,6 +13,11 @@ const MAX_CALLS_MS = 60_000
 const SLEEP_AFTER_MS = 300_000
 /** A script that has overrun its time runs in a thread of its own for this long, so that it delays no other. */
 const APART_MS = 600_000
+/** Agents keep this much, so that they still answer while jobs have reserved everything. */
+const MIN_AWAKE_BYTES = 16_777_216
+
+const budgetBytes = (): number => Math.min(MAX_AWAKE_BYTES, Math.max(MIN_AWAKE_BYTES, programMemory().freeBytes))
+const maxRunning = (): number => Math.min(MAX_AWAKE, Math.floor(budgetBytes() / SMALL_INSTANCE_BYTES))
 
 /** One agent as the engine sees it. The object's identity stands for the instance. */
 export interface Guest {
@@ -34,6 +40,7 @@ interface Instance {
   lane: Lane
   isBusy: boolean
   usedAt: number
+  bytes: number
 }
 
 /** Runs the steps of agents in the runner process, and keeps the instances that were used last awake. */
@@ -46,6 +53,7 @@ export class Engine {
   readonly #awake = new Map<Guest, Instance>()
   readonly #overran = new Map<string, number>()
   readonly #waiting: (() => void)[] = []
+  readonly #unwatch = programMemory().onReserved(() => this.#trim())
   #running = 0
   #lastId = 0
   #isStopped = false
@@ -68,7 +76,7 @@ export class Engine {
 
   /** The caller must not overlap steps of one guest. @throws {CodedError} E_AGENT_FAILED, E_STOPPING */
   async run(guest: Guest, message: Message): Promise<Outcome> {
-    if (this.#running < MAX_AWAKE) this.#running += 1
+    if (this.#running < maxRunning()) this.#running += 1
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {
       for (let accidents = 0; ;) {
@@ -82,7 +90,7 @@ export class Engine {
       if (messageOf(error).includes('processor time')) this.#overran.set(guest.code, performance.now())
       throw error
     } finally {
-      const next = this.#waiting.shift()
+      const next = this.#running > maxRunning() ? undefined : this.#waiting.shift()
       if (next === undefined) this.#running -= 1
       else next()
     }
@@ -106,7 +114,20 @@ export class Engine {
 
   stop(): Promise<void> {
     this.#isStopped = true
+    this.#unwatch()
     return this.#endRunner()
+  }
+
+  /** Puts idle agents to sleep, the least recently used first, until the rest fit into what jobs leave. */
+  #trim(): void {
+    let excessBytes = -budgetBytes()
+    for (const { bytes } of this.#awake.values()) excessBytes += bytes
+    for (const [guest, { isBusy, bytes }] of this.#awake) {
+      if (excessBytes <= 0) return
+      if (isBusy) continue
+      this.discard(guest)
+      excessBytes -= bytes
+    }
   }
 
   #endRunner(): Promise<void> {
@@ -117,7 +138,9 @@ export class Engine {
   async #attempt(guest: Guest, message: Message): Promise<Outcome | Lost> {
     if (this.#isStopped) throw new CodedError('E_STOPPING', 'the node is stopping')
     const { instance, open } = this.#wake(guest)
-    const turn: Turn = { type: 'turn', instance: instance.id, isFirst: true, input: '', now: this.#now() }
+    // Idle agents may fill the budget, so the step gets room beyond it until `#trim` has run.
+    const limitBytes = budgetBytes() + STEP_MEMORY_BYTES
+    const turn: Turn = { type: 'turn', instance: instance.id, isFirst: true, input: '', now: this.#now(), limitBytes }
     let next: Turn = { ...turn, open, input: JSON.stringify({ begin: message }) }
     let [calls, signal]: [number, AbortSignal | undefined] = [0, undefined]
     const blames = new Set<Blame>()
@@ -125,6 +148,9 @@ export class Engine {
       for (;;) {
         const report = await instance.lane.turn(next)
         if ('isLost' in report) return report
+        const hasGrown = report.bytes > instance.bytes
+        instance.bytes = report.bytes
+        if (hasGrown) this.#trim()
         for (const line of report.logs) guest.log(line)
         if (!report.isAwake) this.#awake.delete(guest)
         if (report.failure !== undefined) throw stepFailed(report.failure)
@@ -159,7 +185,7 @@ export class Engine {
     }
     const kind = this.#overran.has(guest.code) ? 'apart' : 'usual'
     if (this.#lanes[kind]?.isEnded !== false) this.#lanes[kind] = new Lane(this.#runner)
-    const instance = { id: ++this.#lastId, lane: this.#lanes[kind], isBusy: true, usedAt: 0 }
+    const instance = { id: ++this.#lastId, lane: this.#lanes[kind], isBusy: true, usedAt: 0, bytes: 0 }
     instance.lane.provide(guest.code, () => guest.script())
     const open = { code: guest.code, opening: guest.opening() }
     this.#awake.set(guest, instance)

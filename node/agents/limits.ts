@@ -1,6 +1,10 @@
 export const MAX_AGENTS = 4096
 export const MAX_MEMBERS = 1024
 export const MAX_AWAKE = 256
+/** The memory of all awake agents together, on a node that has so much to spare. */
+export const MAX_AWAKE_BYTES = 536_870_912
+/** The instance of an ordinary script stays below this size. */
+export const SMALL_INSTANCE_BYTES = 2_097_152
 /** The JSON of a state value, a message's argument, a timer's data, an effect's parameters or an agent's settings. */
 export const MAX_VALUE_BYTES = 3072
 /** A sealed entry of the agreed state. */

@@ -19,6 +19,8 @@ export interface Turn {
   isFirst: boolean
   input: string
   now: number
+  /** While all instances together have more, one that is not small is discarded after its turn. */
+  limitBytes: number
 }
 
 /** It has the guest's JSON in `output`, or the reason in `failure` if the instance was stopped. */
@@ -26,5 +28,7 @@ export interface Report {
   output?: string
   failure?: string
   isAwake: boolean
+  /** The size of the instance. */
+  bytes: number
   logs: string[]
 }

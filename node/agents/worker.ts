@@ -3,14 +3,13 @@ import { getRandomValues } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { createEngine, link, loaderOf, type Script } from '../sandbox/index.ts'
 import { GUEST } from './guest.ts'
-import { STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
+import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'
 
 const MAX_OUTPUT_CHARS = 262_144
 const MAX_LOG_LINES = 100
-/** While all instances together have more than the budget, one that is not small is discarded after its turn. */
-const BUDGET_BYTES = 536_870_912
-const SMALL_BYTES = 2_097_152
+/** Discarded instances are collected when they have this much, and a quarter as much as the others. */
+const GARBAGE_BYTES = 8_388_608
 
 interface Instance {
   vm: QuickJS
@@ -23,6 +22,7 @@ interface Instance {
 const scripts = new Map<string, Script>()
 const instances = new Map<number, Instance>()
 let totalBytes = 0
+let garbageBytes = 0
 let turn = { now: 0, deadlineMs: Infinity, isOver: false, logs: [] as string[] }
 
 function cpuMs(): number {
@@ -52,8 +52,17 @@ async function open({ instance: id, open: given }: Turn): Promise<Instance> {
 
 /** The garbage collector frees the instance's memory. Disposing of a damaged instance could hang. */
 function discard(id: number): void {
-  totalBytes -= instances.get(id)?.bytes ?? 0
+  const bytes = instances.get(id)?.bytes ?? 0
+  totalBytes -= bytes
+  garbageBytes += bytes
   instances.delete(id)
+}
+
+/** An idle thread would never collect, and a job may need the memory. */
+function collect(): void {
+  if (garbageBytes < Math.max(GARBAGE_BYTES, totalBytes / 4)) return
+  garbageBytes = 0
+  globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }
 
 function drive({ vm, drive: guest }: Instance, input: string): string {
@@ -77,7 +86,7 @@ async function run(order: Turn): Promise<string> {
   const bytes = instance.vm._getMemory().buffer.byteLength
   totalBytes += bytes - instance.bytes
   instance.bytes = bytes
-  if (totalBytes > BUDGET_BYTES && bytes > SMALL_BYTES) discard(order.instance)
+  if (totalBytes > order.limitBytes && bytes > SMALL_INSTANCE_BYTES) discard(order.instance)
   return output
 }
 
@@ -94,10 +103,11 @@ async function handle(order: Order): Promise<void> {
       return { failure: failure.slice(0, 1000) }
     },
   )
-  link.send({ ...result, isAwake: instances.has(order.instance), logs: turn.logs } satisfies Report)
+  const bytes = instances.get(order.instance)?.bytes
+  link.send({ ...result, isAwake: bytes !== undefined, bytes: bytes ?? 0, logs: turn.logs } satisfies Report)
 }
 
 let queue = Promise.resolve()
 link.onMessage((orders: Order[]) => {
-  for (const order of orders) queue = queue.then(() => handle(order))
+  for (const order of orders) queue = queue.then(() => handle(order)).then(collect)
 })

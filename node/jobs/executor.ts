@@ -1,17 +1,17 @@
-import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { requestOf } from '../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { Sandbox } from '../sandbox/index.ts'
 import type { Book, Entry } from './book.ts'
+import { capacityOf } from './capacity.ts'
 import { jobReport, type End, type Offer } from './commands.ts'
 import type { JobsConfig } from './config.ts'
 import { IdleWatch } from './idle.ts'
 import { Checker } from './operators/checker.ts'
 import { keep, storeFile, storeResult } from './results.ts'
 import { runSpec } from './run-spec.ts'
-import { MIB, withPrevious } from './spec.ts'
+import { withPrevious } from './spec.ts'
 
 const ACCIDENTS = new Set(['input', 'runner', 'storage'])
 const YIELDED: End = { state: 'cancelled' }
@@ -57,10 +57,9 @@ export class Executor {
   }
 
   offer(): Offer {
-    const { enabled, slots = Math.min(8, Math.max(1, availableParallelism() - 1)), max_memory_mib } = this.#config
     // Each change of an offer is a write, so idleness is offered only while a job needs it.
     const isIdle = this.#idle.isIdle && this.#book.open().some(({ terms }) => terms.isIdle)
-    return { slots: enabled ? slots : 0, memoryBytes: max_memory_mib * MIB, isIdle }
+    return { ...capacityOf(this.#config), isIdle }
   }
 
   progress(id: string): { phase: Phase; log: Uint8Array } {

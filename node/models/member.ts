@@ -1,6 +1,6 @@
-import { totalmem } from 'node:os'
 import type { RunningFeature } from '../host/feature.ts'
 import { bad, good, type Finding } from '../host/findings.ts'
+import { memoryLimit } from '../host/memory.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import type { ModelsConfig } from './config.ts'
 import type { Disk } from './disk.ts'
@@ -29,7 +29,7 @@ export class Member {
     this.#servers = new Servers(config, clock.now)
     this.installed = new Installed(paths.root, config)
     this.pool = new Pool({
-      memoryBytes: config.memory_bytes ?? Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity) / 2),
+      memoryBytes: config.memory_bytes ?? Math.floor(memoryLimit() / 2),
       idleMs: config.idle_s * 1000,
       copy: (model, signal) => disk.copy(model, signal),
       start: (model, directory, signal) => this.installed.start(model, directory, signal),

@@ -1,9 +1,11 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { constants, setPriority } from 'node:os'
 import { dirname, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { killFirst } from '../host/memory.ts'
 import type { Answer, Ending, FromRunner, ToRunner } from './frames.ts'
 
 export interface WorkerOptions<Message> {
@@ -25,8 +27,14 @@ export interface RunnerWorker {
   end(): void
 }
 
-/** Locates a module beside another one, which ends in `.ts` in a checkout and in `.js` in the installed package. */
+/**
+ * Locates a module beside another one, which ends in `.ts` in a checkout and in `.js` in the installed package.
+ * `bootstrap/bundle.js` replaces the calls of this function, so the name must be a literal.
+ */
 export const beside = (moduleUrl: string, name: string): URL => new URL(`${name}${extname(moduleUrl)}`, moduleUrl)
+
+/** Programs live in WebAssembly memory, so a large young generation would only hold garbage. */
+const HEAP_FLAGS = ['--expose-gc', '--max-semi-space-size=2']
 
 /** The runner may read the program's code and its libraries, but no data directory, and may write nothing. */
 function permissions(): string[] {
@@ -50,6 +58,15 @@ export class Runner {
 
   get pid(): number | undefined {
     return this.#child?.pid
+  }
+
+  /** The memory that the process shares with no other, or 0 where the system does not tell. */
+  get privateBytes(): number {
+    try {
+      return 1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync(`/proc/${this.pid}/status`, 'latin1'))?.[1] ?? 0)
+    } catch {
+      return 0
+    }
   }
 
   open<Message>(options: WorkerOptions<Message>): RunnerWorker {
@@ -81,11 +98,12 @@ export class Runner {
 
   #start(): ChildProcess {
     const child = fork(fileURLToPath(beside(import.meta.url, 'runner-main')), [], {
-      execArgv: [...permissions(), '--no-warnings'],
+      execArgv: [...permissions(), '--no-warnings', ...HEAP_FLAGS],
       env: {},
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     })
+    killFirst(child.pid)
     let lastWords = ''
     child.stderr?.on('data', (chunk: Buffer) => (lastWords = (lastWords + chunk.toString()).slice(-2000)))
     child.on('message', (frame: FromRunner) => this.#receive(frame))

@@ -1,3 +1,4 @@
+import { programMemory } from '../host/memory.ts'
 import type { Ending } from './frames.ts'
 import { beside, Runner, type RunnerWorker } from './runner.ts'
 import type { Outcome, Question, Report, Source, Task } from './task.ts'
@@ -6,6 +7,10 @@ import type { Outcome, Question, Report, Source, Task } from './task.ts'
 const LINGER_MS = 60_000
 /** For starting a worker, and for fetching and compiling a program. */
 const PREPARE_MS = 300_000
+
+const THREAD_BYTES = 8 * 2 ** 20
+/** A runner of this size holds nothing but its own code. */
+const SMALL_RUNNER_BYTES = 48 * 2 ** 20
 
 export interface RunOptions {
   source: Source
@@ -45,8 +50,21 @@ export class Sandbox {
     return this.#runner.pid
   }
 
-  /** Every failure of the program or the runner is an outcome. It rejects only when the signal aborts. */
-  async run(task: Task, { source, timeLimitMs, signal, onStart, onLog }: RunOptions): Promise<Outcome> {
+  /** The memory that is reserved for a task while it runs. */
+  static bytesFor({ memoryBytes, outputBytes }: Pick<Task, 'memoryBytes' | 'outputBytes'>): number {
+    return memoryBytes + outputBytes + THREAD_BYTES
+  }
+
+  /**
+   * Runs a task as soon as its memory is free. Every failure of the program or the runner is an outcome. It rejects
+   * only when the signal aborts.
+   */
+  async run(task: Task, options: RunOptions): Promise<Outcome> {
+    const release = await programMemory().reserve(Sandbox.bytesFor(task), options.signal)
+    return this.#run(task, options).finally(release)
+  }
+
+  async #run(task: Task, { source, timeLimitMs, signal, onStart, onLog }: RunOptions): Promise<Outcome> {
     signal.throwIfAborted()
     const slot = this.#take()
     const { promise, resolve, reject } = Promise.withResolvers<Outcome>()
@@ -56,11 +74,11 @@ export class Sandbox {
     slot.listener = {
       answer: (question) => answer(source, question),
       onEnd: ({ cause, message }) => resolve({ cause: cause === 'memory' ? cause : 'runner', message }),
-      onMessage(report) {
+      onMessage: (report) => {
         if (report.type === 'log') return onLog?.(report.bytes)
         clearTimeout(timer)
         if (report.type === 'ended') {
-          isReusable = !report.isLarge
+          isReusable = !report.isLarge && !this.#holdsTooMuch()
           return resolve(report.outcome)
         }
         const message = `the program ran longer than its time limit of ${timeLimitMs / 1000} s`
@@ -84,6 +102,11 @@ export class Sandbox {
     clearTimeout(this.#linger)
     this.#free.clear()
     await this.#runner.stop()
+  }
+
+  /** An idle thread keeps the memory of its last program, for which nothing is reserved any more. */
+  #holdsTooMuch(): boolean {
+    return this.#runner.privateBytes > Math.max(SMALL_RUNNER_BYTES, programMemory().totalBytes / 8)
   }
 
   #take(): Slot {

@@ -4,6 +4,7 @@ import { commitmentOf, SALT_BYTES, signVote, type JobsAnswer, type Vote } from '
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../host/node-context.ts'
 import { Sandbox } from '../../sandbox/index.ts'
+import { capacityOf } from '../capacity.ts'
 import type { JobsConfig } from '../config.ts'
 import { resultCid, storeResult, type Exited } from '../results.ts'
 import { runSpec } from '../run-spec.ts'
@@ -42,10 +43,11 @@ export class Guests {
   }
 
   async commit(peer: string, bytes: Uint8Array, timeLimitSeconds: number): Promise<JobsAnswer> {
-    const { enabled, guest_seconds_per_day, max_memory_mib } = this.#config
+    const { enabled, guest_seconds_per_day } = this.#config
     if (!enabled || guest_seconds_per_day === 0) throw refusal('it runs no jobs for other operators')
     const [spec, job] = [specCodec.decode(bytes), idOf(bytes)]
-    if (spec.memoryBytes > max_memory_mib * MIB) throw refusal(`it gives a job at most ${max_memory_mib} MiB of memory`)
+    const { memoryBytes } = capacityOf(this.#config)
+    if (spec.memoryBytes > memoryBytes) throw refusal(`it gives a job at most ${memoryBytes / MIB} MiB of memory`)
     if (this.#rounds.get(peer)?.job !== job) {
       this.#close(peer)
       if ([...this.#rounds.values()].some((round) => round.job === job))

@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../cli/text.ts'
+import { killFirst } from '../../host/memory.ts'
 import type { Job } from '../schemas.ts'
 
 export type Message = Record<string, unknown>
@@ -48,8 +49,13 @@ export function engineEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(LLAMA|KAIROS|HF)_/.test(name)))
 }
 
-/** Follows a child process. @returns the reason why it ended, with the last error that it printed */
+/**
+ * Follows a child process, and lets the kernel kill it before the node when memory runs out.
+ *
+ * @returns the reason why it ended, with the last error that it printed
+ */
 export function watchProcess(child: ChildProcess, program: string): Promise<CodedError> {
+  killFirst(child.pid)
   let output = ''
   child.stderr?.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(-8192)))
   return new Promise((resolve) => {
