@@ -7,7 +7,7 @@ import { clockOff } from '../helpers/cell-faults.ts'
 import { eventually } from '../helpers/processes.ts'
 import type { Fault } from '../helpers/wire.ts'
 import { ContainerCell } from './container-cell.ts'
-import { RELEASED, TODAY } from './engine.ts'
+import { buildReleased, RELEASED, TODAY } from './engine.ts'
 
 const CLIENTS = 4
 /** Of each kind, reads and writes: clients go through all nodes, so these come also from one that was away. */
@@ -67,6 +67,11 @@ describe('a cell of three containers whose clients write and read all the time',
     while (!(await cell.setLabel(name, 'a', 'again', String(since), WRITE_MS)).ok) await delay(PAUSE_MS)
     return ((performance.now() - since) / 1000).toFixed(1)
   }
+
+  it('forms, and loses no write (short)', async () => {
+    await open()
+    await isSound()
+  })
 
   for (const fault of ['both', 'inbound', 'outbound'] satisfies Fault[])
     it(`goes on when its leader is cut off, ${fault === 'both' ? 'both ways' : `${fault} only`}`, async () => {
@@ -170,6 +175,7 @@ describe('a cell of three containers whose clients write and read all the time',
   })
 
   it('goes on while it is upgraded from the first release, and back', async () => {
+    buildReleased()
     await open(RELEASED)
     for (const image of [TODAY, RELEASED]) for (const name of cell.names) await replace(name, image)
     await isSound()

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getContainerRuntimeClient } from 'testcontainers'
@@ -45,41 +45,25 @@ export function cleanUp(): void {
   }
 }
 
-/** Builds the image of this checkout, and of the release with the packages of today. */
-export function buildImages(): void {
-  const base = baseImage()
-  build(ROOT, base, TODAY)
+export function buildImage(): void {
+  build(TODAY, 'bootstrap/Dockerfile', ROOT)
+}
+
+/** Builds the first release with its own packages, unless an earlier run has done so. */
+export function buildReleased(): void {
   if (succeeds('docker', 'image', 'inspect', RELEASED)) return
   const folder = mkdtempSync(join(tmpdir(), 'kairos-released-'))
   try {
-    const commit = RELEASED.split(':')[1]!
-    const sources = ['node', 'protocols', 'consensus', 'wasm', 'bootstrap']
-    const archive = execFileSync('git', ['archive', commit, ...sources], { cwd: ROOT, maxBuffer: 2 ** 28 })
+    const archive = execFileSync('git', ['archive', RELEASED.split(':')[1]!], { cwd: ROOT, maxBuffer: 2 ** 28 })
     execFileSync('tar', ['-x', '-C', folder], { input: archive })
-    for (const file of ['package.json', 'package-lock.json', 'bootstrap/Dockerfile', 'bootstrap/ready.js'])
-      cpSync(join(ROOT, file), join(folder, file))
-    // It had neither a page nor a bundle yet.
-    const makes = (path: string) => `process.getBuiltinModule('fs').mkdirSync('${path}', { recursive: true })`
-    writeFileSync(join(folder, 'bootstrap/page.js'), makes('dist/page'))
-    writeFileSync(join(folder, 'bootstrap/bundle.js'), `export const bundle = () => ${makes('node_modules/.cache')}`)
-    build(folder, base, RELEASED)
+    build(RELEASED, 'test/e2e/released.Dockerfile', folder)
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
-function build(folder: string, base: string, tag: string): void {
-  const args = [
-    'build',
-    '-q',
-    '-f',
-    join(folder, 'bootstrap/Dockerfile'),
-    '--build-arg',
-    `BASE=${base}`,
-    '-t',
-    tag,
-    folder,
-  ]
+function build(tag: string, dockerfile: string, folder: string): void {
+  const args = ['build', '-q', '-f', join(ROOT, dockerfile), '--build-arg', `BASE=${baseImage()}`, '-t', tag, folder]
   // The classic builder is there with every engine.
   execFileSync('docker', args, { env: { ...process.env, DOCKER_BUILDKIT: '0' }, stdio: ['ignore', 'ignore', 'pipe'] })
 }

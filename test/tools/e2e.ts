@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createRequire } from 'node:module'
-import { buildImages, cleanUp, missing } from '../e2e/engine.ts'
+import { buildImage, cleanUp, missing } from '../e2e/engine.ts'
 
 /**
  * Runs the tests in containers. The exit code is 0 when all have passed, and 1 when one failed or when none could run.
@@ -15,8 +15,8 @@ if (lacking.length > 0) {
   process.exit(1)
 }
 cleanUp()
-console.log('building the images')
-buildImages()
+console.log('building the image')
+buildImage()
 const env = { ...process.env, TESTCONTAINERS_RYUK_DISABLED: 'true' }
 const child = spawn(
   process.execPath,
