@@ -80,6 +80,14 @@ describe('named signals on two nodes', function () {
     expect((await shown('one', 'heat')).input).to.include({ readings: 6, bad: 1 })
   })
 
+  it('refuses a push without the field only until the field has arrived', async () => {
+    const meter = await add('one', 'meter --push --level --field power')
+    const statuses = []
+    for (const line of ['m energy=1', 'm power=2', 'm energy=3']) statuses.push((await push(meter, line)).status)
+    expect(statuses).to.deep.equal([400, 204, 204])
+    await stage.kairos('one', ['signal', 'rm', 'meter'])
+  })
+
   it('lets a secret push to its own signal and do nothing else, and limits the body', async () => {
     const [mine, other] = [await add('one', 'mine --push --level'), await add('one', 'other --push --level')]
     const large = '#'.repeat(2 ** 20 + 1)
