@@ -84,9 +84,10 @@ function registerStart(parent: Command, io: Io): void {
 async function itemsOf(io: Io, file: string): Promise<unknown[]> {
   const text = await readText(io, file, MAX_ITEMS_BYTES)
   try {
-    const whole: unknown = JSON.parse(text)
+    const whole = parts.parseExactly(file, text)
     return Array.isArray(whole) ? whole : [whole]
-  } catch {
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
     return text
       .split('\n')
       .flatMap((line, at) => (line.trim() === '' ? [] : [parts.parseJson(`${file}:${at + 1}`, line)]))

@@ -61,10 +61,30 @@ export async function changesFrom(name: string, file: string | undefined, flags:
   return { name, ...settings, ...(file !== undefined && { script: await pack(file) }) }
 }
 
+/** @throws {SyntaxError} if the text is not JSON @throws {CodedError} if a script would receive another number than it holds */
+export function parseExactly(what: string, text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
+    if (typeof value !== 'number') return value
+    if (
+      Number.isFinite(value) &&
+      (!/^-?\d{16,}$/.test(source) || source === value.toLocaleString('en', { useGrouping: false }))
+    )
+      return value
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      `${what} has the number ${source.slice(0, 60)}, which JavaScript cannot hold`,
+      {
+        hint: 'put it in double quotes to send it as text',
+      },
+    )
+  })
+}
+
 export function parseJson(what: string, text: string): unknown {
   try {
-    return JSON.parse(text)
-  } catch {
+    return parseExactly(what, text)
+  } catch (error) {
+    if (error instanceof CodedError) throw error
     throw new CodedError('E_INVALID_INPUT', `${what} is not JSON: ${printable(text.slice(0, 60))}`, {
       hint: `a text needs double quotes inside the shell’s quotes: '"text"'`,
     })

@@ -1,5 +1,6 @@
 import { format } from 'node:util'
 import { expect } from 'chai'
+import { parseJson } from '../../node/agents/cli-parts.ts'
 import { Engine } from '../../node/agents/engine.ts'
 import { encodeScript, Sandbox } from '../../node/sandbox/index.ts'
 
@@ -94,6 +95,11 @@ describe('the runtime of scripts', () => {
       expect((await step(use.replace('X', 'new Map()'))).message, use).to.include('is an instance of Map')
     expect((await job('await job.write("f", new Set())')).message).to.include('the data for f is an instance of Set')
     expect((await step('me.after("t", NaN)')).message).to.include('me.after has an invalid delay')
+  })
+
+  it('refuses a number in a typed message that would arrive as another', () => {
+    for (const number of ['9007199254740993', '1e999']) expect(() => parseJson('it', `[${number}]`)).to.throw(number)
+    expect(parseJson('it', '[9007199254740991, 1000000000000000000000, 0.1]')).to.deep.equal([2 ** 53 - 1, 1e21, 0.1])
   })
 
   it('writes a Date and the fields of an instance into a result', async () => {
