@@ -49,16 +49,17 @@ for (const release of RELEASES) {
       }
     })
 
-    if (!knowsVersion5) it('have no mesh clock while the validator is the old one, and say so', async () => {
-      await eventually('the old node is named', async () => {
-        const { sources } = await read<{ sources: { state: string }[] }>('new', 'time', 'sources')
-        return sources[0]?.state === 'unsupported'
+    if (!knowsVersion5)
+      it('have no mesh clock while the validator is the old one, and say so', async () => {
+        await eventually('the old node is named', async () => {
+          const { sources } = await read<{ sources: { state: string }[] }>('new', 'time', 'sources')
+          return sources[0]?.state === 'unsupported'
+        })
+        const time = await read<{ hostAheadMs: number }>('new', 'time')
+        expect(time).to.include({ state: 'listening', boundMs: null })
+        expect(time.hostAheadMs).to.be.closeTo(0, 100)
+        expect((await stage.kairos('new', ['doctor'])).stdout).to.match(/have no mesh clock:\s+old/)
       })
-      const time = await read<{ hostAheadMs: number }>('new', 'time')
-      expect(time).to.include({ state: 'listening', boundMs: null })
-      expect(time.hostAheadMs).to.be.closeTo(0, 100)
-      expect((await stage.kairos('new', ['doctor'])).stdout).to.match(/have no mesh clock:\s+old/)
-    })
 
     it('keep each other’s pins', async () => {
       for (const [by, other] of [
@@ -117,36 +118,42 @@ for (const release of RELEASES) {
           ['old', 'new'],
           ['new', 'old'],
         ]) {
-          const cid = (await stage.did(by, ['add', '-Q', '-', '--pin', '--public'], { ...binOf(by), input: `public of ${by}` })).trim()
+          const cid = (
+            await stage.did(by, ['add', '-Q', '-', '--pin', '--public'], { ...binOf(by), input: `public of ${by}` })
+          ).trim()
           expect(await read(other, 'pin', 'ls', cid)).to.include({ public: true })
         }
       })
 
-    if (!knowsVersion5) it('refuse a public pin before they agree on the pin, and name the node to upgrade', async () => {
-      const input = 'not public yet'
-      const cid = (await stage.did('new', ['add', '-Q', '-'], { input })).trim()
-      const follow = release === '6a3f853' ? [] : [['pin', 'add', '@draft', '--follow', '--public']]
-      if (follow.length > 0) await did('new', 'name', 'set', 'draft', cid)
-      for (const args of [
-        ['add', '-', '--pin', '--public'],
-        ['pin', 'add', cid, '--public'],
-        ['pin', 'add', cid, '--outside'],
-        ...follow,
-        ['job', 'plan', cid],
-        ['kv', 'put', 'mode', 'fast'],
-        ['token', 'create', 'shop', '--allow', 'pin.read'],
-      ]) {
-        const { stderr } = await stage.kairos('new', args, { input })
-        expect(stderr, args.join(' ')).to.match(/E_MEMBER_OUTDATED: old .*\n +start old with this release/)
-      }
-      expect(await did('old', 'pin', 'ls')).not.to.include(cid)
-    })
+    if (!knowsVersion5)
+      it('refuse a public pin before they agree on the pin, and name the node to upgrade', async () => {
+        const input = 'not public yet'
+        const cid = (await stage.did('new', ['add', '-Q', '-'], { input })).trim()
+        const follow = release === '6a3f853' ? [] : [['pin', 'add', '@draft', '--follow', '--public']]
+        if (follow.length > 0) await did('new', 'name', 'set', 'draft', cid)
+        for (const args of [
+          ['add', '-', '--pin', '--public'],
+          ['pin', 'add', cid, '--public'],
+          ['pin', 'add', cid, '--outside'],
+          ...follow,
+          ['job', 'plan', cid],
+          ['kv', 'put', 'mode', 'fast'],
+          ['token', 'create', 'shop', '--allow', 'pin.read'],
+        ]) {
+          const { stderr } = await stage.kairos('new', args, { input })
+          expect(stderr, args.join(' ')).to.match(/E_MEMBER_OUTDATED: old .*\n +start old with this release/)
+        }
+        expect(await did('old', 'pin', 'ls')).not.to.include(cid)
+      })
 
-    if (!knowsVersion5) it('tell today’s command line to restart the old node for a new verb or flag', async () => {
-      expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(/needs an upgrade\n.*restart the node/)
-      const { stderr } = await stage.kairos('old', ['add', '-', '--pin', '--public'], { input: 'public' })
-      expect(stderr).to.match(/does not know --public and needs an upgrade\n.*restart the node/)
-    })
+    if (!knowsVersion5)
+      it('tell today’s command line to restart the old node for a new verb or flag', async () => {
+        expect((await stage.kairos('old', ['kv', 'get', 'mode'])).stderr).to.match(
+          /needs an upgrade\n.*restart the node/,
+        )
+        const { stderr } = await stage.kairos('old', ['add', '-', '--pin', '--public'], { input: 'public' })
+        expect(stderr).to.match(/does not know --public and needs an upgrade\n.*restart the node/)
+      })
 
     it('have the same epochs, and answer each other', async () => {
       const [last] = await rows<EpochRow>('old', 'epoch', 'ls', '--limit', '1')
@@ -162,26 +169,27 @@ for (const release of RELEASES) {
       }
     })
 
-    if (!knowsVersion5) it('switch the arithmetic only after the upgrade, and then turn the release away', async function () {
-      this.timeout(3 * LONGEST_START_MS)
-      const motion = ['validators', 'move', 'policy', 'arithmetic=sites']
-      expect((await stage.kairos('new', motion)).stderr).to.include(
-        'need an upgrade before they can read this motion: old',
-      )
-      if (release !== '5d40c5f') return
-      const [before, after] = [stage.path('before'), stage.path('after')]
-      await did('old', 'epoch', 'export', 'latest', '-o', before)
-      await oldNode.stop()
-      await stage.run('old')
-      await stage.did('old', motion)
-      await eventually('both have switched', async () => (await did('new', 'validators')).includes('signal sites'))
-      await did('new', 'epoch', 'export', 'latest', '-o', after)
-      for (const file of [before, after])
-        expect(await read('new', 'epoch', 'verify', file)).to.include({ recomputed: true })
-      const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
-      const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
-      expect(stderr).to.include('E_VERSION_UNSUPPORTED')
-      await stage.did('late', ['join', ticket, '--name', 'late', ...PROFILE])
-    })
+    if (!knowsVersion5)
+      it('switch the arithmetic only after the upgrade, and then turn the release away', async function () {
+        this.timeout(3 * LONGEST_START_MS)
+        const motion = ['validators', 'move', 'policy', 'arithmetic=sites']
+        expect((await stage.kairos('new', motion)).stderr).to.include(
+          'need an upgrade before they can read this motion: old',
+        )
+        if (release !== '5d40c5f') return
+        const [before, after] = [stage.path('before'), stage.path('after')]
+        await did('old', 'epoch', 'export', 'latest', '-o', before)
+        await oldNode.stop()
+        await stage.run('old')
+        await stage.did('old', motion)
+        await eventually('both have switched', async () => (await did('new', 'validators')).includes('signal sites'))
+        await did('new', 'epoch', 'export', 'latest', '-o', after)
+        for (const file of [before, after])
+          expect(await read('new', 'epoch', 'verify', file)).to.include({ recomputed: true })
+        const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
+        const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
+        expect(stderr).to.include('E_VERSION_UNSUPPORTED')
+        await stage.did('late', ['join', ticket, '--name', 'late', ...PROFILE])
+      })
   })
 }

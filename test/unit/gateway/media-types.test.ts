@@ -8,7 +8,13 @@ const typeOf = (text: string) => typeByContent(Buffer.from(text, 'latin1').subar
 
 describe('the content type of a file', () => {
   it('is SVG after any prologue', () => {
-    const prologues = ['', '\xef\xbb\xbf', `${XML}<!-- <html> -->`, `${XML}<!DOCTYPE svg>\n`, `<!--${'x'.repeat(2000)}-->`]
+    const prologues = [
+      '',
+      '\xef\xbb\xbf',
+      `${XML}<!-- <html> -->`,
+      `${XML}<!DOCTYPE svg>\n`,
+      `<!--${'x'.repeat(2000)}-->`,
+    ]
     for (const prologue of [...prologues, `${XML}<!DOCTYPE svg [<!ENTITY a "b">]>`])
       expect(typeOf(prologue + SVG), prologue).to.equal('image/svg+xml')
   })
