@@ -7,6 +7,7 @@ import { eventually, Stage } from '../helpers/processes.ts'
 import { readSurface, storeOf } from '../helpers/releases.ts'
 
 const release = '754b92c'
+const STAMPED_EPOCH = '60:bafyreicl3jxcgoo5wkactk7dnkabhp3cytztvxpjws4k64wlsfxjjp7ez4'
 
 /** `contents.txt` in the archive says what the release put into the store and into its backup. */
 for (const source of ['store', 'backup'])
@@ -88,7 +89,7 @@ for (const source of ['store', 'backup'])
         stage.path('minutes.txt'),
         stage.path('minutes.stamp'),
         '--checkpoint',
-        contents.epoch,
+        STAMPED_EPOCH,
       )
     })
 
