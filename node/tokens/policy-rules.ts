@@ -21,7 +21,7 @@ export interface Rule {
   /** The areas that the rule mentions. */
   areas: string[]
   /** What Cedar evaluates. */
-  evaluated: PolicyJson | string
+  evaluated: PolicyJson
 }
 
 /** Parses a policy into its `forbid` rules. @throws {CodedError} E_POLICY_INVALID */
@@ -35,9 +35,7 @@ export function parseRules(policy: string): Rule[] {
       throw invalid(`line ${line}: a permit rule has no effect`, 'tokens grant rights; write `forbid … unless { … }`')
     const id = json.annotations?.['id']
     const name = id ? `rule ${JSON.stringify(id.slice(0, 100))}` : `rule ${at + 1} (line ${line})`
-    // JavaScript would round a 64-bit number in the JSON of a rule.
-    const isExact = text.match(LEXEME)!.every((lexeme) => !/^\d+$/.test(lexeme) || Number.isSafeInteger(Number(lexeme)))
-    return [{ name, line, text, areas: areasIn(json), evaluated: isExact ? coveringMembers(json) : text }]
+    return [{ name, line, text, areas: areasIn(json), evaluated: coveringMembers(exactJson(text) ?? json) }]
   })
   if (new Set(rules.flatMap(({ areas }) => areas)).size > MAX_AREAS)
     throw invalid(`the policy names more than the limit of ${MAX_AREAS} areas`, 'name fewer areas')
@@ -79,6 +77,24 @@ function splitRules(policy: string): Pick<Rule, 'text' | 'line'>[] {
     open = undefined
   }
   return open === undefined ? rules : [...rules, { text: policy.slice(open.start), line: open.line }]
+}
+
+/** JavaScript would round a 64-bit number, so this writes it as a sum. It returns undefined for a rule without one. */
+function exactJson(text: string): PolicyJson | undefined {
+  const isLarge = (lexeme = ''): boolean => /^\d+$/.test(lexeme) && !Number.isSafeInteger(Number(lexeme))
+  const lexemes = text.match(LEXEME)!.filter((lexeme) => !lexeme.startsWith('//'))
+  if (!lexemes.some(isLarge)) return undefined
+  // Only the smallest number has digits that overflow without their sign.
+  const isSmallest = (lexeme?: string): boolean => isLarge(lexeme) && BigInt(lexeme!) === 2n ** 63n
+  const written = lexemes.map((lexeme, at) => {
+    if (isSmallest(lexemes[at + 1])) return ''
+    if (!isLarge(lexeme)) return lexeme
+    const sign = isSmallest(lexeme) ? '-' : ''
+    return `(${sign}${lexeme.slice(0, -9)} * 1000000000 + ${sign}${lexeme.slice(-9)})`
+  })
+  const parsed = cedar().policyToJson(written.join(' '))
+  if (parsed.type === 'failure') throw invalid(parsed.errors[0]!.message, 'use smaller numbers')
+  return parsed.json
 }
 
 function permitsAll({ principal, action, resource, conditions }: PolicyJson): boolean {

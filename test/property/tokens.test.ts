@@ -191,6 +191,9 @@ describe('a policy', () => {
       `forbid (principal == ${app}, action, resource == ${area});`,
       when(`${app} == principal && [${area}].contains(resource)`),
       `forbid (principal in ${app}, action, resource) unless { resource != ${area} };`,
+      `@id("large") forbid (principal == ${app}, action, resource == ${area}) // exact
+      when { 9007199254740993 - 9007199254740992 == 1 && -9223372036854775808 + 9223372036854775807 == -1
+        && 9000000000000000001 - 9000000000000000000 == 1 };`,
     ]) {
       const policy = policyOf(rule)
       const forbids = (subject, action, resource) => policy.forbidding(subject, action, resource) !== undefined
