@@ -188,6 +188,16 @@ export const agentForget = defineCommand({
   },
 })
 
+/** The first index wins. Only programs of earlier releases need one, so the map does not grow after the upgrade. */
+export const agentGranted = defineCommand({
+  type: 'agent-granted',
+  since: 6,
+  schema: { name: ownName, index: whole },
+  grows: 1,
+  apply: (draft, { name, index }) =>
+    draft.has(record.grantIndexes.keyOf(name)) ? OK : record.grantIndexes.set(draft, name, index),
+})
+
 export const COMMANDS = [
   agentKey,
   agentCode,
@@ -198,6 +208,7 @@ export const COMMANDS = [
   agentSend,
   agentSteps,
   agentForget,
+  agentGranted,
   collectiveScale,
   collectiveFit,
 ]

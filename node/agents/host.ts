@@ -41,7 +41,7 @@ export interface HostInit {
   /** Returns a function that says whether the current policy lets the agent hear an event. */
   hearingOf?(name: string, record: AgentRecord): (event: AgentEvent) => boolean
   /** Says why the agent may no longer run. */
-  suspensionOf?(record: AgentRecord): string | undefined
+  suspensionOf?(name: string, record: AgentRecord): string | undefined
   /** Feeds an agent with its triggers, and resolves when they are subscribed. */
   subscribe(name: string, actor: Actor, signal: AbortSignal, log: (line: string) => void): Promise<void>
 }
@@ -85,7 +85,7 @@ export class Host {
     if (record?.generation !== this.#residents.get(name)?.actor.record.generation) this.#sync(name)
     const resident = this.#residents.get(name)
     if (resident !== undefined) return resident
-    const suspension = record && this.#init.suspensionOf?.(record)
+    const suspension = record && this.#init.suspensionOf?.(name, record)
     if (suspension === undefined) throw moved(name)
     const [owner, member] = name.split('.')
     throw new CodedError('E_AGENT_SUSPENDED', `${name} is ${suspension}`, {
@@ -120,7 +120,7 @@ export class Host {
   #sync(name: string): void {
     const record = agentRecords.get(this.#init.ports.cell.tree, name)
     const before = this.#residents.get(name)
-    const suspension = record?.owner === this.#init.self ? this.#init.suspensionOf?.(record) : undefined
+    const suspension = record?.owner === this.#init.self ? this.#init.suspensionOf?.(name, record) : undefined
     const isSame = before !== undefined && before.actor.record.generation === record?.generation
     if (isSame && suspension === undefined) return before.actor.wake()
     this.#evict(name)

@@ -38,8 +38,11 @@ export const codeParts = defineFeatureMap('agent-code', z.tuple([whole, whole, b
 /** The entry `key` is the key of the vault, sealed for the cell. */
 export const vaultKeys = defineFeatureMap('agent-key', box, { maxKeys: 1, maxBytes: 1024 })
 
+/** For an agent or collective whose settings name only a token's subject: an index of the log after its last update. */
+export const grantIndexes = defineFeatureMap('agent-grant-indexes', whole, PER_AGENT)
+
 /** All of these are useless without the cell's secret, which opens the key of the vault. */
-export const SEALED_MAPS = [agentRecords, heads, collectives, data, mail, ids, codeParts, vaultKeys]
+export const SEALED_MAPS = [agentRecords, heads, collectives, data, mail, ids, codeParts, vaultKeys, grantIndexes]
 
 export const padded = (number: number): string => number.toString(36).padStart(10, '0')
 export const mailKey = (name: string, number: number): string => `${name}/${padded(number)}`

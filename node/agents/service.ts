@@ -12,10 +12,11 @@ import { collectiveHandlers } from './collectives.ts'
 import { runsAgents } from './config.ts'
 import type { Context } from './context.ts'
 import { Engine } from './engine.ts'
+import { suspensionOf, tokensInUse } from './grantors.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, collectives, data, mail, vaultKeys, type AgentRecord } from './records.ts'
+import { agentRecords, data, mail, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
 import { settingsOf, type Settings } from './settings.ts'
@@ -51,7 +52,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   }
   const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })
   measure(context, own)
-  tokens.retain(() => tokensInUse(context))
+  tokens.retain(() => tokensInUse(cell.tree, tokens))
   return {
     async start() {
       await serveCalls({
@@ -139,7 +140,7 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
         const settings = settingsOf(record)
         return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings))
       },
-      suspensionOf: (record) => suspensionOf(tokens, record),
+      suspensionOf: (name, record) => suspensionOf(cell.tree, tokens, name, record),
       hearingOf: (name, record) => {
         const caller = callerOf(name, eventRights(settingsOf(record)))
         return (event) => mayHear(node.events, caller, event)
@@ -157,25 +158,6 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   }
   const hosting: { host?: Host; open: typeof open; stop: typeof stop } = { open, stop }
   return hosting
-}
-
-/** Earlier releases noted only the subject for an agent without grants, so any token that it had then may be the one. */
-function tokensOf(tokens: Context['tokens'], record: { settings: string; generation?: number }): string[] {
-  const { token, grantedBy } = settingsOf(record)
-  if (token !== undefined) return [token]
-  const subject = grantedBy?.match(/^token:(.+)/)?.[1]
-  return subject === undefined ? [] : tokens.tokensAt(subject, record.generation ?? Infinity)
-}
-
-function tokensInUse({ cell: { tree }, tokens }: Context): string[] {
-  return [...agentRecords.entries(tree), ...collectives.entries(tree)].flatMap(([, one]) => tokensOf(tokens, one))
-}
-
-function suspensionOf(tokens: Context['tokens'], record: AgentRecord): string | undefined {
-  const names = tokensOf(tokens, record)
-  const withdrawals = names.map((name) => tokens.withdrawalOf(name, settingsOf(record).tokenSigner))
-  if (names.length === 0 || withdrawals.includes(undefined)) return undefined
-  return `suspended, since ${names[0]} started or updated it and ${withdrawals[0]}`
 }
 
 function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {

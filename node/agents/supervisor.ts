@@ -3,6 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { standing, type AttestingState } from '../cell/index.ts'
 import type { NodeContext } from '../host/node-context.ts'
 import { agentForget, agentMove, collectiveFit } from './commands.ts'
+import { noteGrantIndexes } from './grantors.ts'
 import { MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
 import { Placement } from './placement.ts'
 import { agentRecords, codeParts, collectives, ids } from './records.ts'
@@ -28,6 +29,8 @@ export class Supervisor {
   /** The fingerprint of the placement under which no agent had to move. */
   #calm: string | undefined
   #lastId: string | undefined
+  /** Whether every agent of an earlier release has the index of its grant. */
+  #isNoted = false
 
   constructor(node: Node, cell: AttestingState, router: Router, isEnabled: boolean) {
     this.#node = node
@@ -37,7 +40,7 @@ export class Supervisor {
   }
 
   onChange(keys?: readonly string[]): void {
-    if (keys?.some((key) => key.startsWith(RECORDS)) ?? true) this.#calm = undefined
+    if (keys?.some((key) => key.startsWith(RECORDS)) ?? true) [this.#calm, this.#isNoted] = [undefined, false]
   }
 
   /** For new owners, which must be connected now. */
@@ -72,6 +75,11 @@ export class Supervisor {
 
   async supervise(): Promise<void> {
     if (!this.#cell.isLeader) return
+    if (!this.#isNoted) {
+      this.#isNoted = true
+      // The cell refuses this until every member is upgraded.
+      await noteGrantIndexes(this.#cell).catch(() => (this.#isNoted = false))
+    }
     const present = new Placement(this.#cell.tree, (peerId) => this.#absence(peerId))
     if (present.fingerprint !== this.#calm) await this.#rescue(present)
     for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))

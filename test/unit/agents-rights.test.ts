@@ -1,6 +1,9 @@
 import { expect } from 'chai'
 import { Draft } from '../../consensus/cell-state/draft.ts'
 import { initialState, nextGeneration, stateOf, type Tree } from '../../consensus/cell-state/index.ts'
+import { agentGranted, agentMove } from '../../node/agents/commands.ts'
+import { noteGrantIndexes, suspensionOf } from '../../node/agents/grantors.ts'
+import { agentRecords } from '../../node/agents/records.ts'
 import { restoredState } from '../../node/backup/state.ts'
 import { tokenIssue, tokenRenew, tokenStolen } from '../../node/tokens/commands.ts'
 import { keyHash, withdrawalOf } from '../../node/tokens/standing.ts'
@@ -17,8 +20,8 @@ describe('the rights that a token has passed on to an agent', () => {
   let tree: Tree
   let now: number
 
-  function apply(command, fields: object): void {
-    const draft = new Draft(tree, 1, now)
+  function apply(command, fields: object, index = 1): void {
+    const draft = new Draft(tree, index, now)
     draft.room = 2
     expect(command.apply(draft, fields)).to.include({ ok: true })
     tree = draft.tree
@@ -56,6 +59,19 @@ describe('the rights that a token has passed on to an agent', () => {
     const restored = stateOf(restoredState(tree, { kind: 'same', peerId: HONEST }, true))
     tree = nextGeneration(restored, { by: HONEST, cause: 'restore', time: now, id, incarnation: id }).tree
     expect(withdrawal()).to.include('void')
+  })
+
+  it('stay ended for an agent of an earlier release that moves after its subject has got a new token', async () => {
+    const settings = JSON.stringify({ methods: [], grantedBy: 'token:deploy' })
+    const record = { code: 'c', settings, owner: 'a', generation: 5, born: 5, time: now }
+    apply({ apply: (draft) => agentRecords.set(draft, 'jury.0', record) }, {})
+    await noteGrantIndexes({ tree, submit: async (request) => apply(agentGranted, request) })
+    apply(agentMove, { moves: [['jury.0', null, 'b']] }, 9)
+    const tokens = {
+      tokensAt: (_subject, index) => ['deploy/old', ...(index > 7 ? ['deploy/new'] : [])],
+      withdrawalOf: (name) => (name === 'deploy/old' ? 'the token was revoked' : undefined),
+    }
+    expect(suspensionOf(tree, tokens, 'jury.0', agentRecords.get(tree, 'jury.0'))).to.include('revoked')
   })
 
   it('end when the issuer is stolen, whoever has renewed the token', async () => {
