@@ -69,7 +69,7 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
   const options: PinOptions = {
     ...(pinName !== undefined && { name: pinName }),
     ...given,
-    ...(isPublic && { publishes: true }),
+    ...(isPublic && { publishes: true, marksPublic: true }),
   }
   if (!wait) return { ...added, pin: options }
   const copies = waitCopies === undefined ? {} : { copies: waitCopies }

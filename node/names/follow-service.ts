@@ -126,7 +126,8 @@ async function follow(
     await setMarks({ cell, self }, key, { ...marks, isForeign })
   // The node that fetches from outside should hold a copy, since it has the blocks anyway.
   const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
-  const pin = await node.operations.pins.add(cid, { ...holder, ...options, follows: name, publishes: true }, signal)
+  const claim = { ...holder, ...options, follows: name, publishes: true, marksPublic: marks.public === true }
+  const pin = await node.operations.pins.add(cid, claim, signal)
   await setMarks({ cell, self }, key, { ...marks, isForeign })
   if (marks.confirmPublic === true) await liftLimit(cell, cid)
   return markedPin(node, pin)

@@ -41,8 +41,9 @@ export async function addMarked(
   // The node that fetches should hold a copy, since it has the blocks anyway.
   const isNew = pinOf(cell.tree, cid) === undefined
   // A fetch of the root alone has published nothing below it, and the next fetch limits what a wider claim publishes.
-  const publishes = marks.public === true && outsideMarkOf(cell.tree, cid) !== undefined
-  const pin = await pins.add(cid, { ...(isNew && { allocations: [self] }), ...options, publishes }, signal)
+  const marksPublic = marks.public === true
+  const publishes = marksPublic && outsideMarkOf(cell.tree, cid) !== undefined
+  const pin = await pins.add(cid, { ...(isNew && { allocations: [self] }), ...options, publishes, marksPublic }, signal)
   const isOwn = isWhollyPublic(cell.tree, cid) && (await pins.status(cid, { local: false }, signal)).pinned > 0
   await setMarks(proposer, cid, { ...marks, outside: !isOwn })
   return markedPin(node, pin)
@@ -64,7 +65,7 @@ async function addPublished(
   const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
   const isLimited = isOutside && !isConfirmed && (await doubtAbout(node, path, signal)) !== undefined
   if (!isOutside && !isConfirmed && !isWhollyPublic(cell.tree, cid)) await requirePublishable(node, path, signal)
-  const pin = await node.operations.pins.add(cid, { ...options, publishes: true }, signal)
+  const pin = await node.operations.pins.add(cid, { ...options, publishes: true, marksPublic: true }, signal)
   await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))
   return markedPin(node, pin)
 }

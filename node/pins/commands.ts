@@ -7,7 +7,7 @@ import {
   type Result,
 } from '../../consensus/cell-state/index.ts'
 import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from './follow-commands.ts'
-import { marksSweep, outsideReport, outsideSet, publicSet } from './mark-commands.ts'
+import { marksSweep, outsideReport, outsideSet, publicSet, publicTermsSet } from './mark-commands.ts'
 
 /** `was` is what the proposer saw. Null means that the name is not followed. */
 const followChange = z.strictObject({ name: followedSchema, was: followSchema.nullable(), is: followSchema.nullable() })
@@ -48,4 +48,4 @@ export function isSameFollow(one: Follow | null, other: Follow | null): boolean 
   return one?.held === other?.held && one?.next === other?.next && one?.isOurs === other?.isOurs
 }
 
-export const COMMANDS = [claimsSet, publicSet, outsideSet, outsideReport, marksSweep]
+export const COMMANDS = [claimsSet, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]

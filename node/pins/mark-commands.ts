@@ -63,6 +63,38 @@ export const publicSet = defineCommand({
   },
 })
 
+/** The mode and the expiry that somebody with the right to publish gave a claim. Null means that it does not expire. */
+const termsSchema = z.strictObject({ isDirect: z.boolean(), expires: whole.nullable() })
+export type PublicTerms = z.output<typeof termsSchema>
+
+/**
+ * Limits what the public mark of the same key publishes. The released commands that change a claim know nothing of marks,
+ * so a request that was planned before the mark was set can still extend the claim, but not these terms.
+ */
+export const publicTerms = defineFeatureMap('pin-public-terms', termsSchema.extend({ time: whole }), {
+  maxKeys: 32_768,
+  maxBytes: 16_777_216,
+})
+const SPARE_TERMS = 1024
+/** Terms are set before their mark, which has this long to follow. */
+const MARK_DELAY_MS = 600_000
+
+export const publicTermsSet = defineCommand({
+  type: 'pin-public-terms-set',
+  since: 6,
+  schema: { key, terms: termsSchema.nullable() },
+  grows: ({ terms }) => (terms === null ? 0 : 1),
+  apply(draft, { key: name, terms }) {
+    if (terms === null) return publicTerms.delete(draft, name)
+    // The released commands that end a mark leave its terms behind.
+    if (publicTerms.use(draft.tree).keys >= publicMarks.use(draft.tree).keys + SPARE_TERMS)
+      for (const [other, { time }] of Array.from(publicTerms.entries(draft.tree)))
+        if (time + MARK_DELAY_MS < draft.time && publicMarks.get(draft.tree, other) === undefined)
+          publicTerms.delete(draft, other)
+    return publicTerms.set(draft, name, { ...terms, time: draft.time })
+  },
+})
+
 /** Asking again restarts a fetch that has not finished. */
 export const outsideSet = defineCommand({
   type: 'pin-outside-set',

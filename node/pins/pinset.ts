@@ -48,12 +48,10 @@ export class AgreedPins {
     if (options.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const request = pinRequestOf(options, (this.#init.system ?? machineTime)(), (member) => mesh.peerIdOf(member))
-    await addClaim(
-      { cell, self: mesh.self, mayProlong: mayPublish(signal), mayWiden: options.publishes === true },
-      cid,
-      request,
-      options.follows,
-    )
+    const { follows, publishes = false, marksPublic } = options
+    const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
+    const leave = { mayProlong: mayPublish(signal), mayWiden: publishes, markKey }
+    await addClaim({ cell, self: mesh.self, ...leave }, cid, request, follows)
     return this.#document(this.#known(cid))
   }
 

@@ -5,11 +5,11 @@ import { claimsOn } from './claim-edit.ts'
 import { OWNER } from './claims.ts'
 import { follows } from './follow-commands.ts'
 import { current, outsideMarks, outsideSet, publicMarks, publicSet, type OutsideMark } from './mark-commands.ts'
-import { markKeyOf } from './public-claims.ts'
+import { markKeyOf, withinTerms } from './public-claims.ts'
 import type { MarkOptions, PinMode } from './schemas.ts'
 
 const DEFAULT_MAX_BYTES = 1_073_741_824
-const MARK_KEYS = ['pin-public', 'pin-outside', 'name-pins'].map(featureMapKeys)
+const MARK_KEYS = ['pin-public', 'pin-public-terms', 'pin-outside', 'name-pins'].map(featureMapKeys)
 const PIN_KEY = /^pin(?:-claim)?\/([^/]+)/
 
 /** What the public claims on one pin let anybody read. */
@@ -43,7 +43,8 @@ function publicClaimsOn(tree: Tree, cid: string): PublicClaim[] {
     const key = markKeyOf(cid, claim)
     const mark = key === undefined ? undefined : current(tree, key, publicMarks.get(tree, key))
     if (key === undefined || mark === undefined) return []
-    return { ...claim, isLimited: mark.isForeign || [key, cid].some((one) => outsideMarkOf(tree, one) !== undefined) }
+    const isLimited = mark.isForeign || [key, cid].some((one) => outsideMarkOf(tree, one) !== undefined)
+    return { ...withinTerms(tree, key, claim), isLimited }
   })
 }
 

@@ -86,6 +86,8 @@ export type PinOptions = z.output<typeof pinOptionsSchema> & {
   follows?: string
   /** The command has checked that all of the content may be public, so it may widen a public claim. */
   publishes?: boolean
+  /** The command sets the claim's public mark next. */
+  marksPublic?: boolean
 }
 
 /** Which claims end. Without either field it is the owner's claim, or the glyph's if the owner has none. */

@@ -1,12 +1,16 @@
 import { z } from 'zod'
 import type { PinOp } from '../../protocols/pins/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { withCaller } from '../http/call-signals.ts'
+import type { Caller } from '../http/caller.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../http/shapes.ts'
 import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
+/** Only a full node can publish, so a guest may not extend a public claim either. */
+const GUEST: Caller = { name: 'guest', right: 'admin', may: (action) => action !== 'pin.public' }
 
 const options = z.strictObject(pinOptions).refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
@@ -59,7 +63,7 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
 /** What a guest of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
 export async function serveGuest(pins: PinOperations, op: PinOp, args: readonly unknown[], signal: AbortSignal) {
   try {
-    return await SERVE[op](args, pins, signal)
+    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), GUEST))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))
