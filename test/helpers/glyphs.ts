@@ -18,4 +18,5 @@ export const GLYPH_CONTENT = {
   fetching: () => async () => block.bytes,
   local: { hold: () => ({ add: async () => undefined, release: () => undefined }) },
   put: async () => undefined,
+  built: { add: async () => undefined },
 }
