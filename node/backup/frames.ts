@@ -149,3 +149,6 @@ class Input {
     await this.#chunks.return?.()
   }
 }
+
+/** The key of a row in the section `db`. A backup without it comes from a release that did not record what it built. */
+export const RECORDED = Buffer.from('!feature-built-roots!recorded')

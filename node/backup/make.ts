@@ -8,7 +8,7 @@ import { genesisText } from '../membership/index.ts'
 import { openedAt } from '../storage/database.ts'
 import { fileRow, FORMAT, jsonFrame, type Header, type Summary } from './archive.ts'
 import { withoutSecrets } from './config-file.ts'
-import { encodeFrames, framesOf, type Frame, type Row } from './frames.ts'
+import { encodeFrames, framesOf, RECORDED, type Frame, type Row } from './frames.ts'
 import { pinnedBlocks } from './pinned-blocks.ts'
 import { placesOf, readOptional } from './places.ts'
 import type { makeBackup } from './routes.ts'
@@ -40,6 +40,7 @@ async function* framesOfNode(node: NodeContext, options: Options, signal: AbortS
   )
   for (const prefix of [...KEPT_SUBLEVELS, ...(options.stores ? [FEATURE_SUBLEVELS] : [])])
     yield* framesOf('db', openedAt(places.db).rows(prefix))
+  yield* framesOf('db', [[RECORDED, Uint8Array.of(1)] as Row])
   // After the state, so that the chain has every epoch that the state refers to.
   yield* framesOf('chain', openedAt(places.chain).rows())
   yield* framesOf('journal', openedAt(places.journal).rows())

@@ -7,6 +7,7 @@ import type { Paths } from '../config/paths.ts'
 import { writeConfig } from '../configuration.ts'
 import type { Workplace } from '../cli/workplace.ts'
 import { ensureDirectory, writeFileDurable } from '../storage/files.ts'
+import { fetchers } from '../ipfs/index.ts'
 import { commitRestore, stagedOf } from './commit.ts'
 import { withoutPlaces } from './config-file.ts'
 import type { Section } from './frames.ts'
@@ -65,7 +66,10 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const filled = identity.kind === 'same' ? [...replaced] : []
   const databases = new Map(filled.map(([section, target]) => [section, stagedOf(target)]))
   const blocks = backup.header.content ? paths.blocks : undefined
-  await unpack(init.chunks(), { databases, blocks, digest: backup.digest })
+  // Only a backup with secrets has the list of foreign blocks.
+  const hasList = databases.has('db') && backup.files.key !== undefined
+  const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
+  await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
   const { number } = await startGeneration({
     directory: stagedOf(places.cell),
     owner: { meshId: identity.meshId, peerId: identity.peerId, cell: backup.header.cell },

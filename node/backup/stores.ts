@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 import { CID } from 'multiformats/cid'
 import { codeOf } from '../../protocols/shared/errors.ts'
 import { ChainStore } from '../chain/index.ts'
-import { BlockStore, MAX_BLOCK_BYTES } from '../content/index.ts'
+import { BlockStore, isEmptyStore, markAsUnrecorded, MAX_BLOCK_BYTES } from '../content/index.ts'
 import { loadRows, openDatabase, type Database } from '../storage/database.ts'
 import { ArchiveReader } from './archive.ts'
-import { damaged, type Row, type Section } from './frames.ts'
+import { damaged, RECORDED, type Row, type Section } from './frames.ts'
 import type { Identity } from './identity.ts'
 
 /** A failed write is thrown as well, so nobody needs to be told. */
@@ -44,6 +44,8 @@ export interface Unpacking {
   databases: ReadonlyMap<Section, string>
   /** The block store, if the backup has content. Blocks that it has already stay. */
   blocks: string | undefined
+  /** Whether the restored node will know which of these blocks came from outside. */
+  knowsForeign: boolean
   /** Of the backup as it was verified. */
   digest: string
 }
@@ -51,10 +53,12 @@ export interface Unpacking {
 /** Reads the backup a second time, and writes its databases and blocks. */
 export async function unpack(
   chunks: AsyncIterable<Uint8Array>,
-  { databases, blocks, digest }: Unpacking,
+  { databases, blocks, knowsForeign, digest }: Unpacking,
 ): Promise<void> {
   const sinks = new Map<Section, (rows: Row[]) => Promise<unknown>>()
   const opened: { close(): Promise<void> }[] = []
+  const isNewStore = blocks !== undefined && (!existsSync(blocks) || (await isEmptyStore(blocks)))
+  let isRecorded = false
   try {
     for (const [section, directory] of databases) {
       const database = await openDatabase(directory, OPTIONS)
@@ -69,8 +73,13 @@ export async function unpack(
       sinks.set('blocks', (rows) => Promise.all(rows.map(([cid, bytes]) => putBlock(store, CID.decode(cid), bytes))))
     }
     const reader = new ArchiveReader()
-    for await (const { section, rows } of reader.frames(chunks)) await sinks.get(section)?.(rows)
+    for await (const { section, rows } of reader.frames(chunks)) {
+      isRecorded ||= section === 'db' && rows.some(([key]) => RECORDED.equals(key))
+      await sinks.get(section)?.(rows)
+    }
     if (reader.contents.digest !== digest) throw damaged('the file was replaced while it was read')
+    // The content of an earlier release counts as built here, as it would after an upgrade.
+    if (isNewStore && knowsForeign && !isRecorded) await markAsUnrecorded(blocks)
   } finally {
     for (const store of opened) await store.close()
   }

@@ -1,2 +1,3 @@
 // What other features may import from this one.
 export { ipfs } from './feature.ts'
+export { fetchers } from './commands.ts'

@@ -320,6 +320,18 @@ describe('the gateway of a cell', () => {
     await expectHidden(root)
   })
 
+  it('stops serving a public claim that expires while another claim keeps the content', async () => {
+    const cid = await add('public for a moment')
+    await did('name', 'set', 'keeper', cid)
+    await did('pin', 'add', '@keeper', '--follow')
+    await did('pin', 'add', cid, '--expire-in', '1h', '--public')
+    expect((await get(`/ipfs/${cid}`)).status).to.equal(200)
+    await did('pin', 'add', cid, '--expire-in', '1s')
+    await eventually('it is private', async () => (await get(`/ipfs/${cid}`)).status === 404)
+    await expectHidden(cid)
+    expect(await did('pin', 'ls')).to.include(cid)
+  })
+
   it('publishes an uploaded or inlined directory only when the owner confirms it', async () => {
     const { post, run } = await withToken('guest', 'content.add', 'pin.write', 'pin.public')
     const secret = { cid: CID.parse(await add('behind a block', '--pin')) }
@@ -371,6 +383,21 @@ describe('the gateway of a cell', () => {
       .not.to.include(cid)
       .and.not.include(unknown)
     await expectHidden(cid)
+  })
+
+  it('keeps public pins after a restore without secrets, and counts no restored block as built', async () => {
+    const secret = { cid: CID.parse(await add('behind a restored block', '--pin')) }
+    const foreign = await directory({ secret })
+    await add(foreign.bytes, '--pin')
+    await did('backup', '--content', '-o', stage.path('one.backup'))
+    await stage.did('restored', ['restore', stage.path('one.backup')])
+    const at = await freePort()
+    const node = await stage.run('restored', { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_GATEWAY_PORT: String(at) })
+    await eventually('the site is served', async () => (await ask(at, `/ipfs/${site}/`)).status === 200)
+    const { stderr } = await stage.kairos('restored', ['pin', 'add', `${foreign.cid}`, '--public'])
+    expect(stderr).to.include('--confirm-public')
+    await expectHidden(String(secret.cid), at)
+    await node.stop()
   })
 
   it('refuses content over --max-size, and a node without sources refuses --outside', async () => {
