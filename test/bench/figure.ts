@@ -9,6 +9,8 @@ export interface Figure {
   baseline?: string
   /** What the value was made of or stands beside, by column; figures with the same columns share a table. */
   beside?: Record<string, number>
+  /** A detail is printed, but left out of RESULTS.md. */
+  isDetail?: boolean
 }
 
 /** What a group found; its remarks are sentences for the reader. */
@@ -56,4 +58,13 @@ export function isMet({ value, target }: Figure): boolean | undefined {
   if (target === undefined) return undefined
   const limit = Number(target.replace(/^[≤≥] /, ''))
   return target.startsWith('≤') ? value <= limit : value >= limit
+}
+
+/** The report as RESULTS.md shows it. A remark counts the details that are left out, so that no missed target is hidden. */
+export function withoutDetails({ figures, remarks }: Report): Report {
+  const details = figures.filter(({ isDetail }) => isDetail)
+  if (details.length === 0) return { figures, remarks }
+  const missed = details.filter((figure) => isMet(figure) === false).length
+  const note = `The benchmark prints more than this page keeps. Figures left out here: ${details.length}. Missed targets among them: ${missed}.`
+  return { figures: figures.filter(({ isDetail }) => !isDetail), remarks: [...remarks, note] }
 }

@@ -11,6 +11,8 @@ import type { Timed } from './kernels-worker.ts'
 const LOADS = 7
 const METHOD =
   'WebAssembly, with its input already in place, is compared with two TypeScript versions. The plain version uses typed arrays with Math.cos and Math.sin, and is the fallback where WebAssembly does not run. The tuned version is written for V8, with a table of 1024 sines and with folded or blocked sums, for the kernels that gain from it.'
+const HEADLINES =
+  'The headline rows are the four main kernels in f32 on large inputs. In f64 and on small inputs WebAssembly gains less, and can be slower than TypeScript.'
 
 /** The coherence kernels from wasm against TypeScript, and against NumPy when it is asked for. */
 export async function benchKernels(peers: ReadonlySet<Peer>): Promise<Report> {
@@ -18,7 +20,7 @@ export async function benchKernels(peers: ReadonlySet<Peer>): Promise<Report> {
   for (const index of CASES.keys()) timed.push(await timeCase(index))
   const numpy = peers.has('numpy') ? await timeNumpy() : undefined
   const figures = [...(await modules()), ...timed.map(againstTypeScript)]
-  const remarks = [METHOD]
+  const remarks = [METHOD, HEADLINES]
   if (numpy === undefined) return { figures, remarks }
   if ('missing' in numpy) return { figures, remarks: [...remarks, numpy.missing] }
   return { figures: [...figures, ...againstNumpy(timed, numpy)], remarks: [...remarks, numpy.versions] }
@@ -35,6 +37,10 @@ function nameOf({ id, size, item }: Timed): string {
   return `${id}, ${size}; ns a ${item}`
 }
 
+function isHeadline({ id, target }: Timed): boolean {
+  return target !== undefined && id.endsWith('f32')
+}
+
 function againstTypeScript(timed: Timed): Figure {
   const { wasm, copied, twin, tuned } = timed.ns
   const best = bestOf(timed)
@@ -42,6 +48,7 @@ function againstTypeScript(timed: Timed): Figure {
     name: nameOf(timed),
     value: best / wasm,
     unit: '× the best TypeScript',
+    isDetail: !isHeadline(timed),
     ...(timed.target === undefined ? {} : { target: `≥ ${timed.target}` }),
     beside: {
       '× with copies': best / copied,
@@ -62,10 +69,12 @@ function againstNumpy(timed: Timed[], { times }: NumpyTimes): Figure[] {
   return times.flatMap(({ id, size, how, ns, isHeld }) => {
     const own = timed.find((one) => one.id === id && one.size === size)
     if (own === undefined) throw new Error(`numpy.py measures ${id}, ${size}, which is no case here`)
+    const hasFasterWay = times.some((other) => other.id === id && other.ns < ns)
     return {
       name: `${nameOf(own)}; NumPy by ${how}`,
       value: ns / own.ns.wasm,
       unit: '× NumPy',
+      isDetail: !isHeadline(own) || hasFasterWay,
       ...(isHeld ? { target: '≥ 1' } : {}),
       beside: { 'wasm, ns': own.ns.wasm, 'NumPy, ns': ns },
     }

@@ -4,7 +4,7 @@ import { cpus, totalmem } from 'node:os'
 import { parseArgs, promisify } from 'node:util'
 import { bundle } from '../../bootstrap/bundle.js'
 import { withGroupsOf, withSummary } from './results-page.ts'
-import { isMet, PEERS, type Bench, type Figure, type Peer, type Report } from './figure.ts'
+import { isMet, PEERS, withoutDetails, type Bench, type Figure, type Peer, type Report } from './figure.ts'
 
 /** Each is loaded and measured in a process of its own, so that none warms or burdens another. */
 const GROUPS: Record<string, () => Promise<Bench>> = {
@@ -106,7 +106,11 @@ async function measureAll(groups: string[]): Promise<Measured> {
 
 async function writeResults(measured: Measured): Promise<void> {
   const old = await readFile(RESULTS, 'utf8').catch(() => '')
-  await writeFile(RESULTS, withSummary(withGroupsOf(resultsPage(measured), old)))
+  const kept = Object.entries(measured).map(([name, report]) => [
+    name,
+    'error' in report ? report : withoutDetails(report),
+  ])
+  await writeFile(RESULTS, withSummary(withGroupsOf(resultsPage(Object.fromEntries(kept)), old)))
 }
 
 async function measure(name: string): Promise<Report> {

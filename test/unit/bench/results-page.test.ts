@@ -1,11 +1,20 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
+import { withoutDetails } from '../../bench/figure.ts'
 import { withGroupsOf, withSummary } from '../../bench/results-page.ts'
 
 describe('the page of results', () => {
   const pageOf = (day: string, groups: Record<string, string>): string =>
     `${[`# Benchmarks\n\n${day}`, ...Object.entries(groups).map(([name, text]) => `## ${name}\n\n${text}`)].join('\n\n')}\n`
   const old = pageOf('Monday', { node: '1 s', cell: 'not measured', page: '3 kB' })
+
+  it('leaves out details, and counts them and their missed targets', () => {
+    const headline = { name: 'f32', value: 5, unit: '×', target: '≥ 4' }
+    const details = [2, 4].map((value) => ({ ...headline, value, isDetail: true }))
+    const { figures, remarks } = withoutDetails({ figures: [headline, ...details], remarks: [] })
+    expect(figures).to.deep.equal([headline])
+    expect(remarks.join()).to.include('left out here: 2. Missed targets among them: 1.')
+  })
 
   it('takes a group that was measured again in its place', () => {
     expect(withGroupsOf(pageOf('Monday', { cell: '2 ms' }), old)).to.equal(
