@@ -32,6 +32,12 @@ describe('documents', () => {
     expect(broken.join('\n')).to.equal('')
   })
 
+  it('are all listed in the index of the manual', () => {
+    const listed = [...read('docs/README.md').matchAll(LINK)].map(([, path = '']) => join('docs', path))
+    const unlisted = pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))
+    expect(unlisted).to.deep.equal(['docs/README.md'])
+  })
+
   it('and comments name files and folders of the code that exist', () => {
     const texts = [...pages.map((page) => [page, prose(page)]), ...sources.map((file) => [file, comments(read(file))])]
     const missing = texts.flatMap(([file, text]) =>

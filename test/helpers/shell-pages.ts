@@ -1,0 +1,36 @@
+import { spawn } from 'node:child_process'
+import { cp, mkdir, symlink, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { BIN, cleanEnv, ROOT, type Ended } from './kairos.ts'
+import type { Stage } from './processes.ts'
+
+/**
+ * Runs the commands of a page in bash, in a fresh project that has the command `kairos`, the client and the README. The
+ * first command that fails ends the script. Otherwise it ends when all its background processes have ended.
+ */
+export async function runAsTyped(stage: Stage, script: string): Promise<Ended> {
+  const project = stage.path('project')
+  await install(project)
+  // The real npx takes as long as the command that it starts.
+  const npx = `#!/bin/sh\nname=$1\nshift\nexec "${project}/node_modules/.bin/$name" "$@"\n`
+  await writeFile(stage.path('npx'), npx, { mode: 0o755 })
+  // Each poll starts a process, so frequent polls would slow down the node that they wait for.
+  await writeFile(stage.path('sleep'), '#!/bin/sh\nPATH=${PATH#*:} exec sleep 1\n', { mode: 0o755 })
+  const env = cleanEnv({ PATH: [stage.path(), dirname(process.execPath), process.env['PATH']].join(':') })
+  const child = spawn('bash', ['-e', '-o', 'pipefail', '-c', `${script}\nwait`], { cwd: project, env, detached: true })
+  child.stdin.end()
+  return stage.watch(child).end
+}
+
+async function install(project: string): Promise<void> {
+  const [bin, library] = [join(project, 'node_modules', '.bin'), join(project, 'node_modules', 'kairos-mesh')]
+  await mkdir(bin, { recursive: true })
+  await mkdir(library)
+  await cp(join(ROOT, 'README.md'), join(project, 'README.md'))
+  await writeFile(join(project, 'package.json'), '{"private":true}')
+  await symlink(BIN, join(bin, 'kairos'))
+  const client = pathToFileURL(join(ROOT, 'node/library/client-node.ts'))
+  await writeFile(join(library, 'package.json'), '{"type":"module","exports":{"./client":"./client.js"}}')
+  await writeFile(join(library, 'client.js'), `export * from '${client.href}'\n`)
+}
