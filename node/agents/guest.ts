@@ -63,7 +63,7 @@ export const GUEST = String.raw`(log, opening) => {
     const set = [...now].filter(([key, text]) => text !== undefined && text !== saved.get(key))
     for (const key of removed) saved.delete(key)
     for (const [key, text] of set) saved.set(key, text)
-    // The next step must see the same values as a new instance would, so keys share no objects.
+    // The next step must see the same values as a new instance would, so a Date becomes a string here.
     return { removed, set: set.map(([key, text]) => [key, (me.state[key] = parse(text))]) }
   }
 

@@ -81,7 +81,7 @@ describe('the runtime of scripts', () => {
       expect((await job(`return { a: [${value}] }`)).message, value).to.include('a[0] in the result is ')
       expect((await step(`return { a: ${value} }`)).message, value).to.include('a in the reply is ')
     }
-    for (const value of [...LOST, 'new Date(0)', 'new (class A { a = 1 })()', 'undefined', 'me.state.a'])
+    for (const value of [...LOST, 'new (class { a = 1; #b = 2; b() { return this.#b } })()', 'me.state.a'])
       expect((await step(`me.state.a = {}; me.state.a['b c'] = [${value}]`)).message, value).to.include(
         'me.state.a["b c"][0] is ',
       )
@@ -95,6 +95,15 @@ describe('the runtime of scripts', () => {
       expect((await step(use.replace('X', 'new Map()'))).message, use).to.include('is an instance of Map')
     expect((await job('await job.write("f", new Set())')).message).to.include('the data for f is an instance of Set')
     expect((await step('me.after("t", NaN)')).message).to.include('me.after has an invalid delay')
+  })
+
+  it('stores and sends a value whose data JSON keeps', async () => {
+    const instance = 'new (class { a = 1; #m() {} m() { this.#m() } })()'
+    const value = `[new Date(0), new URL('http://a/'), ${instance}, undefined, { b: undefined }]`
+    const { set, sends } = await step(`me.send('b', 'm', (me.state.a = ${value}))`)
+    const plain = ['1970-01-01T00:00:00.000Z', 'http://a/', { a: 1 }, null, {}]
+    expect(set).to.deep.equal([['a', plain]])
+    expect(sends[0].arg).to.deep.equal(plain)
   })
 
   it('refuses a number in a typed message that would arrive as another', () => {

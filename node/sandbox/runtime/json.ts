@@ -1,9 +1,9 @@
 /**
  * Runs inside QuickJS. `check(value, place, use)` throws if JSON would change the value, and names the part that it would change.
  *
- * - `kept`: a script will read the value again, so it must come back the same.
  * - `output`: the reader expects JSON. An object may choose its form with `toJSON`, as a Date does, an instance of a class
  *   is its fields, and `undefined` is an absent value.
+ * - `kept`: as `output`, but a script will read the value again, so private fields and an array's properties count as lost.
  * - `shown`: as `output`, but JSON must not hide `undefined`.
  */
 export const TO_JSON = String.raw`() => {
@@ -11,7 +11,6 @@ export const TO_JSON = String.raw`() => {
   const REMEDIES = {
     Map: 'use a plain object, or convert it with [...map]',
     Set: 'use an array, or convert it with [...set]',
-    Date: 'use date.getTime() or date.toISOString()',
     BigInt: 'convert it with String() or Number()',
     Promise: 'await it first',
     Error: 'use its message',
@@ -30,16 +29,19 @@ export const TO_JSON = String.raw`() => {
     refuse(walk, 'an instance of ' + name, ArrayBuffer.isView(value) ? 'convert it with Array.from()' : REMEDIES[tagOf(value)])
   }
 
+  // Only the source of a class shows its private fields. A private name that is called is a method.
+  function hasPrivateFields(prototype) {
+    if (prototype === null || prototype === PLAIN) return false
+    return /\bthis\.#[\w$]+(?![\w$]|\s*\()/.test(String(prototype.constructor)) || hasPrivateFields(getPrototypeOf(prototype))
+  }
+
   function visit(walk, value, isConverted) {
     const type = typeof value
     if (type === 'string' || type === 'boolean' || value === null) return
     if (type === 'number') return value - value === 0 || refuse(walk, String(value), 'use null or a string')
     const { use, path, parents } = walk
-    if (type === 'undefined') {
-      const isItem = typeof path.at(-1) === 'number'
-      return (use === 'shown' || (use === 'kept' && isItem)) && refuse(walk, 'undefined', 'use null')
-    }
-    if (use !== 'kept' && !isConverted && typeof value.toJSON === 'function') {
+    if (type === 'undefined') return use === 'shown' && refuse(walk, 'undefined', 'use null')
+    if (!isConverted && typeof value.toJSON === 'function') {
       if (value instanceof Date && Number.isNaN(value.getTime())) refuse(walk, 'an invalid Date', 'use null')
       return visit(walk, value.toJSON(String(path.at(-1) ?? '')), true)
     }
@@ -50,7 +52,8 @@ export const TO_JSON = String.raw`() => {
     const names = isArray ? undefined : keys(value)
     if (prototype !== (isArray ? Array.prototype : PLAIN) && prototype !== null) {
       const hasFields = isArray || (names.length > 0 && !ArrayBuffer.isView(value) && !(tagOf(value) in REMEDIES))
-      if (use === 'kept' || !hasFields) refuseObject(walk, value)
+      if (!hasFields) refuseObject(walk, value)
+      if (use === 'kept' && hasPrivateFields(prototype)) refuse(walk, 'an object with private fields', 'give its class a toJSON method')
     }
     parents.push(value)
     const depth = path.length
