@@ -115,7 +115,7 @@ function signal({ coherence }: Parts): Finding {
 }
 
 /** Only the signal `default` makes a node report, so operators that do not have it are not missed. */
-export function reporting({ pool, membership, mesh, coherence }: Parts): Finding {
+export function reporting({ pool, membership, mesh, coherence, network }: Parts): Finding {
   const { operators, policy } = mesh.state
   const { weightReporting } = pool.global()
   const message = `${Math.round(weightReporting * 100)} % of the weight reports`
@@ -125,8 +125,11 @@ export function reporting({ pool, membership, mesh, coherence }: Parts): Finding
   const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
   if (measuring.length === 0) return good('reports', 'no operator has the signal default, so none reports')
   const weightOf = (some: typeof operators): number => some.reduce((sum, { weight }) => sum + weight, 0)
-  // A chain that names no sites cannot tell an operator without a signal from one that has long been silent.
-  if (countsSites(policy) && 3 * weightOf(measuring) < 2 * weightOf(operators)) {
+  // If the chain names no sites, an operator that is away may have a signal. One that is connected would have reported.
+  const members = [membership.self, ...network.libp2p.getPeers().map((peer) => membership.member(peer))]
+  const isAway = (cell: string): boolean => !members.some((one) => one?.role === 'full' && one.cell === cell)
+  const expected = operators.filter((one) => measuring.includes(one) || (!countsSites(policy) && isAway(one.cell)))
+  if (3 * weightOf(expected) < 2 * weightOf(operators)) {
     const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
     return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${others.join(', ')}`)
   }

@@ -3,11 +3,12 @@ import { findingFacts } from '../../../node/alerts/node-facts.ts'
 import { reporting } from '../../../node/status/checks.ts'
 
 describe('the check of the reports of two operators', () => {
-  function verdict({ sites = [], weightReporting = 0, signal = 'none', policy = { arithmetic: 'sites' } }) {
+  function verdict({ sites = [], weightReporting = 0, signal = 'none', policy = { arithmetic: 'sites' }, peers = [] }) {
     const operators = ['a', 'b'].map((cell) => ({ cell, weight: 1, ...(sites.includes(cell) && { sites: [cell] }) }))
     const finding = reporting({
       pool: { global: () => ({ weightReporting }), rows: () => [] },
-      membership: { genesis: { operators }, self: { role: 'full', cell: 'a' } },
+      membership: { genesis: { operators }, self: { role: 'full', cell: 'a' }, member: (cell) => ({ role: 'full', cell }) },
+      network: { libp2p: { getPeers: () => peers } },
       mesh: { state: { operators, policy } },
       coherence: { signal: { state: signal } },
     })
@@ -23,6 +24,11 @@ describe('the check of the reports of two operators', () => {
     const { remedy, ...rest } = verdict({ sites: ['a'], weightReporting: 0.5 })
     expect(rest).to.deep.equal({ ok: true, alerts: 0 })
     expect(remedy).to.contain('signal.source at b')
+  })
+
+  it('only gives advice if the chain names no sites, and a connected operator has never reported', () => {
+    const found = verdict({ signal: 'running', weightReporting: 0.5, policy: {}, peers: ['b'] })
+    expect(found).to.include({ ok: true, alerts: 0 })
   })
 
   it('fails if an operator that has the signal is silent', () => {
