@@ -1,11 +1,15 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** These fields label a request for OpenAI's accounts and caches. They ask nothing of an engine. */
-const LABELS = ['user', 'metadata', 'safety_identifier', 'prompt_cache_key', 'prompt_cache_retention', 'service_tier']
+/** These fields concern OpenAI's accounts, logs and caches. They cannot change an answer. */
+const LABELS =
+  'user metadata store safety_identifier prompt_cache_key prompt_cache_retention service_tier prediction'.split(' ')
 /** With these values, a field asks for what every engine does anyway. The values are JSON. */
 const NEUTRAL = new Map([
   ['n', '1'],
-  ['store', 'false'],
+  ['stream', 'false'],
+  ['truncate', 'false'],
+  ['functions', '[]'],
+  ['function_call', '"none"'],
   ['logit_bias', '{}'],
   ['modalities', '["text"]'],
   ['parallel_tool_calls', 'true'],

@@ -69,6 +69,15 @@ describe('an Ollama server', () => {
     for (const [field, value] of Object.entries(refused))
       expect(await ask({ [field]: value }).catch(String)).to.match(new RegExp(`cannot honour.* ${field}`))
   })
+
+  it('accepts the fields of ordinary clients that cannot change an answer', async () => {
+    await ask({})
+    const plain = received
+    await ask({ store: true, user: 'u', n: 1, functions: [], tools: [], parallel_tool_calls: false, audio: null })
+    expect(received).to.deep.equal(plain)
+    await ask({ stream_options: { include_usage: true }, logit_bias: {}, stop: null, response_format: { type: 'text' } })
+    expect(received).to.deep.equal(plain)
+  })
 })
 
 describe('llama-server', () => {
