@@ -2,6 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { expect } from 'chai'
 import { readPost, writePost } from '../../../node/learn/posts.ts'
 import { Run } from '../../../node/learn/run.ts'
+import { documentOf } from '../../../node/learn/terms.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { CELLS, keyOf, planOf } from '../../helpers/learning.ts'
 import { Fuse, MemorySublevel } from '../../helpers/memory-sublevel.ts'
@@ -22,6 +23,7 @@ class Party {
   readonly results = []
   time = 0
   computed = 0
+  refund = (agree) => agree()
   alter = (bytes, _from) => bytes
   vector = () => new Float64Array(9).fill(++this.computed)
   #replaced = Promise.withResolvers()
@@ -64,7 +66,7 @@ class Party {
       cell: CELLS[n],
       now: () => this.time,
       charge: async () => step(() => void this.charged.add(n)),
-      refund: async () => step(() => this.refunded.push(n) > 0),
+      refund: async () => this.refund(() => step(() => this.refunded.push(n) > 0)),
       checkGeneration: async () => {},
       fetch: async (from, signal) => step(() => this.#fetch(from, signal)),
       vector: async () => step(() => this.vector(n)),
@@ -162,6 +164,23 @@ describe('a participant in a plan', () => {
     expect(party.runs[0].record.ending.reason).to.equal('beta did not join before the deadline')
     expect(party.computed).to.equal(0)
     expect(party.refunded).to.eql([0])
+  })
+
+  it('keeps a refund that its cell cannot agree on yet, also across a restart', async () => {
+    const party = new Party()
+    const { refund } = party
+    party.time = 10_000_000
+    party.refund = () => {
+      throw new Error('upgrade b')
+    }
+    const first = party.start(0)
+    await eventually('the refund has failed', async () => party.runs[0]?.problem === 'upgrade b')
+    expect(documentOf(id, plan, party.runs[0]).reason).to.contain('the refund is waiting: upgrade b')
+    await party.runs[0].stop()
+    await first
+    party.refund = refund
+    await party.start(0)
+    expect([party.refunded, party.runs[0].record.refund.state]).to.eql([[0], 'done'])
   })
 
   for (const isFetched of [false, true])

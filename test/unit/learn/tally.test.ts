@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { Slices } from '../../../node/learn/slices.ts'
 import { checkPart, checkShare, encrypt, totalsOf } from '../../../node/tally/elgamal.ts'
 import { idOf, signAs } from '../../../node/tally/signatures.ts'
+import { Tallies } from '../../../node/tally/tallies.ts'
 import { digestOf, Trustee } from '../../../node/tally/trustee.ts'
 import { decryptionCodec, shareCodec } from '../../../protocols/learn/index.ts'
 import { CELLS, keyOf } from '../../helpers/learning.ts'
@@ -74,6 +75,33 @@ describe('a trustee of a tally', () => {
     expect(await failure(checkPart(wrong, sum(), { id, ...shares[1] }, slices))).to.include('not valid')
     expect(await totalsOf(sum(), parts, slices)).to.eql([0, 2 ** 24 - 1, null])
     expect(await failure(contribute(3, [1, 1, 1]))).to.include('closed')
+  })
+
+  it('gets no contribution from a node that has contributed to another draft of the name', async () => {
+    const operators = CELLS.map((cell, n) => ({ cell, members: [keys[n].publicKey.raw] }))
+    const store = new MemorySublevel()
+    const own = new Tallies({
+      store: () => store,
+      privateKey: keys[0],
+      clock: { now: () => 0 },
+      mesh: { state: { operators } },
+      membership: { meshId: 'm', self: { cell: 'alpha', role: 'full' }, member: () => undefined },
+      network: { libp2p: { peerId: peerIdFromPrivateKey(keys[0]), getPeers: () => [] } },
+    })
+    const request = { tally: 't', values: { a: 1 }, trustees: [] }
+    const add = () => failure(own.add(request, new AbortController().signal))
+    own.trustee.all.set(id, trustees[0].all.get(id))
+    expect(await add()).to.equal('accepted')
+
+    const second = { ...draft, nonce: new Uint8Array(16).fill(1) }
+    trustees = inits.map((init) => new Trustee(init))
+    shares = await Promise.all(
+      [0, 1].map(async (n) => shareCodec.decode(await ask(n, 0, { type: 'share', draft: second }))),
+    )
+    await ask(0, 0, { type: 'seal', tally: { draft: second, shares } })
+    own.trustee.all.clear()
+    own.trustee.all.set(idOf(second), trustees[0].all.get(idOf(second)))
+    expect(await add()).to.include('has contributed to another tally called alpha/t')
   })
 
   it('refuses a copied key or ciphertext, a second contribution, and one without a receipt', async () => {
