@@ -64,7 +64,9 @@ export async function readRecording(file: string, flags: RecordingFlags, io: Io)
       },
     )
   for (const warning of warnings) io.note(`warning: ${printable(warning)}`)
-  if (!isTimed) io.note('the recording has no times, so each row counts as one step; see --time-column and --rate')
+  const size = flags.step === undefined ? ' of 5 min' : ''
+  if (!isTimed)
+    io.note(`the recording has no times, so each row counts as one step${size}; see --time-column and --rate`)
   const givenMs = flags.step && 1000 * flags.step
   const stepMs = givenMs ?? (isTimed ? stepOf(times) : USUAL_STEP_MS)
   const timesMs = times.map((time) => time * (isTimed ? 1000 : stepMs))

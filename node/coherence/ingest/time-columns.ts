@@ -27,18 +27,22 @@ const DATED = new RegExp(
     String.raw`^(?:\d{1,2}[-/]|Q\d[-/ ]?)[12]\d{3}$`,
     String.raw`^(?:\p{L}+[., ]+)?\d{1,2}[-/. ]+\p{L}{3,}[-/., ]+[12]\d{3}`,
     String.raw`^(?:\p{L}+[., ]+)?(?:${MONTH}[-/. ]+\d{1,4}\b|\d{1,4}[-/. ]+${MONTH}\b)`,
-    String.raw`^[12]\d{7}T\d{4}`,
+    String.raw`^[12]\d{7}[T:_ -]\d{4}`,
   ].join('|'),
   'iu',
 )
 const CLOCK = /^\d{1,2}:\d\d(?::\d\d(?:[.,]\d+)?)?\s*(?:[a-z.]{1,4}|[+-][\d:]+)?$/i
+/** Loggers also write 9:30 as 0930, 093000 or 09.30.00. */
+const BARE_CLOCK = /^(?:[01]\d|2[0-4])(?:[0-5]\d){1,2}$|^(?:[01]?\d|2[0-4])(?:\.[0-5]\d){2}$/
+const DIGIT_DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/
 const DIGIT_MONTH = /^(?:[12]\d{3}\.?\d\d|\d\d\.[12]\d{3})$/
 /** The years 2001 to 2033, in seconds, milliseconds, microseconds or nanoseconds. */
 const UNIX_TIME = /^1\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
 /** Under these names, any number is a time. */
-const PLAIN_NAME = /^(?:(?:date)?time(?:stamp)?|date|ts|t|(?:time|t|elapsed(?:time)?)(?:[mu]?s|sec|seconds|min|h))$/
+const PLAIN_NAME =
+  /^(?:(?:date)?time(?:stamp)?(?:utc|gmt|local)?|date|ts|t|(?:time|t|elapsed(?:time)?)(?:[mu]?s|sec|seconds|min|h))$/
 /** Under these names, a large number is a Unix time or a date. */
-const LIKELY_NAME = /time|date|stamp|epoch|unix|utc|zeit|datum|^ts|^day$|^(?:created|updated|last|recorded)/
+const LIKELY_NAME = /time|date|stamp|epoch|unix|utc|zeit|datum|yymmdd|^ts|^day$|^(?:created|updated|last|recorded)/
 const CLOCK_NAME = /time|zeit|hour|heure|hora|ora$|tijd|tid$|clock|utc|^\d+$/
 /** Of several columns of dates, the first of these is the time of the reading. */
 const PREFERRED = [
@@ -49,7 +53,14 @@ const PREFERRED = [
   /^(?:start|from)/,
   /^(?:date)?time|^date/,
 ]
-const PARTS = [/^(?:year|yr|yyyy)$/, /^(?:month|mo|mm)$/, /^(?:day|dy|dd)$/, /^(?:hour|hr|hh)$/, /^minute$/, /^second$/]
+const PARTS = [
+  /^(?:year|yr|yy|yyyy)$/,
+  /^(?:month|mo|mm)$/,
+  /^(?:day|dy|dd)$/,
+  /^(?:hour|hr|hh)$/,
+  /^(?:minute|mm|mn|mi)$/,
+  /^(?:second|ss)$/,
+]
 
 /** Whether a cell looks like a date or a month, with or without a time of day. */
 export function isDated(cell: string): boolean {
@@ -58,7 +69,7 @@ export function isDated(cell: string): boolean {
 
 /** Whether a column counts days, weeks, months or years, to judge by its name. */
 export function isCalendarName(name: string): boolean {
-  return /^(?:date|day|week|month|quarter|year)$/.test(keyOf(name))
+  return /^(?:date|day|week|month|quarter|year|yy|yyyy|doy)$/.test(keyOf(name))
 }
 
 /**
@@ -76,6 +87,7 @@ export function findTimeColumns(sample: Sample): TimeColumns | undefined {
     columnsWhere(sample, (cell) => Number(cell) >= 1e7).find(named(LIKELY_NAME)) ??
     columnsWhere(sample, (cell) => /\d/.test(cell)).find(named(PLAIN_NAME)) ??
     columnsWhere(sample, (cell) => DIGIT_MONTH.test(cell)).find(named(/month|period/)) ??
+    columnsWhere(sample, (cell) => DIGIT_DAY.test(cell)).find((at) => new Set(cellsOf(sample, at)).size > 1) ??
     clocks.find(named(CLOCK_NAME)) ??
     clocks[0] ??
     (beginsWithUnixTimes(sample) ? 0 : undefined)
@@ -91,8 +103,7 @@ export function completed(sample: Sample, column: number, addsDate: boolean): Ti
   const key = (at: number): string => keyOf(sample.names[at]!)
   const parts = partsOf(sample)
   if (parts?.columns.includes(column) === true && addsDate) return parts
-  const isDay = (cell: string): boolean =>
-    (isDated(cell) && !/:|\dT\d/.test(cell)) || /^(?:19|20)\d\d[01]\d[0-3]\d$/.test(cell)
+  const isDay = (cell: string): boolean => (isDated(cell) && !/:|\dT\d/.test(cell)) || DIGIT_DAY.test(cell)
   const [days, clocks] = [columnsWhere(sample, isDay), columnsWhere(sample, (cell) => CLOCK.test(cell))]
   const nearest = (columns: number[]) => columns.toSorted((a, b) => Math.abs(a - column) - Math.abs(b - column))[0]
   if (clocks.includes(column) && days.length > 0 && addsDate) return dateAndTime(nearest(days)!, column)
@@ -102,7 +113,20 @@ export function completed(sample: Sample, column: number, addsDate: boolean): Ti
   const clock = nearest(clocks.filter((at) => CLOCK_NAME.test(key(at)))) ?? (repeats ? nearest(clocks) : undefined)
   const hour = columnsWhere(sample, (cell) => /^\d\d?$/.test(cell)).find((at) => PARTS[3]!.test(key(at)))
   const time = clock ?? hour
-  return time === undefined ? { columns: [column] } : dateAndTime(column, time)
+  if (time !== undefined) return dateAndTime(column, time)
+  return (repeats ? withBareClock(sample, column) : undefined) ?? { columns: [column] }
+}
+
+/** Adds a column of times of day without colons. */
+function withBareClock(sample: Sample, date: number): TimeColumns | undefined {
+  const time = sample.names.findIndex((name) =>
+    /^(?:time|uhrzeit|zeit|hhmm(?:ss)?)(?:utc|gmt|local)?$/.test(keyOf(name)),
+  )
+  const cells = time < 0 || time === date || sample.values.includes(time) ? [] : cellsOf(sample, time)
+  // Seconds since midnight could pass for such times, but they have no leading zero.
+  if (!cells.every((cell) => BARE_CLOCK.test(cell)) || !cells.some((cell) => /^0|\./.test(cell))) return undefined
+  const clock = (cell: string): string => cell.replaceAll('.', ':').replace(/\d\d(?=\d)/g, '$&:')
+  return { columns: [date, time], join: ([day, cell = '']) => `${day} ${clock(cell)}` }
 }
 
 export function dateAndTime(date: number, time: number): TimeColumns {
@@ -116,7 +140,9 @@ function clockText(cell: string): string {
 /** Reads the columns Year, Month, Day, Hour, Minute and Second, as far as the table has them. */
 function partsOf(sample: Sample): TimeColumns | undefined {
   const filled = columnsWhere(sample, (cell) => cell !== '')
-  const found = PARTS.map((part) => filled.find((at) => part.test(keyOf(sample.names[at]!))))
+  // MM is the month, and a second column of that name is the minute.
+  const found: (number | undefined)[] = []
+  for (const part of PARTS) found.push(filled.find((at) => !found.includes(at) && part.test(keyOf(sample.names[at]!))))
   const clock = columnsWhere(sample, (cell) => CLOCK.test(cell))[0]
   if (clock !== undefined) found.splice(3, 3, clock)
   const columns = found.slice(0, [...found, undefined].indexOf(undefined)) as number[]

@@ -17,6 +17,10 @@ const HEADER_ZONE = /\b(?:GMT|UTC) ?([+-]\d\d?(?::?\d\d)?)/
 /** Dates that look like numbers, with the text that says the same. Months and years need a column that is named so. */
 const DIGIT_DATES = [
   { name: /^/, form: /^((?:19|20)\d\d)(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$/, text: '$1-$2-$3' },
+  { name: /^/, form: /^([12]\d{3})(\d\d)(\d\d)[:_ -](\d\d)(\d\d)$/, text: '$1-$2-$3 $4:$5' },
+  { name: /^/, form: /^([12]\d{3})(\d\d)(\d\d)[:_ -](\d\d)(\d\d)(\d\d)$/, text: '$1-$2-$3 $4:$5:$6' },
+  // Unix times after 2030 look the same, but a few rows of them do not all end in an hour.
+  { name: /^/, form: /^((?:19|20)\d\d)(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-4])$/, text: '$1-$2-$3 $4:00' },
   { name: /date|month|period/i, form: /^([12]\d{3})\.?(0[1-9]|1[0-2])$/, text: '$1-$2' },
   { name: /date|month|period/i, form: /^(0[1-9]|1[0-2])\.([12]\d{3})$/, text: '$2-$1' },
   { name: /date|year|period/i, form: /^([12]\d{3})$/, text: '$1-01' },
@@ -186,7 +190,7 @@ export class TimeReader {
 
   #days(text: string): number | undefined {
     if (this.#date.text !== text) {
-      const seconds = this.#dates.read(text.replace(/[T\s,_]+$/, '').trimStart())
+      const seconds = this.#dates.read(text.replace(/(?: at)?[T\s,_]+$/, '').trimStart())
       if (seconds === undefined) return undefined
       this.#date = { text, seconds }
     }

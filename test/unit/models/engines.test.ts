@@ -75,7 +75,12 @@ describe('an Ollama server', () => {
     const plain = received
     await ask({ store: true, user: 'u', n: 1, functions: [], tools: [], parallel_tool_calls: false, audio: null })
     expect(received).to.deep.equal(plain)
-    await ask({ stream_options: { include_usage: true }, logit_bias: {}, stop: null, response_format: { type: 'text' } })
+    await ask({
+      stream_options: { include_usage: true },
+      logit_bias: {},
+      stop: null,
+      response_format: { type: 'text' },
+    })
     expect(received).to.deep.equal(plain)
   })
 })

@@ -7,7 +7,11 @@ describe('the check of the reports of two operators', () => {
     const operators = ['a', 'b'].map((cell) => ({ cell, weight: 1, ...(sites.includes(cell) && { sites: [cell] }) }))
     const finding = reporting({
       pool: { global: () => ({ weightReporting }), rows: () => [] },
-      membership: { genesis: { operators }, self: { role: 'full', cell: 'a' }, member: (cell) => ({ role: 'full', cell }) },
+      membership: {
+        genesis: { operators },
+        self: { role: 'full', cell: 'a' },
+        member: (cell) => ({ role: 'full', cell }),
+      },
       network: { libp2p: { getPeers: () => peers } },
       mesh: { state: { operators, policy } },
       coherence: { signal: { state: signal } },
