@@ -20,10 +20,10 @@ export const OTHER_PAST_HINT =
   'check the URL in journal.witnesses, and ask the operator of the witness which head it knows. If this node was restored from an older copy, run `kairos journal renew`'
 
 /**
- * Asks a witness beyond the mesh to sign a head (C2SP tlog-witness).
+ * Asks a witness outside the mesh to sign a head (C2SP tlog-witness).
  *
- * @param url - of the witness: nothing else is asked, wherever its answer leads
- * @returns all signatures that came, or how many entries it knows of, where that is not `old`
+ * @param url - the witness's URL; redirects are not followed
+ * @returns the signatures, or the tree size that the witness knows if that differs from `old`
  * @throws {CodedError} E_JOURNAL_WITNESS_AWAY, E_JOURNAL_UNSIGNED, E_JOURNAL_OTHER_PAST
  */
 export async function askWitness(

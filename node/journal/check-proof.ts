@@ -8,17 +8,17 @@ import { keyOfOrigin, parseOrigin } from './origin.ts'
 
 export interface Checked {
   readonly index: number
-  /** as the journal has it, encoded */
+  /** The encoded entry, as the journal stores it. */
   readonly entry: Uint8Array
   readonly checkpoint: Checkpoint
   readonly peerId: string
   readonly meshId: string
-  /** who checked the journal up to there: peer ids of its mesh */
+  /** The peer ids of the mesh's witnesses that cosigned the checkpoint. */
   readonly witnesses: readonly string[]
 }
 
 /**
- * Checks a proof by itself, in Node as in a page: the key of a journal follows from its name.
+ * Checks a proof offline, in Node or in a browser. The journal's key is derived from its origin.
  *
  * @throws {CodedError} E_JOURNAL_PROOF, naming what is wrong
  */

@@ -13,7 +13,7 @@ import { journalStatus, readTlog } from './routes.ts'
 import type { Fixed } from './verify-fixed.ts'
 import type { Older, VerifiedLog } from './verify-log.ts'
 
-/** Twice what a proof may have, for who saved it as UTF-16. */
+/** Twice the maximum size of a proof, because the file may have been saved as UTF-16. */
 const MAX_TEXT_BYTES = 131_072
 
 interface ProofFlags {
@@ -80,7 +80,7 @@ export function registerExport(journal: Command, io: Io): void {
   examples(command, 'kairos journal export mirror', 'kairos journal export mirror --peer one')
 }
 
-/** A directory without a checkpoint may be called as a node is. */
+/** A directory without a checkpoint is not a journal, so the argument is then taken as a node's name. */
 async function kindOf(what: string): Promise<'file' | 'directory' | 'node'> {
   try {
     if (!(await stat(what)).isDirectory()) return 'file'
@@ -92,7 +92,7 @@ async function kindOf(what: string): Promise<'file' | 'directory' | 'node'> {
   }
 }
 
-/** Of a journal that a node has, its own or a copy. */
+/** Reads the files of a journal that a node holds: its own, or a copy. */
 function filesOfNode(client: Client, peer: string): ReadFile {
   return async (path) => {
     const chunks: Uint8Array[] = []
@@ -108,7 +108,7 @@ function filesOfNode(client: Client, peer: string): ReadFile {
 
 const NOBODY = new Set(['E_MEMBER_UNKNOWN', 'E_NODE_NOT_RUNNING'])
 
-/** What is typed may have been meant as a file. */
+/** The user may have meant a file when no node has the name. */
 function named(what: string, read: ReadFile): ReadFile {
   return (path) =>
     read(path).catch((error: unknown) => {
@@ -148,7 +148,7 @@ async function verifyFile(io: Io, file: string, { witness, epoch, checkpoint }: 
   )
 }
 
-/** Of a proof or a checkpoint, also where an editor has given it the line ends of Windows. */
+/** Reads a proof or a checkpoint, even if an editor has given it Windows line endings. */
 async function textIn(file: string): Promise<string> {
   const { readText } = await import('../storage/text-file.ts')
   if ((await stat(file)).size <= MAX_TEXT_BYTES)

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { parseVerifierKey } from '../../consensus/tlog/index.ts'
 
-/** With those of the mesh and the node itself they are no more than may sign a note. */
+/** Together with the mesh's witnesses and the node itself, these stay within the limit of signatures on a note. */
 const MAX_WITNESSES = 16
 
 const witness = z.strictObject(

@@ -24,26 +24,26 @@ import { JournalStore, readyAsIs, readyPruned, type Ready } from './store.ts'
 import type { Source } from './tiles.ts'
 
 const LOOK_MS = 10_000
-/** Longer where there are many: to follow a thousand must not take a core. */
+/** The polling interval grows with the number of journals, so that following a thousand does not occupy a core. */
 const LOOK_MS_EACH = 200
 const FIRST_LOOK_MS = 1_000
-/** Bundles that are checked, and written, together: whole ones, of which it may be that only hashes are left. */
+/** The number of bundles that are checked and written together. They are whole bundles, possibly pruned to hashes. */
 const MAX_BUNDLES = 8
-/** Of one journal in one look. */
+/** The most steps for one journal in one polling round. */
 const MAX_STEPS = 16
-/** Entries that a node may have copied: a million at once, and as many again in half a day. */
+/** Limits the entries that are copied from one node: a million at once, and another million in half a day. */
 const GROWTH = { burst: 1_048_576, ratePerSecond: 20 }
-/** Between two notes of one journal in this node's own. */
+/** The minimum interval between two `seen` entries about the same journal. */
 const NOTE_MS = 600_000
-/** Journals that are followed: members of the mesh, and those that they began anew. */
+/** The most journals that are followed, counting those that members started afresh. */
 const MAX_JOURNALS = 1_024
 
 export interface CopiesInit {
   libp2p: Libp2p
   meshId: string
-  /** this node's own, under which it signs */
+  /** This node's origin, under which it signs. */
   origin: string
-  /** whether it signs what it has checked; else it only keeps copies */
+  /** Whether the node cosigns what it has checked. Otherwise it only keeps copies. */
   isWitness: boolean
   sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
   database: Database
@@ -51,23 +51,23 @@ export interface CopiesInit {
   peers: () => PeerId[]
   nameOf: (peerId: string) => string
   say: (said: Said) => void
-  /** time before which no entries are kept, Unix ms */
+  /** Returns the time before which entries are pruned, in Unix ms. */
   keptFrom: () => number
   judge: (peer: PeerId, verdict: Verdict) => void
   log: Log
-  /** between two looks at all journals */
+  /** The interval between two polling rounds. */
   lookMs?: number
   /** The machine's time, Unix milliseconds. */
   now?: () => number
 }
 
-/** A journal of somebody else, as far as this node has checked it. */
+/** Another node's journal, as far as this node has checked it. */
 interface Followed {
   readonly peerId: string
-  /** by which its node was last known: after a restart nobody knows one that is away */
+  /** The node's last known name. It is stored because an absent node is unknown after a restart. */
   name: string
   readonly store: JournalStore
-  /** the newest that fits, and one that does not: together they prove that the journal was rewritten */
+  /** The newest consistent checkpoint and a conflicting one. Together they prove that the journal was rewritten. */
   checkpoint: string
   conflict: string | undefined
   checkedAt: number
@@ -89,7 +89,7 @@ export class JournalCopies {
   }
 
   async start(): Promise<void> {
-    // Of one node the first journal sorts before those that it began later.
+    // A node's first journal sorts before the journals that it started later.
     for await (const [key, value] of this.#heads.entries()) {
       const { peerId, ...kept } = JSON.parse(Buffer.from(value).toString()) as Kept
       const origin = Buffer.from(key).toString()
@@ -104,12 +104,12 @@ export class JournalCopies {
     await this.#looking
   }
 
-  /** Those that were rewritten first. */
+  /** Lists the followed journals, rewritten ones first. */
   rows(): WitnessRow[] {
     const all = [...this.#followed]
     const stateOf = (at: number, { peerId, conflict }: Followed): WitnessRow['state'] => {
       if (conflict === undefined) return 'whole'
-      // They are in the order in which they were met.
+      // The journals are in the order in which this node first saw them.
       return all.slice(at + 1).some(([, later]) => later.peerId === peerId) ? 'left' : 'rewritten'
     }
     const rows = all.map(([origin, followed], at) => ({
@@ -126,7 +126,7 @@ export class JournalCopies {
     return rows.sort((a, b) => isBad(b) - isBad(a) || (a.name < b.name ? -1 : Number(a.name > b.name)))
   }
 
-  /** Of the journal that a node goes on with. */
+  /** Returns the copy of a node's current journal. */
   copyOf(peerId: string): Source | undefined {
     const followed = [...this.#followed.values()].findLast((one) => one.peerId === peerId && one.checkpoint !== '')
     return followed && { store: followed.store, checkpoint: async () => followed.checkpoint }
@@ -185,15 +185,15 @@ export class JournalCopies {
       const head = isLong ? (await this.#headOf(peer, { size: next })).head : newest
       const added = head.size - store.size
       if (added > 0 && !this.#growth.take(followed.peerId, GROWTH, performance.now(), added)) return
-      // A node that began another journal has answered for the one before.
+      // If the node has started another journal, the entries in its answer belong to the previous one.
       const come = step === 1 && (known === undefined || known === followed) ? entries : []
       if (added < 0 || !(await this.#extend(peer, store, head, come))) return this.#contradict(peer, followed, head)
-      // The others wait: what is left comes with the next look.
+      // Other journals are waiting, so the rest is fetched in the next round.
       if (!isLong || step === MAX_STEPS) return this.#take(peer, followed, head)
     }
   }
 
-  /** @throws {CodedError} E_JOURNAL_LIE for one that is not the peer's own, or not signed by it */
+  /** @throws {CodedError} E_JOURNAL_LIE if the checkpoint is not the peer's own, or the peer did not sign it */
   async #headOf(
     peer: PeerId,
     wanted: { size: number } | { from: number },
@@ -215,10 +215,10 @@ export class JournalCopies {
   }
 
   /**
-   * Fetches what is new, and keeps it where it leads to the root of the head.
+   * Fetches the new entries, and stores them if they lead to the head's root.
    *
-   * @param come - the first of the new entries, as far as they are here
-   * @returns whether it does
+   * @param come - the first new entries, which have already arrived
+   * @returns whether the entries lead to the root
    */
   async #extend(peer: PeerId, store: JournalStore, head: Checkpoint, come: readonly Uint8Array[]): Promise<boolean> {
     const added: Ready[] = []
@@ -230,7 +230,7 @@ export class JournalCopies {
       const answer = await askJournal(this.#init.libp2p, peer, { type: 'entries', from, count }, this.#stopped.signal)
       const hashes = answer.hashes ?? []
       const come = answer.entries.length + hashes.length
-      // Those of which only hashes are left are whole bundles.
+      // Entries are pruned to their hashes only in whole bundles.
       const isWhole = hashes.length === 0 || (from + hashes.length) % TILE_WIDTH === 0
       if (come === 0 || come > count || !isWhole)
         throw new CodedError('E_JOURNAL_LIE', `entry ${from} did not come, though the head has it`)
@@ -272,7 +272,7 @@ export class JournalCopies {
     )
   }
 
-  /** Its node may have been put back from an older copy, and not know what it signed since. */
+  /** The peer may have been restored from an older copy, and may not know what it signed after that. */
   async #contradict(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
     const { libp2p, log, say, nameOf } = this.#init
     followed.conflict = formatNote(head.note)

@@ -11,27 +11,30 @@ import type { Sublevel } from '../storage/sublevel.ts'
 import type { Journal } from './journal.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 
-/** Witnesses of a mesh whose word is kept: with 16 others and the node itself they are the 64 that may sign a note. */
+/**
+ * The most mesh witnesses whose cosignatures are kept. With 16 outside witnesses and the node itself, they make the 64
+ * signatures that a note may have.
+ */
 const MAX_WITNESSES = 47
 
 interface Cosignature {
-  /** undefined for a witness beyond the mesh */
+  /** Undefined for a witness outside the mesh. */
   readonly peerId: string | undefined
   readonly size: number
   readonly seconds: number
   readonly signature: NoteSignature
-  /** what the mesh had said of the same head then: its witnesses go on to others soon */
+  /** The mesh's cosignatures on the same head, kept because the mesh's witnesses soon move on to newer heads. */
   readonly beside: readonly NoteSignature[]
 }
 
-/** As it is on the disk, under the peer id or the verifier key of the witness. */
+/** The stored form of a cosignature. Its key is the witness's peer id or verifier key. */
 interface Row {
   size: number
   line: string
   beside?: string
 }
 
-/** The last word of each witness on this node's journal. */
+/** Keeps each witness's latest cosignature on this node's journal. */
 export class Cosignatures {
   readonly #rows: Sublevel
   readonly #journal: Journal
@@ -58,12 +61,14 @@ export class Cosignatures {
     return Math.max(0, ...[...this.#latest.values()].map(({ peerId, size }) => (peerId === undefined ? 0 : size)))
   }
 
-  /** How far a witness has signed; 0 where it has not. @param id - its peer id or verifier key */
+  /** Returns the tree size that a witness has signed, or 0. @param id - its peer id or verifier key */
   sizeOf(id: string): number {
     return this.#latest.get(id)?.size ?? 0
   }
 
-  /** The head to prove an entry with: one that witnesses beyond the mesh have signed, where one of them has; else the newest. */
+  /**
+   * Chooses the head for an entry's proof: one that an outside witness signed if there is one, otherwise the newest.
+   */
   headWith(index: number): { size: number; signatures: NoteSignature[] } | undefined {
     const heads = [...this.#latest.values()].filter(({ size }) => size > index)
     const isOutside = ({ peerId }: Cosignature): number => Number(peerId === undefined)
@@ -85,14 +90,15 @@ export class Cosignatures {
 
   /**
    * @param id - peer id of a witness of the mesh, or the verifier key of another one
-   * @throws {CodedError} E_JOURNAL_COSIGNATURE for what the witness has not signed, or not of this journal
+   * @throws {CodedError} E_JOURNAL_COSIGNATURE if the witness did not make the signature, or made it for another
+   * journal
    */
   async add(id: string, { size, signature: line }: { size: number; signature: string }): Promise<void> {
     const ofMesh = [...this.#latest.values()].filter((one) => one.peerId !== undefined && one.size === size)
     const beside = parseVerifierKey(id) && ofMesh.map(({ signature }) => signatureLine(signature)).join('')
     const row: Row = { size, line, ...(beside === undefined ? {} : { beside }) }
     await this.#take(id, row)
-    // It can be had again: a witness that still knows the journal signs it anew.
+    // The write is not synced, because a witness that still knows the journal can sign again.
     await this.#rows.put(id, Buffer.from(JSON.stringify(row)), { sync: false })
   }
 

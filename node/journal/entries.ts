@@ -3,7 +3,7 @@ import { defineCodec } from '../../protocols/shared/codec.ts'
 
 export const MAX_ENTRY_BYTES = 4_096
 
-/** What there is in a journal, with the layer of the source documents that it stands for. */
+/** The kinds of entry, each with the layer of the source documents that it stands for. */
 export const LAYERS = { call: 'micro', phase: 'meso', event: 'macro', seen: 'meta' } as const
 export type EntryKind = keyof typeof LAYERS
 export const KINDS = Object.keys(LAYERS) as EntryKind[]
@@ -13,7 +13,7 @@ const part = z.int().min(-Q30_ONE).max(Q30_ONE)
 /** As in phase reports: value = n / 2³⁰ (docs/coherence.md P11). */
 const complex = z.tuple([part, part])
 const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array, 'is not bytes')
-/** `t`: Unix milliseconds, never going back within a journal. */
+/** `t` is in Unix milliseconds and never decreases within a journal. */
 const common = { v: z.literal(1), t: z.int().min(0) }
 
 /** This node's coherence and the mesh's, as it saw them; null while no signal came. */
@@ -26,7 +26,7 @@ const phase = z.strictObject({
   /** effective samples, in thousandths */
   nEff: z.int().min(0),
   collapsed: z.boolean(),
-  /** of the last final epoch */
+  /** The height of the last final epoch. */
   height: z.int().min(0),
   mesh: complex,
   meshCollapsed: z.boolean(),
@@ -34,7 +34,7 @@ const phase = z.strictObject({
   reporting: z.int().min(0),
 })
 
-/** As `z.json()`, which refers to itself: zod could then compile no entry. */
+/** Replaces `z.json()`, which is recursive and would prevent zod from compiling the entry schema. */
 const json = z.custom<z.core.util.JSONType>(isJson, 'is not JSON')
 
 function isJson(value: unknown): boolean {
@@ -46,15 +46,15 @@ function isJson(value: unknown): boolean {
   )
 }
 
-/** What `/api/v1/events` tells, but for what comes every second. */
+/** An event of `/api/v1/events`. Events that occur every second are left out. */
 const event = z.strictObject({ ...common, kind: z.literal('event'), type: z.string().max(64), data: json })
 
-/** A call of the API that was to change something. */
+/** An API call that was meant to change something. */
 const call = z.strictObject({
   ...common,
   kind: z.literal('call'),
   path: z.string().max(128),
-  /** what it was about: a CID, a name, a peer */
+  /** The object of the call: a CID, a name or a peer. */
   subject: z.string().max(512).nullable(),
   /** `ok`, or the code of the refusal */
   outcome: z.string().max(64),
@@ -73,7 +73,7 @@ const entry = z.discriminatedUnion('kind', [phase, event, call, seen])
 export type Entry = z.output<typeof entry>
 export type PhaseEntry = z.output<typeof phase>
 type Distribute<T> = T extends unknown ? Omit<T, 'v' | 't'> : never
-/** An entry before it has its time. */
+/** An entry without its timestamp. */
 export type Said = Distribute<Entry>
 
 export const entryCodec = defineCodec<Entry>('journal entry', MAX_ENTRY_BYTES, entry)
@@ -81,8 +81,8 @@ export const entryCodec = defineCodec<Entry>('journal entry', MAX_ENTRY_BYTES, e
 const ofLater = defineCodec('journal entry', MAX_ENTRY_BYTES, z.looseObject({ t: common.t, kind: z.string().max(64) }))
 
 /**
- * An entry out of a journal that somebody else may have written: what a later release says stands there as an event, and so
- * does what nobody can read.
+ * Decodes an entry that another node may have written. An entry of a later release, or an unreadable one, is returned
+ * as an event.
  */
 export function readEntry(bytes: Uint8Array): Entry {
   try {

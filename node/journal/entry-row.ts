@@ -5,7 +5,7 @@ import type { JournalRow, MemoryDocument } from './schemas.ts'
 
 const Q30_ONE = 2 ** 30
 
-/** An entry as people and programs read it, on a node as in a page. */
+/** Converts an entry to the row that people and programs read. It runs on a node and in a browser. */
 export function rowOf(index: number, entry: Entry): JournalRow {
   const { v: _v, t, kind, ...said } = entry
   const time = new Date(t).toISOString()

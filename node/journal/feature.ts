@@ -2,7 +2,7 @@ import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 
-/** What a node says happened, in order, so that it cannot be changed afterwards. */
+/** A node's ordered, tamper-evident log of what happened. */
 export const journal = defineFeature({
   name: 'journal',
   verbs: {

@@ -3,10 +3,10 @@ import { leafHash, TILE_WIDTH, type Checkpoint } from '../../consensus/tlog/inde
 import { bundlesOf, isEqual, SignedHashes, type ReadFile } from './log-files.ts'
 
 /**
- * Looks for the first entry that is not the one that was signed, by the hashes of the tree.
+ * Uses the tree's hashes to find the first entry that differs from the signed one.
  *
- * @param signed - the copy whose hashes are right: itself unless told
- * @returns what was done to it
+ * @param signed - the copy whose hashes are correct; by default the copy that is being checked
+ * @returns how the entry was tampered with
  */
 export async function firstFault(
   read: ReadFile,
@@ -37,9 +37,9 @@ export async function firstFault(
 }
 
 interface Rest {
-  /** from the first one that is wrong */
+  /** The leaf hashes, starting at the first wrong one. */
   readonly leaves: readonly Uint8Array[]
-  /** those that were signed */
+  /** The leaf hashes that were signed. */
   readonly right: readonly Uint8Array[]
 }
 

@@ -10,16 +10,16 @@ import type { Journal } from './journal.ts'
 import { parseOrigin } from './origin.ts'
 import type { FixedDocument } from './schemas.ts'
 
-/** Epochs after an entry that are looked into: the second one mostly has a report that was made after it. */
+/** The most epochs to search after an entry. The second one usually has a report that was made after the entry. */
 const MAX_EPOCHS = 32
-/** Between the time of a report and that of the newest entry on the disk then. */
+/** The longest gap between a report's time and the time of the newest entry that was on disk then. */
 const MAX_DELAY_MS = 10_000
-/** Heads that are compared with that of one report. */
+/** The most heads that are compared with the head in one report. */
 const MAX_HEADS = 4_096
 
 type Chain = Pick<MeshOperations, 'summary' | 'epochs' | 'exportEpoch'>
 
-/** What a phase report says of a head: the hash of its text, as the end of a CID. */
+/** Whether a phase report names the head. A report carries the hash of the head's text at the end of a CID. */
 function isNamed({ heads }: PhaseReport, head: Parameters<typeof checkpointText>[0]): boolean {
   const digest = hash('sha256', checkpointText(head), 'buffer')
   return heads.some((cid) => Buffer.compare(cid.subarray(-digest.byteLength), digest) === 0)
@@ -35,7 +35,7 @@ function reportsOf(exported: Uint8Array, publicKey: Uint8Array): PhaseReport[] {
     .filter(({ author }) => Buffer.compare(author, publicKey) === 0)
 }
 
-/** Whether a report in an epoch names this head of a journal: then its entries were there before the epoch was. */
+/** Whether a report in the epoch names this journal head, which proves that the entries existed before the epoch. */
 export function isFixedBy(exported: Uint8Array, head: Parameters<typeof checkpointText>[0]): boolean {
   const origin = parseOrigin(head.origin)
   return origin !== undefined && reportsOf(exported, origin.publicKey).some((report) => isNamed(report, head))
@@ -44,7 +44,7 @@ export function isFixedBy(exported: Uint8Array, head: Parameters<typeof checkpoi
 /**
  * Looks for the first epoch that fixes an entry, and for the head by which it does.
  *
- * @param until - height of the last one that is looked into
+ * @param until - the height of the last epoch to search
  * @throws {CodedError} E_JOURNAL_EMPTY
  */
 export async function epochOf(
@@ -61,7 +61,7 @@ export async function epochOf(
   const last = Math.min(until, chain.summary().height)
   const first = await firstAfter(chain, readEntry(bytes).t, last)
   for (let height = first; height <= Math.min(last, first + MAX_EPOCHS); height++) {
-    // Only the epoch itself: its way from the genesis is for who verifies it.
+    // Only the epoch itself is exported. The path from the genesis is needed only by a verifier.
     for (const report of reportsOf(await chain.exportEpoch(height, height), publicKey)) {
       const size = await sizeIn(journal, report, index)
       if (size !== undefined) return { index, size, height }
@@ -70,7 +70,7 @@ export async function epochOf(
   return { index, size: null, height: null }
 }
 
-/** @returns the height of the first epoch that is kept here and not before this time; after the last where none is */
+/** @returns the height of the first stored epoch at or after `time`, or `last + 1` if there is none */
 async function firstAfter(chain: Chain, time: number, last: number): Promise<number> {
   let [low, high] = [1, last + 1]
   while (low < high) {
@@ -80,7 +80,7 @@ async function firstAfter(chain: Chain, time: number, last: number): Promise<num
     else if (Date.parse(found.time) < time) low = Math.max(middle, found.height) + 1
     else high = middle
   }
-  // Before the oldest one that is kept there is none to be found.
+  // The search cannot find an epoch before the oldest stored one.
   return (await epochFrom(chain, low))?.height ?? last + 1
 }
 
@@ -89,7 +89,7 @@ async function epochFrom(chain: Chain, from: number) {
   return undefined
 }
 
-/** @returns how long the journal was at the head that a report names, where it had the entry then */
+/** @returns the journal's size at the head that the report names, if that head includes the entry */
 async function sizeIn(
   { store, origin }: Pick<Journal, 'store' | 'origin'>,
   report: PhaseReport,

@@ -3,9 +3,9 @@ import type { JournalAnswer } from '../../protocols/journal/index.ts'
 import type { Journal } from './journal.ts'
 
 /**
- * How far a journal has grown, and what is new of it to the asker: who follows it needs no other question.
+ * Returns the journal's head together with the entries that the caller lacks, which saves a follower a second request.
  *
- * @param from - the first entry that the asker has not; undefined where it may have none
+ * @param from - the first entry that the caller lacks; undefined if it may not read entries
  */
 export async function headAnswer(journal: Journal, size?: number, from?: number): Promise<JournalAnswer> {
   const { note } = await journal.checkpoint(size)

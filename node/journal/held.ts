@@ -20,9 +20,9 @@ export class HeldJournals {
   }
 
   /**
-   * @param text - name or peer id of a node; this one unless told
+   * @param text - name or peer id of a node; this node by default
    * @returns its peer id
-   * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT where several are meant
+   * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT if the name is ambiguous
    */
   async peerIdOf(text: string | undefined): Promise<string> {
     const { self } = this.#members
@@ -42,7 +42,7 @@ export class HeldJournals {
   }
 
   /**
-   * As `of`, to be read only: where no copy is here, a node of the own cell is asked itself.
+   * Like `of`, but read-only. Without a local copy, a node of this cell is asked directly.
    *
    * @throws {CodedError} as `of`
    */
@@ -51,26 +51,26 @@ export class HeldJournals {
     return (await this.#running.remote(peerId)) ?? (await this.of(peerId)).store
   }
 
-  /** @returns undefined for a journal that is not here, or that its node does not go on with */
+  /** @returns undefined if the journal is not stored here, or is no longer its node's current journal */
   async called(origin: string): Promise<Source | undefined> {
     const source = await this.#running.source(parseOrigin(origin)?.peerId ?? '')
     return source && (await originOfSource(source)) === origin ? source : undefined
   }
 
-  /** By peer id. */
+  /** Returns the nodes' names by peer id. */
   async names(): Promise<Map<string, string>> {
     const known = [...(await this.#followed()), ...this.#members.members(), this.#members.self]
     return new Map(known.map(({ peerId, name }) => [peerId, name || peerId]))
   }
 
-  /** Of those who have left the mesh the journals are still here. */
+  /** The journals of former members are kept. */
   async #followed(): Promise<{ peerId: string; name: string }[]> {
     const followed = []
     for await (const { peerId, name } of this.#running.witnessed()) followed.push({ peerId, name })
     return followed
   }
 
-  /** Witnesses have copies of all journals, full nodes of those of their cell. */
+  /** Witnesses keep copies of all journals. Full nodes keep copies of their cell's journals. */
   #refuse(peerId: string, name: string): never {
     const { self } = this.#members
     const members = this.#members.members()

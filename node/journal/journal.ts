@@ -14,11 +14,11 @@ import { Pause } from '../../protocols/shared/pause.ts'
 import { MAX_ENTRY_BYTES, type Entry, type Said } from './entries.ts'
 import { ready, type JournalStore, type Ready } from './store.ts'
 
-/** Entries that wait for the disk: one that hangs for long must not take the memory. */
+/** The most entries that may wait to be written, so that a stalled disk does not exhaust the memory. */
 const MAX_WAITING = 65_536
-/** What is said within this goes to the disk together. */
+/** Entries that are added within this time are written together. */
 const PACE_MS = 50
-/** Between two times that old entries are dropped. */
+/** The interval at which old entries are pruned. */
 export const PRUNE_MS = 3_600_000
 
 export interface JournalInit {
@@ -32,7 +32,7 @@ export interface JournalInit {
   readonly onFatal: (error: unknown) => void
 }
 
-/** What this node says happened, in order. Whoever says something does not wait; what is durable counts. */
+/** This node's ordered log of what happened. Callers do not wait for the write, and only durable entries count. */
 export class Journal {
   readonly #init: JournalInit
   readonly #key: NoteKey
@@ -42,10 +42,10 @@ export class Journal {
   #isClosed = false
   #writing: Promise<void> | undefined
   readonly #pause = new Pause()
-  /** entries, since the start */
+  /** Counts of entries since the start. */
   #said = 0
   #written = 0
-  /** those who wait for what was said: then there is no pause */
+  /** The number of callers that wait in `settled`. While there are any, writes do not pause. */
   #settling = 0
   #onWritten = Promise.withResolvers<void>()
   #signed: Note | undefined
@@ -70,7 +70,7 @@ export class Journal {
   }
 
   say(said: Said): void {
-    // That the node stops is an event, too.
+    // The node's stop is an event too, so entries can still arrive here.
     if (this.#isBroken || this.#isClosed) return
     if (this.#waiting.length >= MAX_WAITING) return void (this.#lost += 1)
     const last = this.#waiting.at(-1)?.summary.to ?? this.store.lastTime
@@ -80,7 +80,7 @@ export class Journal {
     this.#writing ??= this.#write()
   }
 
-  /** Resolves when the disk has what was said before. More may have been said by then. */
+  /** Resolves when all entries added before the call are on disk. More may have been added by then. */
   async settled(): Promise<void> {
     const upTo = this.#said
     this.#settling += 1
@@ -98,10 +98,10 @@ export class Journal {
   }
 
   /**
-   * How far the journal has grown on the disk, signed by this node.
+   * Returns a signed checkpoint of the entries on disk.
    *
-   * @param size - an older one of its sizes
-   * @throws {CodedError} E_JOURNAL_EMPTY where it is not as long
+   * @param size - an earlier size of the journal
+   * @throws {CodedError} E_JOURNAL_EMPTY if the journal is shorter than `size`
    */
   async checkpoint(size = this.store.size): Promise<Checkpoint> {
     const { store, origin, privateKey } = this.#init
@@ -118,7 +118,8 @@ export class Journal {
     try {
       while (this.#waiting.length > 0) {
         if (this.#waiting.length < TILE_WIDTH && this.#settling === 0) await this.#pause.for(PACE_MS)
-        // Up to the end of a bundle: of a full one no entry is written by itself and deleted again.
+        // A batch stops at the end of a bundle, so that a full bundle's entries are not written singly and deleted
+        // again.
         const batch = this.#waiting.slice(0, TILE_WIDTH - (this.store.size % TILE_WIDTH))
         await this.store.append(batch)
         this.#waiting = this.#waiting.slice(batch.length)
@@ -155,7 +156,9 @@ export class Journal {
   }
 }
 
-/** An event may hold anything: what has no place in JSON is left out, and what is too long is said without its details. */
+/**
+ * An event may hold anything. Values that JSON cannot express are dropped, and an oversized event loses its details.
+ */
 function bounded(entry: Entry): Entry {
   if (entry.kind !== 'event') return entry
   const data = JSON.parse(JSON.stringify(entry.data)) as (typeof entry)['data']

@@ -15,20 +15,20 @@ import { isMissing } from '../storage/storage-error.ts'
 /** Levels of tiles that a tree of 2⁴⁸ entries has. */
 const LEVELS = 6
 
-/** More than a bundle of the longest entries has. */
+/** This exceeds the size of a bundle of the longest entries. */
 const MAX_FILE_BYTES = 2_097_152
-/** Neither a bundle nor a tile. */
+/** These bytes parse neither as a bundle nor as a tile. */
 const NO_FILE = Uint8Array.of(0)
 
-/** A file below the prefix of a log, as tlog-tiles lays it out; undefined where there is none. */
+/** Reads a file below a log's prefix, in the layout of tlog-tiles. Returns undefined if the file does not exist. */
 export type ReadFile = (path: string) => Promise<Uint8Array | undefined>
 
-/** Of a directory that holds a log: a mirror, or what `journal export` wrote. */
+/** Reads from a directory that holds a log: a mirror, or the output of `journal export`. */
 export function filesIn(directory: string): ReadFile {
   return async (path) => {
     const file = join(directory, path)
     try {
-      // What is longer is none of a log's files, and not read to the end to find that out.
+      // A larger file cannot belong to a log, so it is not read.
       return (await stat(file)).size > MAX_FILE_BYTES ? NO_FILE : await readFile(file)
     } catch (error) {
       if (isMissing(error)) return undefined
@@ -40,8 +40,8 @@ export function filesIn(directory: string): ReadFile {
 /**
  * Writes a log as files.
  *
- * @param directory - which does not exist yet
- * @returns entries of the log
+ * @param directory - a directory that does not exist yet
+ * @returns the number of entries
  */
 export async function writeLog(read: ReadFile, directory: string): Promise<number> {
   const checkpoint = await read('checkpoint')
@@ -51,7 +51,7 @@ export async function writeLog(read: ReadFile, directory: string): Promise<numbe
   for (const path of pathsOf(size)) {
     const file = join(directory, 'tile', tilePath(path))
     const bytes = await read(`tile/${tilePath(path)}`)
-    // Of old entries there may be only the hashes.
+    // Old entries may have been pruned to their hashes.
     if (bytes === undefined) continue
     await mkdir(dirname(file), { recursive: true })
     await writeFile(file, bytes)
@@ -64,7 +64,7 @@ export async function readHead(read: ReadFile): Promise<Checkpoint | undefined> 
   return bytes && parseCheckpoint(Buffer.from(bytes).toString())
 }
 
-/** The files that a log of this size has, in the order of its entries; tiles after the entries that they are of. */
+/** Lists the files of a log of this size in entry order. Each tile comes after the entries that it covers. */
 export function* pathsOf(size: number): Generator<TilePath> {
   for (let index = 0; index * TILE_WIDTH < size; index++) {
     const width = Math.min(TILE_WIDTH, size - index * TILE_WIDTH)
@@ -80,9 +80,9 @@ export function* pathsOf(size: number): Generator<TilePath> {
 
 interface Bundle {
   readonly index: number
-  /** entries that it is to have */
+  /** The expected number of entries. */
   readonly width: number
-  /** those that it has; undefined where there is no file, `false` where the file is none */
+  /** The entries found; undefined if the file is missing, and `false` if it is not a bundle. */
   readonly entries: readonly Uint8Array[] | false | undefined
 }
 
@@ -102,11 +102,11 @@ export async function hashesIn(read: ReadFile, path: TilePath): Promise<Uint8Arr
 }
 
 async function readTile(read: ReadFile, path: TilePath): Promise<Uint8Array | undefined> {
-  // The full one takes the place of those before it as the log grows.
+  // As the log grows, the full tile replaces the partial ones.
   return (await read(`tile/${tilePath(path)}`)) ?? read(`tile/${tilePath({ ...path, width: TILE_WIDTH })}`)
 }
 
-/** Hashes out of the tiles of a log, as far as they lead to its signed head. */
+/** Reads hashes from a log's tiles, and returns only those that lead to its signed head. */
 export class SignedHashes {
   readonly #read: ReadFile
   readonly #head: Checkpoint
@@ -118,7 +118,7 @@ export class SignedHashes {
     this.#head = head
   }
 
-  /** @returns the hashes of a tile that the head stands for; undefined where they are missing, or others */
+  /** @returns the hashes of a tile that the head commits to; undefined if they are missing or different */
   async tile(level: number, index: number): Promise<readonly Uint8Array[] | undefined> {
     if (index === Math.floor(this.#head.size / TILE_WIDTH ** (level + 1))) {
       this.#edge ??= this.#readEdge()
@@ -134,7 +134,7 @@ export class SignedHashes {
     return isSigned ? hashes : undefined
   }
 
-  /** The tiles that are not full: together they have the root. */
+  /** Reads the partial tiles, which together give the root. */
   async #readEdge(): Promise<TreeTail | undefined> {
     const { size, root } = this.#head
     const partial: Uint8Array[][] = []

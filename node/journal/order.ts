@@ -7,11 +7,11 @@ import type { FixedDocument, OrderDocument } from './schemas.ts'
 import type { JournalStore } from './store.ts'
 import type { Source } from './tiles.ts'
 
-/** Entries that are read for one question. */
+/** The most entries that one query reads. */
 const MAX_READ = 2_097_152
-/** Of one journal before the next is looked into: what proves it is mostly near. */
+/** The entries read from one journal before the search turns to the next. The proof is usually close by. */
 const READ_AT_ONCE = 4_096
-/** An entry cannot have been seen so long before it was written: clocks of a mesh are not that wrong. */
+/** A mesh's clocks differ by less than this, so no entry can have been seen this long before it was written. */
 const MAX_SKEW_MS = 3_600_000
 
 /** `NODE#INDEX`, or an index in the journal of this node. */
@@ -22,14 +22,14 @@ interface Place {
   readonly origin: string
   readonly store: JournalStore
   readonly index: number
-  /** of the entry, Unix ms */
+  /** The entry's time, in Unix ms. */
   readonly time: number
 }
 
-/** A journal had noted a head of another one: all entries of that head were there before. */
+/** One journal recorded the head of another, so all entries under that head existed earlier. */
 type Step = Omit<OrderDocument['steps'][number], 'name' | 'seenName'>
 
-/** Entries of a journal that were there before the later one of the two, by these steps. */
+/** A range of a journal's entries that these steps prove to precede the later of the two compared entries. */
 interface Known {
   readonly peerId: string
   readonly store: JournalStore
@@ -38,14 +38,15 @@ interface Known {
   readonly steps: readonly Step[]
 }
 
-/** Looks up to an epoch for the first one that fixes an entry of a journal. */
+/** Finds the first epoch, up to the height `until`, that fixes a journal entry. */
 export type EpochOf = (journal: Pick<Place, 'store' | 'origin'>, index: number, until: number) => Promise<FixedDocument>
 
 /**
- * Which of two entries was there first: by the heads that journals had noted of each other, else by the epochs that fix
- * them.
+ * Decides which of two entries came first. It uses the heads that journals recorded of each other, and otherwise the
+ * epochs that fix the entries.
  *
- * @throws {CodedError} E_JOURNAL_EMPTY, E_JOURNAL_NO_COPY, E_JOURNAL_LONG where it is not decided within what is read
+ * @throws {CodedError} E_JOURNAL_EMPTY, E_JOURNAL_NO_COPY, E_JOURNAL_LONG if the read limit is reached without a
+ * decision
  */
 export async function orderOf(
   { held, epochOf }: { held: HeldJournals; epochOf: EpochOf },
@@ -76,7 +77,7 @@ export async function orderOf(
   return { ...answer, order: 'concurrent' }
 }
 
-/** @returns an epoch that fixes the one, and that the node of the other one had when it wrote that */
+/** @returns an epoch that fixes `earlier` and that the node of `later` already had when it wrote `later` */
 async function epochBetween(
   epochOf: EpochOf,
   earlier: Place,
@@ -116,10 +117,10 @@ class Search {
     this.#signal = signal
   }
 
-  /** @returns by which heads `first` was there before `last`, the oldest first; undefined where none proves it */
+  /** @returns the heads that prove that `first` preceded `last`, oldest first; undefined if there is no proof */
   async steps(first: Place, last: Place): Promise<Step[] | undefined> {
     const since = first.time - MAX_SKEW_MS
-    /** of each journal as many entries as are known to be older than `last` */
+    /** For each journal, the number of entries that are known to be older than `last`. */
     const reached = new Map([[last.origin, last.index + 1]])
     const { peerId, store } = last
     const queue: Known[] = [{ peerId, store, begin: await store.indexAt(since), end: last.index + 1, steps: [] }]
@@ -144,7 +145,7 @@ class Search {
     return undefined
   }
 
-  /** @throws {CodedError} E_JOURNAL_LONG where more could have been read */
+  /** @throws {CodedError} E_JOURNAL_LONG if the search stopped at its read limit */
   requireWhole(): void {
     if (this.#left > 0) return
     throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, and none of them decides it`, {
@@ -158,7 +159,7 @@ class Search {
     return source
   }
 
-  /** The last one first. */
+  /** Yields the newest entry first. */
   async *#seenIn({ store, begin, end }: Known): AsyncGenerator<[number, SeenEntry]> {
     this.#left -= Math.max(0, end - begin)
     for await (const [index, entry] of entriesBefore(store, end, { begin, kind: 'seen', signal: this.#signal }))
@@ -168,7 +169,7 @@ class Search {
 
 type SeenEntry = Extract<Entry, { kind: 'seen' }>
 
-/** Whether the copy that is here has the head that was seen: only then is the entry in question one of those. */
+/** Whether the local copy contains the head that was seen. Only then does that head cover the entry in question. */
 async function isHead(store: JournalStore, size: number, root: Uint8Array): Promise<boolean> {
   return size <= store.size && Buffer.compare(root, await store.tree.root(size)) === 0
 }

@@ -1,7 +1,7 @@
 import { base58btc } from 'multiformats/bases/base58'
 import type { NoteKey } from '../../consensus/tlog/index.ts'
 
-/** How a journal is called; whose it is, and so the key of its checkpoints, follows from it. */
+/** Returns a journal's name. The name identifies the owner, and therefore the key that signs the checkpoints. */
 export function originOf(meshId: string, peerId: string, generation = 0): string {
   return `kairos.mesh/${meshId}/${peerId}${generation === 0 ? '' : `/${generation}`}`
 }
@@ -12,7 +12,7 @@ export interface Origin {
   readonly publicKey: Uint8Array
 }
 
-/** What the peer id of an ed25519 key has before the key: its multihash holds the whole key. */
+/** The bytes that precede the key in an ed25519 peer id, whose multihash holds the whole key. */
 const BEFORE_KEY = [0x00, 0x24, 0x08, 0x01, 0x12, 0x20]
 const KEY_BYTES = 32
 

@@ -8,22 +8,22 @@ import type { Cosignatures } from './cosignatures.ts'
 import type { Journal } from './journal.ts'
 import { lostHeadIn } from './lost-head.ts'
 
-/** By then a witness of the mesh has signed a head that those beyond can sign, too. */
+/** After this delay a mesh witness has signed a head that the outside witnesses can sign too. */
 const FIRST_MS = 15_000
 const LEAST_MS = 1_000
-/** Between two heads that are signed: 144 a day is little for a public witness. */
+/** The interval between two signed heads. A public witness can easily handle 144 a day. */
 const PACE_MS = 600_000
-/** After a failure, and twice as long after each further one. */
+/** The delay after a failure. It doubles with each further failure. */
 const AGAIN_MS = 60_000
 const LONGEST_MS = 3_600_000
-/** A witness that is away for less is no news. */
+/** A shorter outage of a witness is not reported. */
 const AWAY_MS = 1_800_000
-/** Its state may change while it is asked. */
+/** A witness's state may change between requests. */
 const MAX_TRIES = 3
 
 export interface OutsideInit {
   witnesses: JournalConfig['witnesses']
-  /** The journal that the node goes on with, the words on it, and its entries before this start. */
+  /** Returns the node's current journal, its cosignatures, and its size when the node started. */
   current: () => { journal: Journal; cosignatures: Cosignatures; sizeAtStart: number }
   /** A witness showed a head that this node signed and has lost: the node was restored from an older copy. */
   onOtherPast: (origin: string, witness: string) => Promise<void>
@@ -34,20 +34,23 @@ interface Asked {
   readonly url: string
   readonly id: string
   readonly key: NoteKey
-  /** entries that it has signed, as far as is known here */
+  /** The tree size that the witness is known to have signed. */
   old: number
   failures: number
   problem: CodedError | undefined
-  /** of the first failure in a row, as `performance.now()` */
+  /** The time of the first consecutive failure, from `performance.now()`. */
   since: number
   dueAt: number
 }
 
-/** Has witnesses beyond the mesh sign this node's journal: all of them the same heads, so that one proof carries their words. */
+/**
+ * Asks witnesses outside the mesh to cosign this node's journal. They all get the same heads, so that one proof can
+ * carry all their signatures.
+ */
 export class OutsideWitnesses {
   readonly #init: OutsideInit
   readonly #stopped = new AbortController()
-  /** Who has signed since the start. */
+  /** The witnesses that have signed since the node started. */
   readonly #heard = new Set<string>()
   #asked: Asked[] = []
   #journal: Journal | undefined
@@ -82,7 +85,7 @@ export class OutsideWitnesses {
     return [good('journal witnesses', `${signed} of ${witnesses.length} beyond the mesh have signed`)]
   }
 
-  /** Asks those whose time has come. */
+  /** Asks the witnesses that are due. */
   async look(now = performance.now()): Promise<void> {
     const { journal, cosignatures } = this.#init.current()
     if (journal !== this.#journal) this.#begin(journal, cosignatures)
@@ -102,7 +105,7 @@ export class OutsideWitnesses {
     })
   }
 
-  /** One that a witness of the mesh has signed, where it is new to those beyond. */
+  /** Prefers a head that a mesh witness has signed, if it is new to the outside witnesses. */
   async #newHead(): Promise<Checkpoint> {
     const { journal, cosignatures, sizeAtStart } = this.#init.current()
     const known = Math.max(sizeAtStart, ...this.#asked.map(({ old }) => old))
@@ -112,7 +115,7 @@ export class OutsideWitnesses {
   async #ask(witness: Asked, now: number): Promise<void> {
     const { journal, cosignatures, sizeAtStart } = this.#init.current()
     try {
-      // If the node was put back from an older copy, this head is still true, and a later one would be another past.
+      // If the node was restored from an older copy, this head is still valid, whereas a later one would conflict.
       if (sizeAtStart > 0 && !this.#heard.has(witness.id)) {
         await this.#sign(witness, await journal.checkpoint(sizeAtStart))
         this.#heard.add(witness.id)
@@ -128,13 +131,14 @@ export class OutsideWitnesses {
       witness.dueAt = now + Math.min(AGAIN_MS * 2 ** witness.failures++, LONGEST_MS)
       const { code, message: reason } = witness.problem
       this.#init.log.debug('a witness did not sign the journal', { witness: witness.key.name, code, reason })
-      // Only a node that does not run is restored: later, the same answer says something else.
+      // A node is restored only while it is stopped. Once the witness has signed in this run, a conflict has another
+      // cause.
       if (code === 'E_JOURNAL_OTHER_PAST' && !this.#heard.has(witness.id))
         await this.#seekEvidence(witness, journal, now)
     }
   }
 
-  /** A journal is left for good, so a refusal is not enough: anything may answer at the URL. */
+  /** Abandoning a journal is permanent, so a refusal is not enough evidence: anything may answer at the URL. */
   async #seekEvidence(witness: Asked, journal: Journal, now: number): Promise<void> {
     for (const text of await shownBy(witness.url, journal.origin, this.#stopped.signal)) {
       if ((await lostHeadIn(text, journal)) === undefined) continue
@@ -170,7 +174,7 @@ export class OutsideWitnesses {
   #lookIn(ms: number): void {
     if (this.#stopped.signal.aborted) return
     this.#timer = setTimeout(() => {
-      // What it may fail of is the disk, which stops the node.
+      // Only a disk failure can make this fail, and that stops the node.
       this.#looking = this.look().then(
         () => this.#lookIn(Math.max(LEAST_MS, Math.min(...this.#asked.map(({ dueAt }) => dueAt)) - performance.now())),
         (error: unknown) => this.#init.log.warn('the journal cannot be shown to witnesses', { error }),

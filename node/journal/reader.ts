@@ -7,11 +7,11 @@ import type { HistoryRow, JournalRow, MemoryDocument } from './schemas.ts'
 import type { ReadableJournal } from './remote.ts'
 import { joined, summaryOf, type Summary } from './summary.ts'
 
-/** Entries that are read for one question: a year has three million. */
+/** The most entries that one query reads. A year has three million. */
 const MAX_READ = 4_194_304
-/** Entries that a history reads one by one. */
+/** The most entries that a history reads one by one. */
 const MAX_SINGLE = 10_000
-/** Sums that each stretch of a long history is of, so that stretches are about as long as each other. */
+/** The minimum number of summaries in each interval of a long history, so that intervals have similar lengths. */
 const SUMS_A_STRETCH = 2
 
 export interface Listing {
@@ -23,7 +23,7 @@ export interface Listing {
 }
 
 /**
- * Oldest first; the newest ones where no beginning is given.
+ * Lists entries, oldest first. Without a starting point, it lists the newest entries.
  *
  * @throws {CodedError} E_JOURNAL_LONG
  */
@@ -41,7 +41,7 @@ export async function* listEntries(
   }
 }
 
-/** @returns where a listing begins; without a beginning of its own so that the last ones before `end` are in it */
+/** @returns the index at which a listing starts; by default the listing covers the last entries before `end` */
 export async function beginOf(
   store: ReadableJournal,
   { after, from, kind, limit }: Omit<Listing, 'to'>,
@@ -60,7 +60,7 @@ export async function beginOf(
 
 interface Wanted {
   kind?: string | undefined
-  /** of who asks: nothing is read for one that has gone */
+  /** Stops the reading when the caller has gone. */
   signal?: AbortSignal | undefined
 }
 
@@ -83,7 +83,7 @@ export async function* entriesFrom(
   }
 }
 
-/** The last one first. @throws {CodedError} E_JOURNAL_LONG */
+/** Yields the newest entry first. @throws {CodedError} E_JOURNAL_LONG */
 export async function* entriesBefore(
   store: ReadableJournal,
   end: number,
@@ -105,7 +105,7 @@ function* entryOf(index: number, bytes: Uint8Array, kind: string | undefined): G
   if (kind === undefined || entry.kind === kind) yield [index, entry]
 }
 
-/** To decode an entry takes far longer than to see that its kind is nowhere in it. */
+/** Searching an entry's bytes for the kind is much faster than decoding the entry. */
 function filterOf(kind: string | undefined): (bytes: Uint8Array) => boolean {
   return kind === undefined
     ? () => true
@@ -120,7 +120,10 @@ function requireSoon(passed: number, at: number, signal: AbortSignal | undefined
   })
 }
 
-/** What a node was at a time: as the last value before it says. @throws {CodedError} E_JOURNAL_EMPTY, E_JOURNAL_LONG */
+/**
+ * Returns a node's state at a time, from the last phase entry up to then.
+ * @throws {CodedError} E_JOURNAL_EMPTY, E_JOURNAL_LONG
+ */
 export async function memoryAt(store: ReadableJournal, time: number): Promise<MemoryDocument> {
   const end = await store.indexAt(time + 1)
   for await (const [index, entry] of entriesBefore(store, end, { kind: 'phase' }))
@@ -137,7 +140,7 @@ interface Range {
   points: number
 }
 
-/** The range in at most so many stretches that have values, oldest first. */
+/** Divides the range into at most `points` intervals, and yields those that have values, oldest first. */
 export async function* history(store: ReadableJournal, { from, to, points }: Range): AsyncGenerator<HistoryRow> {
   const stretch = Math.max(1, (to - from + 1) / points)
   let waiting: Summary[] = []
@@ -153,7 +156,7 @@ export async function* history(store: ReadableJournal, { from, to, points }: Ran
   if (waiting.length > 0) yield historyRowOf(joined(waiting))
 }
 
-/** Of a short range each value by itself, of a long one those of a bundle together. */
+/** Yields single values for a short range, and summaries of whole bundles for a long one. */
 async function valuesBetween(store: ReadableJournal, { from, to, points }: Range): Promise<AsyncIterable<Summary>> {
   const [first, end] = [await store.indexAt(from), await store.indexAt(to + 1)]
   return end - first > MAX_SINGLE || first < store.first
@@ -176,9 +179,9 @@ function historyRowOf(summary: Summary): HistoryRow {
 }
 
 interface Signed {
-  /** the newest unless told */
+  /** The size of the head to prove against; the newest by default. */
   size: number | undefined
-  /** of witnesses, on the head of that size */
+  /** The witnesses' signatures on the head of that size. */
   signatures: readonly NoteSignature[]
 }
 

@@ -4,7 +4,7 @@ import { askJournal, type JournalAnswer, type JournalRequest } from '../../proto
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { countBefore, summaryOfBytes, type JournalStore } from './store.ts'
 
-/** What questions about the past need of a journal. */
+/** The part of a journal that history queries need. */
 export type ReadableJournal = Pick<
   JournalStore,
   'size' | 'first' | 'firstTime' | 'indexAt' | 'read' | 'bundle' | 'summaries'
@@ -13,13 +13,13 @@ export type ReadableJournal = Pick<
 type Head = Extract<JournalAnswer, { type: 'head' }>
 type Entries = Pick<Extract<JournalAnswer, { type: 'entries' }>, 'entries'>
 
-/** The node whose journal it is. */
+/** The node that owns the journal. */
 interface Writer {
   head(request: Extract<JournalRequest, { type: 'head' }>): Promise<Head>
   entries(request: Extract<JournalRequest, { type: 'entries' }>): Promise<Entries>
 }
 
-/** @throws {CodedError} what `askJournal` throws, as the answers of the journal do later */
+/** @throws {CodedError} the errors of `askJournal`; later reads of the journal throw them too */
 export function openRemote(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): Promise<RemoteJournal> {
   return RemoteJournal.open({
     head: (request) => askJournal(libp2p, peer, request, signal),
@@ -27,7 +27,7 @@ export function openRemote(libp2p: Libp2p, peer: PeerId, signal: AbortSignal): P
   })
 }
 
-/** A journal of which there is no copy here, as long as it was when it was opened: its node is asked for each entry. */
+/** A journal without a local copy. Entries are fetched from its node, and its size is fixed when it is opened. */
 export class RemoteJournal implements ReadableJournal {
   readonly size: number
   readonly #writer: Writer
@@ -39,13 +39,13 @@ export class RemoteJournal implements ReadableJournal {
     this.size = size
   }
 
-  /** @throws {CodedError} as the writer */
+  /** @throws {CodedError} the errors of `writer` */
   static async open(writer: Writer): Promise<RemoteJournal> {
     const { checkpoint } = await writer.head({ type: 'head' })
     return new RemoteJournal(writer, parseCheckpoint(checkpoint)?.size ?? 0)
   }
 
-  /** Of the first entry that is kept, as far as this has been seen. */
+  /** The index of the first retained entry, as far as the answers so far have shown it. */
   get first(): number {
     return this.#first
   }

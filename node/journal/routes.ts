@@ -13,7 +13,7 @@ import {
   witnessRow,
 } from './schemas.ts'
 
-/** Up to the last time that a date can be of. */
+/** The maximum is the latest time that a `Date` can hold. */
 const time = z.number().int().min(0).max(8.64e15)
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
 const whose = peer.exactOptional().describe('Name or peer id of the journal’s node; this node by default')
@@ -134,7 +134,7 @@ export const listWitnessed = defineRoute({
   answers: { rows: witnessRow },
 })
 
-/** Where tools for transparency logs expect it; they take `URL/tlog/PEER` as the log's prefix. */
+/** Serves the log where transparency log tools expect it. They take `URL/tlog/PEER` as the log's prefix. */
 export const readTlog = defineRoute({
   method: 'GET',
   path: '/tlog/*',

@@ -1,4 +1,4 @@
-/** A letter, the level of a tile or a sum, and the number in six bytes: keys sort by them. */
+/** A key is a letter, the level of a tile or summary, and a six-byte number. Keys sort in that order. */
 export function keyOf(kind: string, number: number, level = 0): Uint8Array {
   const key = Buffer.alloc(8)
   key.write(kind)

@@ -27,21 +27,21 @@ import { headAnswer } from './head-answer.ts'
 import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
 
-/** Entries are read once and written in order: a large cache of them would only be memory. */
+/** Entries are read once and written in order, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
-/** Number of the journal that goes on, where older ones had to be left. */
+/** The key of the current journal's number, which rises when a journal is abandoned. */
 const GENERATION = 'generation'
-/** CID of a raw block under SHA-256, before its hash. */
+/** The bytes that precede the hash in the CID of a raw SHA-256 block. */
 const CID_PREFIX = Uint8Array.of(0x01, 0x55, 0x12, 0x20)
 const MEMBERS: Role[] = ['full', 'light', 'witness', 'relay']
 /** Whose journals a node keeps copies of. */
 export const COPIES = { full: 'cell', witness: 'mesh', light: 'none', relay: 'none' } as const
 const MAX_WAITING = 10_000
-/** For all that one question needs of a journal that is elsewhere. */
+/** The time limit for all the reads that one query makes from a remote journal. */
 const REMOTE_MS = 30_000
 const STOPPED = { state: 'stopped' }
 
-/** The journal of this node while it runs: its store, what is noted in it, and what others may ask of it. */
+/** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
 export class RunningJournal {
   readonly #node: NodeContext
   readonly #config: JournalConfig
@@ -117,11 +117,11 @@ export class RunningJournal {
       await this.#copies?.stop()
       await this.#protocol.stop()
       await this.#leaving
-      // The API tells of its last calls one turn after it has answered them.
+      // The API reports its last calls one turn of the event loop after it has answered them.
       await nextTurn()
     } finally {
       this.#sources?.stop()
-      // There is none where the start has failed.
+      // There is no journal if the start failed.
       const journal = this.#journal as Journal | undefined
       journal?.say({ kind: 'event', type: 'node', data: STOPPED })
       await journal?.close()
@@ -129,7 +129,7 @@ export class RunningJournal {
     }
   }
 
-  /** Begins another journal on the word of the operator. */
+  /** Starts a new journal at the operator's request. */
   async renew(): Promise<JournalHead> {
     const { origin } = this.#journal
     await this.#leave(origin, { kind: 'event', type: 'journal.renewed', data: { origin } }, 'its operator asked for it')
@@ -162,13 +162,13 @@ export class RunningJournal {
     }
   }
 
-  /** With a head that witnesses have signed, where one has the entry; else with the newest. */
+  /** Proves an entry against a cosigned head that includes it, or else against the newest head. */
   async prove(index: number): Promise<string> {
     const { size, signatures = [] } = this.#cosignatures.headWith(index) ?? {}
     return prove(this.#journal, index, { size, signatures })
   }
 
-  /** This node's own journal with all that was said until now, or its copy of another one. */
+  /** Returns this node's journal with all entries so far, or its copy of another node's journal. */
   async source(peerId: string): Promise<Source | undefined> {
     if (peerId !== this.#node.membership.self.peerId) return this.#copies?.copyOf(peerId)
     await this.#journal.settled()
@@ -176,7 +176,7 @@ export class RunningJournal {
     return { store, checkpoint: async () => formatNote((await this.#journal.checkpoint()).note) }
   }
 
-  /** The journal of a connected node of the own cell, where no copy of it is here. */
+  /** Opens the journal of a connected node of this cell, if there is no local copy. */
   async remote(peerId: string): Promise<RemoteJournal | undefined> {
     const { membership, network } = this.#node
     const peer = network.libp2p.getPeers().find((one) => one.toString() === peerId)
@@ -268,14 +268,14 @@ export class RunningJournal {
         throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses and members of the cell read the journal')
       return { type: 'entries', ...(await readOrHashes(this.#journal.store, request.from, request.count)) }
     }
-    // It is this node's own word, whoever brings it.
+    // The checkpoint carries this node's own signature, so any peer may deliver it.
     if (request.type === 'known') await this.#compare(request.checkpoint)
     else if (membership.member(peer)?.role === 'witness') await this.#cosignatures.add(peer.toString(), request)
     else throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
     return { type: 'taken' }
   }
 
-  /** A head that this node signed and does not know any more: it was put back from an older copy. */
+  /** If this node signed a head that it no longer knows, the node was restored from an older copy. */
   async #compare(text: string): Promise<void> {
     const lost = await lostHeadIn(text, this.#journal)
     if (lost === undefined) return
@@ -283,7 +283,7 @@ export class RunningJournal {
     await this.#leave(origin, { kind: 'seen', origin, size, root })
   }
 
-  /** For another journal, which begins with this entry. Several may say at once that one is behind. */
+  /** Switches to a new journal that starts with `first`. Several peers may report the same lost head at once. */
   async #leave(origin: string, first: Said, why = 'this node was put back from an older copy'): Promise<void> {
     if (origin !== this.#journal.origin || !this.#isStarted) return this.#leaving
     this.#leaving ??= this.#beginNext(first, why).finally(() => (this.#leaving = undefined))
@@ -303,7 +303,7 @@ export class RunningJournal {
     log.warn(`${why}: another journal begins`, { origin: this.#journal.origin })
   }
 
-  /** Of the checkpoint's text: a phase report carries it, and the epoch that carries the report fixes the journal. */
+  /** Returns the CID of the checkpoint's text. A phase report carries it, so the report's epoch fixes the journal. */
   #headCid(): Uint8Array | undefined {
     const { origin, store } = this.#journal
     const { size } = store
@@ -315,7 +315,7 @@ export class RunningJournal {
   }
 }
 
-/** Whether the node did not come to say that it stops. */
+/** Whether the previous run ended without recording its stop. */
 async function wasKilled(store: JournalStore): Promise<boolean> {
   if (store.size === 0) return false
   const [bytes] = await store.read(store.size - 1)

@@ -29,7 +29,7 @@ export const journalHead = z
   .meta({ id: 'JournalHead' })
 export type JournalHead = z.output<typeof journalHead>
 
-/** What a node was at a time. */
+/** A node's state at a given time. */
 export const memoryDocument = z
   .object({
     index: count,

@@ -36,7 +36,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.listJournal, async (call) => {
         const { peer, follow, ...listing } = call.params
         if (!follow) return listEntries(await held.entriesOf(peer), listing, call.signal)
-        // A refusal must come before the answer begins, and that begins at once, without waiting for a first entry.
+        // A refusal must precede the response, and the response starts at once, without waiting for the first entry.
         await storeOf(peer)
         return ndjson(
           call,

@@ -3,19 +3,19 @@ import type { NodeContext } from '../host/node-context.ts'
 import { callEntry } from './call-entry.ts'
 import { LAYERS, type EntryKind, type Said } from './entries.ts'
 
-/** Between two values of coherence: a day is 8640. */
+/** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 10_000
-/** The same where there is no signal: a node that does nothing is to write little. */
+/** The interval while there is no signal, so that an idle node writes little. */
 const SILENT_MS = 60_000
-/** What comes every second, or is only said to those who watch. */
+/** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
 
 type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
 
 /**
- * Has everything noted that the configuration wants to be remembered.
+ * Records everything that the configuration selects.
  *
- * @returns what ends it, and what notes the coherence at once
+ * @returns `stop`, and `notePhase`, which records the coherence at once
  */
 export function listen(node: Sources, say: (said: Said) => void): { stop(): void; notePhase(): void } {
   const noted = kindsOf(node.config)
@@ -37,7 +37,7 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
     if (node.coherence.isLive || silentMs > SILENT_MS - PHASE_MS / 2) notePhase()
   }
   void noteEvents(node, stopped.signal, (type, data) => {
-    // Between two values the change itself would be missed.
+    // The periodic values could miss the moment of the change.
     if (type === 'collapse') notePhase()
     note({ kind: 'event', type, data })
   })
@@ -66,7 +66,7 @@ async function noteEvents(
   signal: AbortSignal,
   note: (type: string, data: Json) => void,
 ): Promise<void> {
-  // From the start of the node on: this begins after its other parts.
+  // Watch from the node's first event, because the journal starts after the other parts.
   for await (const { type, data } of events.watch(0, signal)) if (!UNNOTED.has(type)) note(type, data as Json)
 }
 

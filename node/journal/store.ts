@@ -18,12 +18,12 @@ import { Sums } from './sums.ts'
 const [ENTRY, BUNDLE, TILE, PARTIAL] = ['e', 'b', 't', 'p'] as const
 /** Levels of tiles that a tree of 2⁴⁸ entries has. */
 const LEVELS = 6
-/** In the place of a bundle whose entries are not kept any more. */
+/** Marks a bundle whose entries were pruned. */
 const DROPPED = new Uint8Array()
 
-/** An entry as the store takes it: what costs time is done before it is written with others. */
+/** An entry that is ready for the store. The expensive work is done before the entry is written in a batch. */
 export interface Ready {
-  /** none for one that its node does not keep any more */
+  /** Undefined if the entry's node has pruned it. */
   readonly bytes: Uint8Array | undefined
   readonly leaf: Uint8Array
   readonly summary: Summary
@@ -35,20 +35,23 @@ export function ready(entry: Entry): Ready {
 }
 
 /**
- * Of an entry as somebody else wrote it: these bytes are what the tree is of.
+ * Prepares another node's entry without re-encoding it, because the tree hashes these exact bytes.
  *
- * @param before - time of the one before, for what a later release wrote and nobody here can read
+ * @param before - the previous entry's time, used if this entry is from a later release and cannot be read
  */
 export function readyAsIs(bytes: Uint8Array, before: number): Ready {
   return { bytes, leaf: leafHash(bytes), summary: summaryOfBytes(bytes, before) }
 }
 
-/** Of an entry whose hash is all that is left, in a bundle of such. @param before - time of the one before */
+/** Prepares an entry of a pruned bundle from its hash. @param before - the previous entry's time */
 export function readyPruned(leaf: Uint8Array, before: number): Ready {
   return { bytes: undefined, leaf, summary: withoutValue(before) }
 }
 
-/** @param entries - of one bundle: times never go back. @returns how many of them are before the time */
+/**
+ * @param entries - the entries of one bundle, in time order
+ * @returns how many of them are before `time`
+ */
 export function countBefore(entries: readonly Uint8Array[], time: number): number {
   let [from, to] = [0, entries.length]
   while (from < to) {
@@ -60,14 +63,15 @@ export function countBefore(entries: readonly Uint8Array[], time: number): numbe
 }
 
 /**
- * The entries of a journal and its tree, on the disk. Full bundles and tiles lie as tlog-tiles has them and never change;
- * the entries after the last full bundle lie one by one. One synced batch holds all that an append changes.
+ * The entries of a journal and its tree, on the disk. Full bundles and tiles are stored in the format of tlog-tiles and
+ * never change; the entries after the last full bundle are stored one by one. One synced batch holds all that an append
+ * changes.
  */
 export class JournalStore {
   readonly #rows: Sublevel
   readonly #sums: Sums
   #tail = new TreeTail()
-  /** after the last full bundle */
+  /** The entries after the last full bundle. */
   #recent: readonly Ready[] = []
   #lastTime = 0
   /** The first bundle whose entries are kept. */
@@ -90,17 +94,17 @@ export class JournalStore {
     return this.#tail.size
   }
 
-  /** Of the last entry, Unix ms; 0 before the first. */
+  /** The time of the last entry in Unix ms, or 0 if the journal is empty. */
   get lastTime(): number {
     return this.#lastTime
   }
 
-  /** Of the first entry that is kept. */
+  /** The index of the first retained entry. */
   get first(): number {
     return this.#kept * TILE_WIDTH
   }
 
-  /** Of the first entry that is kept, Unix ms; 0 where there is none. */
+  /** Returns the time of the first retained entry in Unix ms, or 0 if there is none. */
   async firstTime(): Promise<number> {
     const summary = this.#kept < this.#fullBundles ? await this.#summary(this.#kept) : this.#recent[0]?.summary
     return summary?.from ?? 0
@@ -115,7 +119,7 @@ export class JournalStore {
     return this.#tail.copy()
   }
 
-  /** Durable when it resolves. One at a time: what it throws has stopped the node. */
+  /** The entries are durable when this resolves. Calls must not overlap, and a failure stops the node. */
   async append(added: readonly Ready[]): Promise<void> {
     const tail = this.#tail.copy()
     const full = tail.append(added.map(({ leaf }) => leaf))
@@ -132,8 +136,8 @@ export class JournalStore {
   }
 
   /**
-   * Drops the entries before a time, in whole bundles. Their hashes stay, so proofs of the others hold, and so do their
-   * sums.
+   * Drops the entries before a time, in whole bundles. Their hashes and summaries stay, so proofs of other entries
+   * remain valid.
    */
   async prune(before: number): Promise<void> {
     // The last entry stays in any case.
@@ -145,7 +149,7 @@ export class JournalStore {
     this.#kept = Math.max(this.#kept, end)
   }
 
-  /** Encoded, from an index on: at most 256; none where they were dropped. */
+  /** Returns up to 256 encoded entries from an index on, or none if they were pruned. */
   async read(from: number): Promise<readonly Uint8Array[]> {
     const index = Math.floor(from / TILE_WIDTH)
     const entries = await this.bundle(index)
@@ -159,12 +163,12 @@ export class JournalStore {
     return (bytes && entriesOf(bytes)) ?? raise(`the entries from ${index * TILE_WIDTH} on are not there`)
   }
 
-  /** At least those hashes of a tile that the tree has. */
+  /** Returns at least those hashes of a tile that the tree contains. */
   async tile(level: number, index: number): Promise<readonly Uint8Array[]> {
     return this.#hashes(level, index)
   }
 
-  /** @returns the index of the first entry that is not before `time`; the size where all are */
+  /** @returns the index of the first entry that is not before `time`; the size if there is none */
   async indexAt(time: number): Promise<number> {
     let [low, high] = [0, this.#fullBundles]
     while (low < high) {
@@ -176,9 +180,9 @@ export class JournalStore {
   }
 
   /**
-   * Of the bundles that have entries in the range, oldest first; the last bundle's is of its entries so far.
+   * Yields summaries of the bundles that have entries in the range, oldest first. The last bundle may be partial.
    *
-   * @param least - as many at least, where there are as many bundles
+   * @param least - the minimum number of summaries, if there are that many bundles
    */
   async *summaries(from: number, to: number, least: number): AsyncGenerator<Summary> {
     const [first, end] = [await this.indexAt(from), await this.indexAt(to + 1)]
@@ -192,7 +196,7 @@ export class JournalStore {
     return Math.floor(this.size / TILE_WIDTH)
   }
 
-  /** What these entries make of the last bundle, and of those after it. */
+  /** Computes the writes that add these entries to the last bundle and to new bundles. */
   #bundles(added: readonly Ready[]): { writes: Write[]; recent: readonly Ready[] } {
     const writes: Write[] = []
     let index = this.#fullBundles
@@ -209,7 +213,7 @@ export class JournalStore {
     if (isFull) for (const at of this.#recent.keys()) writes.push({ type: 'del', key: keyOf(ENTRY, at) })
     const alone = isFull ? recent : added
     const first = recent.length - alone.length
-    // They are named by their place in the bundle: the names come again, and few rows are ever deleted.
+    // The key is the position in the bundle, so keys are reused and few rows are ever deleted.
     for (const [at, { bytes }] of alone.entries())
       writes.push({ type: 'put', key: keyOf(ENTRY, first + at), value: bytes! })
     return { writes, recent }
@@ -268,7 +272,7 @@ function tileWrite({ level, index, hashes }: FullTile): Write {
   return { type: 'put', key: keyOf(TILE, index, level), value: Buffer.concat(hashes) }
 }
 
-/** @param before - time of the entry before; one that a later release wrote says nothing else here */
+/** @param before - the previous entry's time, used if this entry is from a later release and cannot be read */
 export function summaryOfBytes(entry: Uint8Array, before: number): Summary {
   try {
     return summaryOf(entryCodec.decode(entry))

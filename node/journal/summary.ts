@@ -1,12 +1,15 @@
 import { falseAlarm, syncFalseAlarm } from '../coherence/index.ts'
 import type { Entry } from './entries.ts'
 
-/** Of the entries of one bundle: with them a long range is drawn without reading it. Sums are of Q1.30 integers. */
+/**
+ * Summarises the entries of one bundle, so that a long range is drawn without reading them. The sums add Q1.30
+ * integers.
+ */
 export interface Summary {
-  /** of the first and the last entry, Unix ms */
+  /** The times of the first and the last entry, in Unix ms. */
   readonly from: number
   readonly to: number
-  /** phase entries with a signal, and those that were collapsed */
+  /** The number of phase entries with a signal, and how many of them were collapsed. */
   readonly count: number
   readonly collapsed: number
   readonly re: number
@@ -15,7 +18,7 @@ export interface Summary {
   readonly min: number
   readonly max: number
   readonly power: number
-  /** effective samples, in thousandths: the sum of all; NaN where an older release made the sum */
+  /** The sum of the effective samples, in thousandths; NaN if an older release made the summary. */
   readonly nEff: number
   /** the sum of the logarithms of each false alarm; NaN likewise */
   readonly alarm: number
@@ -23,14 +26,14 @@ export interface Summary {
 
 const FIELDS = ['from', 'to', 'count', 'collapsed', 're', 'im', 'min', 'max', 'power', 'nEff', 'alarm'] as const
 
-/** Eleven numbers: a year has twelve thousand of them, and all are read to draw it. */
+/** A summary is only eleven numbers, because drawing a year reads twelve thousand summaries. */
 export function encodeSummary(summary: Summary): Uint8Array {
   const bytes = Buffer.alloc(FIELDS.length * 8)
   for (const [at, field] of FIELDS.entries()) bytes.writeDoubleBE(summary[field], at * 8)
   return bytes
 }
 
-/** @throws {RangeError} for fewer bytes than that */
+/** @throws {RangeError} if the bytes are too short for a summary */
 export function decodeSummary(bytes: Uint8Array): Summary {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const [from, to, count, collapsed] = [
@@ -40,13 +43,13 @@ export function decodeSummary(bytes: Uint8Array): Summary {
     view.getFloat64(24),
   ]
   const [re, im, min, max] = [view.getFloat64(32), view.getFloat64(40), view.getFloat64(48), view.getFloat64(56)]
-  // Rows of the first journals end here.
+  // Rows that the earliest journals wrote end here.
   const power = bytes.byteLength > 64 ? view.getFloat64(64) : (count * (min + max)) / 2
   const [nEff, alarm] = bytes.byteLength > 72 ? [view.getFloat64(72), view.getFloat64(80)] : [NaN, NaN]
   return { from, to, count, collapsed, re, im, min, max, power, nEff, alarm }
 }
 
-/** Of a peer's journal, or of a chance that is too small for a number: a sum must stay one. */
+/** Keeps the sum of logarithms finite when a probability is 0, through underflow or in a peer's journal. */
 const LEAST_CHANCE = Number.MIN_VALUE
 const NO_VALUE = { count: 0, collapsed: 0, re: 0, im: 0, min: 1, max: 0, power: 0, nEff: 0, alarm: 0 }
 const Q30_ONE = 2 ** 30
@@ -68,7 +71,7 @@ export function summaryOf(entry: Entry): Summary {
   return { from: t, to: t, count: 1, collapsed, re, im, min: power, max: power, power, nEff, alarm }
 }
 
-/** In any order; at least one. */
+/** Merges one or more summaries, given in any order. */
 export function joined(all: readonly Summary[]): Summary {
   return all.reduce((a, b) => ({
     from: Math.min(a.from, b.from),

@@ -3,15 +3,15 @@ import { keyOf, numberOf } from './rows.ts'
 import { decodeSummary, encodeSummary, joined, type Summary } from './summary.ts'
 
 const SUMMARY = 's'
-/** Sums of one level that make one of the next. */
+/** The number of summaries of one level that form one summary of the next. */
 const GROUP = 8
-/** More than there can be bundles: 8¹² of them have 2⁴⁴ entries. */
+/** More levels than any journal needs: 8¹² bundles hold 2⁴⁴ entries. */
 const LEVELS = 12
 
-/** A sum of each full bundle, of each eight of them, and so on: a long range is drawn from few. */
+/** Keeps a summary of each full bundle, of each eight bundles, and so on, so that a long range needs few reads. */
 export class Sums {
   readonly #rows: Sublevel
-  /** The last ones of each level, which make none of the next yet. */
+  /** The last summaries of each level, which do not yet form a summary of the next level. */
   readonly #open: Summary[][] = Array.from({ length: LEVELS }, () => [])
   #count = 0
 
@@ -19,7 +19,7 @@ export class Sums {
     this.#rows = rows
   }
 
-  /** Full bundles. */
+  /** The number of full bundles. */
   get count(): number {
     return this.#count
   }
@@ -43,14 +43,14 @@ export class Sums {
     return bytes && decodeSummary(bytes)
   }
 
-  /** Of the next bundle. @returns what there is to write */
+  /** Adds the summary of the next bundle. @returns the writes that store it */
   add(summary: Summary): Write[] {
     const writes = this.#add(0, this.#count, summary)
     this.#count += 1
     return writes
   }
 
-  /** Of these bundles, in at least so many sums where there are as many bundles. */
+  /** Covers these bundles with at least `least` summaries, if there are that many bundles. */
   async *between(first: number, end: number, least: number): AsyncGenerator<Summary> {
     const level = Math.max(0, Math.floor(Math.log((end - first) / least) / Math.log(GROUP)))
     const width = GROUP ** level
@@ -69,7 +69,7 @@ export class Sums {
     return [write, ...this.#add(level + 1, Math.floor(index / GROUP), joined(open))]
   }
 
-  /** For a journal that has only the sums of its bundles. */
+  /** Rebuilds the higher levels for a journal that has only the summaries of its bundles. */
   async #makeAnew(): Promise<void> {
     for (const open of this.#open) open.length = 0
     const writes: Write[] = []

@@ -7,9 +7,9 @@ import type { JournalStore } from './store.ts'
 const LOOK_MS = 250
 
 /**
- * Entries that are there, from a beginning on or the last ones, then the new ones as they come, until the signal.
+ * Yields the existing entries, from a starting point or the last ones, and then new entries until `signal` aborts.
  *
- * @param storeOf - asked each time: a node that was put back from an older copy goes on with another journal
+ * @param storeOf - called each time, because a node that was restored from an older copy starts another journal
  */
 export async function* tailEntries(
   storeOf: () => Promise<JournalStore>,

@@ -13,7 +13,7 @@ export interface Source {
  * Answers what tools for transparency logs ask below the log's prefix (C2SP tlog-tiles).
  *
  * @param path - `checkpoint`, `tile/LEVEL/INDEX` or `tile/entries/INDEX`
- * @throws {CodedError} E_JOURNAL_EMPTY for what there is not
+ * @throws {CodedError} E_JOURNAL_EMPTY if the resource does not exist
  */
 export async function readResource({ store, checkpoint }: Source, path: string): Promise<TypedBytes> {
   if (path === 'checkpoint') return typed('text/plain; charset=utf-8', Buffer.from(await checkpoint()))
@@ -21,10 +21,10 @@ export async function readResource({ store, checkpoint }: Source, path: string):
   if (tile === undefined) throw nothing(path)
   const { level, index, width } = tile
   const unit = level === 'entries' ? 1 : TILE_WIDTH ** level
-  // Only what a tree of this size has: a tile that is not full may be asked for by any lesser width.
+  // Serve only what a tree of this size contains. A partial tile may be requested with any smaller width.
   if ((index * TILE_WIDTH + width) * unit > store.size) throw nothing(path)
   const all = level === 'entries' ? await store.bundle(index) : await store.tile(level, index)
-  // Of entries that are not kept any more there are only the hashes.
+  // Only the hashes of pruned entries remain.
   if (all.length === 0) throw nothing(path)
   const part = all.slice(0, width)
   return typed('application/octet-stream', level === 'entries' ? bundleOf(part) : Buffer.concat(part))

@@ -11,7 +11,7 @@ import { parseOrigin } from './origin.ts'
 export interface Fixed {
   readonly height: number
   readonly time: string
-  /** of the votes: who signed, of all */
+  /** The voting power that signed, and the total voting power. */
   readonly power: number
   readonly total: number
   /** The breaks of the chain on the way to the epoch; absent if there are none. */
@@ -21,8 +21,8 @@ export interface Fixed {
 /**
  * Checks that an exported epoch has a report which names the head of a proof.
  *
- * @param proof - that was verified
- * @param checkpoint - `HEIGHT:CID` of an epoch that is trusted; the mesh that the journal names unless told
+ * @param proof - a proof that has been verified
+ * @param checkpoint - `HEIGHT:CID` of an epoch that is trusted; by default, the mesh that the journal names is trusted
  * @throws {CodedError} E_JOURNAL_PROOF, E_LIGHT_…
  */
 export async function verifyFixed(io: Io, proof: string, file: string, checkpoint: string | undefined): Promise<Fixed> {

@@ -11,11 +11,11 @@ export interface VerifiedLog {
   readonly peerId: string
   readonly meshId: string
   readonly size: number
-  /** index of the first entry that is there; of those before it only the hashes are */
+  /** The index of the first retained entry. Only hashes remain of earlier entries. */
   readonly first: number
   readonly from: string | null
   readonly to: string | null
-  /** entries that it had when it signed the older head */
+  /** The journal's size at the older head. */
   readonly since: number | null
 }
 
@@ -30,8 +30,8 @@ type Fail = (what: string, hint?: string) => never
 /**
  * Checks each entry of a journal against the head that its node signed.
  *
- * @param name - of the journal, for errors
- * @throws {CodedError} E_JOURNAL_TAMPERED, naming the first entry that is not what it was
+ * @param name - the journal's name, for error messages
+ * @throws {CodedError} E_JOURNAL_TAMPERED, naming the first entry that was changed
  */
 export async function verifyLog(read: ReadFile, name: string, older?: Older): Promise<VerifiedLog> {
   const fail: Fail = (what, hint) => {
@@ -80,7 +80,7 @@ async function failRewritten(read: ReadFile, head: Checkpoint, older: Older, fai
 
 interface Found {
   readonly root: Uint8Array
-  /** of the first so many entries */
+  /** The root of the first `olderSize` entries. */
   readonly olderRoot: Uint8Array
   readonly first: number
   readonly from: number | undefined
@@ -88,7 +88,7 @@ interface Found {
   readonly backAt: number | undefined
 }
 
-/** @returns undefined where some are missing */
+/** @returns undefined if entries are missing */
 async function readEntries(read: ReadFile, { size }: Checkpoint, olderSize: number): Promise<Found | undefined> {
   const tail = new TreeTail()
   let olderRoot = tail.root()

@@ -8,19 +8,20 @@ import type { JournalRow } from './schemas.ts'
 
 export interface Proven {
   readonly row: JournalRow
-  /** entries of the journal when it signed this */
+  /** The journal's size at the signed checkpoint. */
   readonly size: number
   readonly peerId: string
   readonly meshId: string
-  /** who checked the journal up to there: peer ids of its mesh, and names of others whose keys were given */
+  /** The witnesses that cosigned: peer ids for those of the mesh, and names for those whose keys were given. */
   readonly witnesses: readonly string[]
 }
 
 /**
- * What a proof proves.
+ * Verifies a proof and returns what it proves.
  *
  * @param keys - verifier keys of witnesses beyond the mesh
- * @throws {CodedError} E_JOURNAL_PROOF, naming what is wrong; E_JOURNAL_UNSIGNED if one of `keys` has not signed; E_USAGE for what is no key of a witness
+ * @throws {CodedError} E_JOURNAL_PROOF, naming what is wrong; E_JOURNAL_UNSIGNED if one of `keys` has not signed;
+ * E_USAGE for an invalid witness key
  */
 export function verifyProof(text: string, file: string, keys: readonly string[] = []): Proven {
   const { index, entry, checkpoint, peerId, meshId, witnesses: ofMesh } = checkProof(text, file)
