@@ -6,7 +6,7 @@ import { copyOf, emptyPeer, isSamePeer, merged, patched } from './peer-changes.t
 
 /** Peers kept in memory; the one unused for longest goes first. */
 export const MAX_CACHED_PEERS = 256
-/** A peer with more is read from the disk each time, until the sweep cuts them. */
+/** A peer with more addresses is read from disk each time, until the sweep trims them. */
 const MAX_CACHED_ADDRESSES = 2 * MAX_ADDRESSES_PER_PEER
 
 interface Update {
@@ -15,7 +15,7 @@ interface Update {
   updated: boolean
 }
 
-/** The store under @libp2p/peer-store, which its types do not tell of. */
+/** The internal store of @libp2p/peer-store, which its types do not expose. */
 interface DiskStore {
   load(id: PeerId): Promise<Peer>
   save(id: PeerId, data: PeerData): Promise<Update>
@@ -25,7 +25,7 @@ interface DiskStore {
 
 interface Cached {
   id: PeerId
-  /** Undefined: the disk has none either. */
+  /** Undefined if the peer is not on disk either. */
   peer: Peer | undefined
   isDirty: boolean
 }
@@ -44,17 +44,18 @@ const noLock = async (_: PeerId, options?: AbortOptions): Promise<() => void> =>
 }
 
 /**
- * libp2p reads or rewrites all that it knows of a peer some thirty times a connection, and for each stream. Here new
- * addresses are written at once. Protocols and merged tags and metadata, which the next connection tells again, wait in memory.
+ * libp2p reads or rewrites all that it knows of a peer some thirty times a connection, and for each stream. This cache
+ * writes new addresses at once. Protocols, merged tags and metadata wait in memory, because the next connection
+ * supplies them again.
  */
 export class AddressBook {
-  /** The queue takes their place. */
+  /** The queue replaces these locks. */
   readonly getReadLock = noLock
   readonly getWriteLock = noLock
   readonly #disk: DiskStore
   readonly #queue = new KeyQueue()
   readonly #cache = new Map<string, Cached>()
-  /** Out of the cache, and not yet on the disk. */
+  /** Peers that were evicted from the cache and are not yet on disk. */
   readonly #evicted = new Map<string, Cached>()
 
   constructor(disk: DiskStore) {
@@ -80,7 +81,7 @@ export class AddressBook {
     return this.#update(id, (before) => {
       const isOfProtocols = protocols !== undefined && Object.keys(others).length === 0
       if (!isOfProtocols || !isCacheable(before)) return this.#write(id, patched(before, data))
-      // Each service of libp2p does this as it stops, and would run on if a full disk refused the write.
+      // Each libp2p service does this as it stops, and would keep running if a full disk refused the write.
       const peer = { ...before, protocols: [...new Set(protocols)] }
       this.#keep({ id, peer, isDirty: true })
       return peer
@@ -118,14 +119,14 @@ export class AddressBook {
 
   #update(id: PeerId, change: (before: Peer) => Peer | Promise<Peer>): Promise<Update> {
     return this.#inTurn(id, async () => {
-      // One that cannot be read is written anew, as the library does.
+      // An unreadable record is overwritten, as the library does.
       const previous = await this.#read(id).catch(() => undefined)
       const peer = copyOf(await change(previous ?? emptyPeer(id)))
       return { peer, previous, updated: previous === undefined || !isSamePeer(previous, peer) }
     })
   }
 
-  /** Whoever fills the cache waits for those that it pushes out. */
+  /** A caller that fills the cache waits until the evicted peers are written. */
   async #inTurn<T>(id: PeerId, task: () => Promise<T>): Promise<T> {
     try {
       return await this.#queue.run(id.toString(), task)
@@ -145,7 +146,9 @@ export class AddressBook {
     return cached.peer && copyOf(cached.peer)
   }
 
-  /** Always by `save`: `merge` and `patch` keep the first date of an address, so one that has expired would stay so. */
+  /**
+   * Always uses `save`, because `merge` and `patch` keep an address's first date, so an expired one would stay expired.
+   */
   async #write(id: PeerId, data: PeerData): Promise<Peer> {
     const { peer } = await this.#disk.save(id, data)
     this.#keep({ id, peer, isDirty: false })
@@ -178,7 +181,7 @@ export class AddressBook {
     await Promise.all(writes)
   }
 
-  /** The peer as it is by now. A failure is the database's, which stops the node. */
+  /** Writes the peer's current state. A failure comes from the database, which then stops the node. */
   async #writeBack(id: PeerId): Promise<void> {
     const cached = this.#cached(id)
     if (cached?.isDirty === true) await this.#disk.save(id, cached.peer!).catch(() => undefined)
@@ -186,7 +189,7 @@ export class AddressBook {
   }
 }
 
-/** A write renews the addresses of a peer. A stream to it is a reason for that, a failed dial is none. */
+/** A write renews a peer's addresses. A stream to the peer justifies that, but a failed dial does not. */
 function isWorthWriting(before: Peer, after: Peer, { protocols, metadata }: PeerData): boolean {
   if (metadata !== undefined && 'last-dial-failure' in metadata) return false
   return protocols !== undefined || !isSamePeer(before, after)

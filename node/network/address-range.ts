@@ -22,7 +22,7 @@ export class AddressRanges {
   }
 }
 
-/** gossipsub asks a `Set` for exact addresses; this one answers for ranges. */
+/** gossipsub looks up exact addresses in a `Set`. This subclass matches ranges. */
 export class AddressRangeSet extends Set<string> {
   readonly #ranges: AddressRanges
 
@@ -55,7 +55,7 @@ function unmapped(host: string): string {
   return bytes.join('.')
 }
 
-/** @returns what one owner surely holds: an IPv4 address, or the /64 of an IPv6 address */
+/** @returns the range that surely has a single owner: an IPv4 address, or the /64 of an IPv6 address */
 export function ownerOf(host: string): string {
   if (isIP(host) !== 6) return host
   const [head = '', tail] = host.split('::')

@@ -22,7 +22,7 @@ export interface Parts {
   trusted: AddressRanges
   own: OwnAddresses
   sockets: SocketHooks
-  /** From the ledger. */
+  /** Returns the peer's score in the ledger. */
   score(peerId: string): number
 }
 
@@ -71,7 +71,7 @@ function connectedPeers(libp2p: Libp2p): PeerId[] {
   return [...new Map(libp2p.getConnections().map(({ remotePeer }) => [remotePeer.toString(), remotePeer])).values()]
 }
 
-/** Under the mesh's own name: nodes of other meshes on the same network do not even dial. */
+/** Uses the mesh's own service name, so that nodes of other meshes on the same network do not even dial. */
 async function mdnsDiscovery(meshId: string) {
   const { mdns } = await import('@libp2p/mdns')
   return mdns({ serviceTag: `_kairos-${meshId.slice(-16)}._udp.local` })

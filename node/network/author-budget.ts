@@ -1,13 +1,13 @@
 import { ACCEPT, ignore, reject, type Verdict } from '../../protocols/shared/verdict.ts'
 import { TokenBuckets, type Allowance } from '../../protocols/shared/token-bucket.ts'
 
-/** Authors are members; more than this many at once are not told apart for long. */
+/** The most authors whose budgets are tracked at once. Only members can be authors. */
 const MAX_AUTHORS = 10_000
-/** Over budget is ignored; over this many times the budget it is abuse. */
+/** A message over budget is ignored. An author that exceeds this multiple of the budget is abusive. */
 const ABUSE_FACTOR = 10
 
 /**
- * How much one author may say on a topic, whoever carries it. Messages with valid signatures cost
+ * Limits how much one author may publish on a topic, whichever peer forwards it. Messages with valid signatures cost
  * everyone a verification and a forward, so the author pays, not the topic.
  */
 export class AuthorBudget {

@@ -4,7 +4,7 @@ import type { Service } from '../host/service.ts'
 const MAX_DIALS = 4
 const MAX_REMEMBERED = 1024
 const RETRY_AFTER_MS = 30_000
-/** Who has just come may have no place at its relay yet. */
+/** A node that has just arrived may not have a relay reservation yet. */
 const RETRY_FAILED_MS = 5_000
 const DIAL_TIMEOUT_MS = 10_000
 
@@ -14,8 +14,8 @@ export interface AuthorLookup extends Service {
 }
 
 /**
- * Who speaks in gossip need not be a neighbour: to weigh its words we must have seen its certificate,
- * so it is dialled once (the DHT knows where), admission shows the proof, and the connection may go.
+ * A gossip author need not be a neighbour, but its messages count only once its certificate is known. The author is
+ * therefore dialled once, through the DHT. Admission shows the certificate, and the connection may then close.
  */
 export function createAuthorLookup(connect: (peerId: string, signal: AbortSignal) => Promise<unknown>): AuthorLookup {
   const triedAt = new Map<string, number>()

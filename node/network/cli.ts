@@ -76,7 +76,7 @@ function columns(peer: PeerRow): string[] {
     peer.roundTripMs?.toFixed(1) ?? '-',
     peer.score.toFixed(1),
     peer.reportAgeSeconds === null ? '-' : `${humanDuration(peer.reportAgeSeconds)} ago`,
-    // A node of an older release tells neither.
+    // A node of an older release reports neither the link nor the reachability.
     peer.link ?? '-',
     peer.connected ? (peer.reachability ?? 'unknown') : '-',
   ]

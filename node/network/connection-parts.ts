@@ -3,7 +3,7 @@ import { Uint8ArrayList } from 'uint8arraylist'
 
 type Send = (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
 
-/** What libp2p's connections are made of, though its types do not say so. */
+/** The internals of a libp2p connection, which its types do not expose. */
 interface Parts {
   muxer?: { localGoAway?: number; remoteGoAway?: number }
   maConn?: { sendData: Send; status: string }

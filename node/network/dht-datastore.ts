@@ -18,29 +18,29 @@ import {
   MAX_VALUE_RECORDS_PER_PEER,
 } from './limits.ts'
 
-/** Peer id of whoever sent the message that is being handled: kad-dht does not tell who a value is from. */
+/** The peer id of the current message's sender. kad-dht does not say who sent a value. */
 export const sender = new AsyncLocalStorage<string>()
 
 /** One kind of DHT record, found under `/<namespace>/…`. */
 export interface DhtNamespace {
   /** Throws when the value is not a valid record of the key. */
   validate(key: Uint8Array, value: Uint8Array): void | Promise<void>
-  /** Of a valid value; a lower one never replaces a higher one. */
+  /** Returns a valid value's sequence number. A lower number never replaces a higher one. */
   sequence(value: Uint8Array): bigint | Promise<bigint>
 }
 
 const RECORD_PREFIX = '/dht/record/'
 const PROVIDER_PREFIX = '/dht/provider/'
-/** kad-dht gives out no older value, and removes it only when it is asked for it. */
+/** kad-dht does not serve older values, but removes one only when it is requested. */
 const VALUE_AGE_MS = 48 * 3_600_000
 const SWEEP_MS = 600_000
-/** Of a root that no peer was told of yet: the varint of 1970, which kad-dht takes for long due. */
+/** Marks a root that is not announced yet. It is the varint of a time in 1970, which kad-dht treats as overdue. */
 const UNTOLD = Uint8Array.of(0)
 
 /**
- * libp2p's datastore with what kad-dht does not check: a valid but older record never replaces a newer
- * one, and nobody fills the tables of providers and values. This node's own roots are not counted; kad-dht tells them again each day, but
- * for those that are not here any more, which are dropped when it reads them.
+ * Adds to libp2p's datastore the checks that kad-dht lacks: a valid but older record never replaces a newer one, and no
+ * peer can fill the provider and value tables. This node's own roots do not count towards the limits. kad-dht announces
+ * them again each day, and roots that are no longer stored are dropped when it reads them.
  */
 export class DhtDatastore extends BaseDatastore {
   readonly #inner: Datastore
@@ -49,7 +49,7 @@ export class DhtDatastore extends BaseDatastore {
   readonly #holds: (root: CID) => Promise<boolean>
   readonly #providers = new Map<string, Set<string>>()
   #providerCount = 0
-  /** Keys of values, each with the peer that brought it; that is not known of those from before a restart. */
+  /** Maps the key of each value to the peer that sent it. The sender is unknown for values from before a restart. */
   readonly #values = new Map<string, string | undefined>()
   #sweptAt = -Infinity
 
@@ -104,7 +104,7 @@ export class DhtDatastore extends BaseDatastore {
     await this.#inner.delete(key, options)
   }
 
-  /** Atomic but for DHT records, which are checked and put one by one. */
+  /** The batch is atomic, except that DHT records are checked and stored one by one. */
   override batch(): Batch {
     const inner = this.#inner.batch()
     let records: Pair[] = []
@@ -145,19 +145,19 @@ export class DhtDatastore extends BaseDatastore {
     return Libp2pRecord.deserialize(await this.get(valueKey(key))).value
   }
 
-  /** Notes that a root is to be told: a restart, too, leaves it so. */
+  /** Marks a root as unannounced. The mark survives a restart. */
   async tellLater(root: CID): Promise<void> {
     await this.#inner.put(this.#keyOf(root), UNTOLD)
   }
 
-  /** Notes that roots were told, as kad-dht does: it tells them again when that is long ago. */
+  /** Records that roots were announced, in kad-dht's format, so that kad-dht announces them again when they are due. */
   async told(roots: readonly CID[]): Promise<void> {
     const batch = this.#inner.batch()
     for (const root of roots) batch.put(this.#keyOf(root), varint(machineTime()))
     await batch.commit()
   }
 
-  /** This node's roots that no peer was told of. */
+  /** Yields this node's unannounced roots. */
   async *untold(): AsyncGenerator<CID> {
     for await (const { key, value } of this.#inner.query({ prefix: PROVIDER_PREFIX })) {
       const root = value[0] === 0 ? this.#ownRoot(key) : undefined

@@ -2,16 +2,16 @@ import type { ComponentLogger, Connection, IdentifyResult, Libp2p, PeerId } from
 import { codeOf } from '../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 
-/** Before each question: time to dial the peers that the last answer named. */
+/** The pause before each query, which leaves time to dial the peers from the last answer. */
 const PAUSE_MS = 500
-/** When all have been asked the pause doubles, up to this. */
+/** Once all peers have been asked, the pause doubles up to this limit. */
 const LONGEST_PAUSE_MS = 60_000
 const ANSWER_TIMEOUT_MS = 5_000
 
 export interface DhtDiscoveryInit {
   libp2p: Pick<Libp2p, 'addEventListener' | 'removeEventListener'>
   logger: ComponentLogger
-  /** Of the DHT; light nodes do not answer it. */
+  /** The DHT's protocol id. Light nodes do not serve it. */
   protocol: string
   /** Asks one peer who is near this node. Those that it names go through `peer:discovery`. */
   ask(peer: PeerId, signal: AbortSignal): Promise<void>
@@ -20,20 +20,21 @@ export interface DhtDiscoveryInit {
 }
 
 /**
- * While peers are wanted, asks one connected peer after the other whom it knows: new ones first, then all in turn.
+ * While peers are wanted, asks one connected peer after the other for its neighbours: new ones first, then all in turn.
  *
- * kad-dht looks for neighbours at its start and then every five minutes, which leaves those who come together strangers
- * until then. Its lookup asks and dials twenty peers, where a node needs a dozen and one answer names twenty.
+ * kad-dht looks for neighbours at its start and then every five minutes, which leaves nodes that start together unaware
+ * of each other until then. Its lookup asks and dials twenty peers, where a node needs a dozen and one answer names
+ * twenty.
  */
 export class DhtDiscovery implements Service {
   readonly name = 'neighbourhood'
   readonly #init: DhtDiscoveryInit
   readonly #stopped = new AbortController()
-  /** Both in the order in which they are to be asked: a peer that connects again and again overtakes no other new one. */
+  /** Both sets are in query order, so a peer that keeps reconnecting cannot overtake other new peers. */
   readonly #unasked = new Set<Connection>()
   readonly #asked = new Set<Connection>()
   #pauseMs = PAUSE_MS
-  /** Undefined while a question is out. */
+  /** Undefined while a query is pending. */
   #timer: NodeJS.Timeout | undefined
 
   constructor(init: DhtDiscoveryInit) {

@@ -12,14 +12,14 @@ export interface DhtInit {
   isLowPower?: boolean | undefined
 }
 
-/** Peers that a record is kept by, those closest to its key. */
+/** The number of peers that store a record. They are the peers closest to its key. */
 export const BUCKET_SIZE = 20
 
 /** The table is first refreshed after one to two times this, so that nodes do not all refresh at once. */
 const FIRST_REFRESH_MS = 60_000
 /** The longest delay of a timer. */
 const NEVER_MS = 2 ** 31 - 1
-/** For so long a handshake stands for a ping. */
+/** A handshake this recent replaces a ping. */
 const FRESH_MS = 10_000
 
 export function dhtProtocol(meshId: string): string {
@@ -53,7 +53,7 @@ export async function dhtService(init: DhtInit): Promise<(components: KadDHTComp
     refreshingLater(addOnlyConnectedPeers(create(withFewerPings(withSender(components))), components), init.isLowPower)
 }
 
-/** What kad-dht has, though its types do not say so. */
+/** The internals of kad-dht, which its types do not expose. */
 interface Requests {
   sendRequest(to: PeerId, message: object, options: AbortOptions): AsyncIterable<QueryEvent>
 }
@@ -79,11 +79,11 @@ function addOnlyConnectedPeers(dht: KadDHT, { connectionManager }: KadDHTCompone
   return dht
 }
 
-/** What kad-dht's refresh of its table has, though its types do not say so. */
+/** The internals of kad-dht's table refresh, which its types do not expose. */
 interface Refresh {
   afterStart(): Promise<void>
   refreshTable(force: boolean): void
-  /** cleared when it stops */
+  /** kad-dht clears this timer when it stops. */
   refreshTimeoutId: NodeJS.Timeout
 }
 
@@ -111,7 +111,7 @@ function isFresh({ status, timeline }: Connection): boolean {
   return status === 'open' && Math.abs(machineTime() - timeline.open) < FRESH_MS
 }
 
-/** Has the datastore know whose message is being handled. Both are class instances, which cannot be copied. */
+/** Tells the datastore whose message is being handled. The wrapped objects are class instances and cannot be copied. */
 function withSender(components: KadDHTComponents): KadDHTComponents {
   const { registrar } = components
   const handle = (protocol: string, handler: StreamHandler, options?: StreamHandlerOptions): Promise<void> =>
@@ -142,7 +142,7 @@ function highest(sequence: DhtNamespace['sequence']): Selectors[string] {
   }
 }
 
-/** kad-dht brings `pk` along: a free store for anyone, and peer ids here carry their key. */
+/** kad-dht's built-in `pk` namespace would be free storage for anyone, and our peer ids already contain their keys. */
 function refusePublicKeys(): never {
   throw new CodedError('E_DHT_NAMESPACE', 'this mesh keeps no public key records')
 }

@@ -13,15 +13,15 @@ export interface GaterInit {
   now(): number
   isIsolated?(): boolean
   connections(peerId: PeerId): Connection[]
-  /** Of the relay that this node serves; empty when it serves none. */
+  /** Lists the reservations at this node's relay; empty if the node is not a relay. */
   reservations(): Iterable<{ peerId: string; host: string | undefined }>
   /** Whether this node's role lets it give the peer a place. Without it, only the limits decide. */
   hasPlaceFor?(peerId: string): boolean
 }
 
 /**
- * Who may knock, how often, and who is shut out. Never `connectionManager.allow`: an allow-list there
- * disarms its limits for everyone.
+ * Decides who may connect and how often, and who is banned. Do not use `connectionManager.allow` instead: an allow-list
+ * there disables its limits for everyone.
  */
 export function createGater(init: GaterInit): ConnectionGater {
   const rates = new TokenBuckets(limits.MAX_TRACKED_ADDRESSES)

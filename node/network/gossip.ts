@@ -9,7 +9,7 @@ import { LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from './types.ts'
 
-/** gossipsub's own memory of messages. */
+/** How long gossipsub remembers a message. */
 const SEEN_TTL_MS = 120_000
 /** gossipsub's sequence numbers are its process's clock at start, in nanoseconds, counted up. */
 const NS_PER_MS = 1_000_000n
@@ -54,7 +54,7 @@ export interface GossipInit {
   topics: TopicSpec[]
   trusted: AddressRanges
   isLowPower?: boolean | undefined
-  /** From the ledger: what a peer lost before this connection. */
+  /** Returns the peer's score in the ledger, which holds its penalties from before this connection. */
   score(peerId: string): number
 }
 
@@ -66,7 +66,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
     fallbackToFloodsub: false,
     allowPublishToZeroTopicPeers: true,
     allowedTopics: init.topics.map(({ topic }) => topic),
-    // A light node behind a relay hears and says as much as any other.
+    // A light node behind a relay takes part in gossip like any other node.
     runOnLimitedConnection: true,
     maxInboundDataLength: 262_144,
     decodeRpcLimits: RPC_LIMITS,
@@ -127,11 +127,11 @@ export interface ValidatorInit {
   now(): number
   startedMs: number
   onVerdict?: ((topic: string, verdict: Verdict) => void) | undefined
-  /** Told of each message by which its author, who brought it itself, is far over its budget. */
+  /** Called for each message that an author delivers itself while it is far over its budget. */
   onFlood?: (author: string) => void
 }
 
-/** Budget, then replay, then what the topic itself says; the verdict is what gossipsub scores. */
+/** Checks the budget, then for a replay, and then runs the topic's validator. gossipsub scores the verdict. */
 export function topicValidator(spec: TopicSpec, init: ValidatorInit): TopicValidatorFn {
   const budget = new AuthorBudget(spec.budget)
   return (carrier, message) => {
@@ -139,7 +139,7 @@ export function topicValidator(spec: TopicSpec, init: ValidatorInit): TopicValid
     const verdict = judge(message, carrier)
     init.onVerdict?.(spec.topic, verdict)
     if (verdict.kind === 'accept') spec.deliver(gossipMessage(message, carrier))
-    // gossipsub holds what is rejected against all who pass it on, and it was within budget for some: they are honest.
+    // gossipsub penalises every peer that forwards a rejected message, including honest ones that saw it within budget.
     if (verdict.kind === 'reject' && verdict.code === 'E_GOSSIP_FLOOD') return TopicValidatorResult.Ignore
     return RESULTS[verdict.kind]
   }
@@ -169,8 +169,8 @@ function gossipMessage(message: Message & { type: 'signed' }, carrier: PeerId): 
 }
 
 /**
- * What this process sent, gossipsub takes for a duplicate. So this is our key's, but not our doing: right
- * after a restart peers may still hand us what we said before; later nobody honest does.
+ * Judges a message that has our key but that this process did not send, since gossipsub drops those as duplicates. Just
+ * after a restart, peers may still deliver our earlier messages. Later, no honest peer does.
  */
 function selfOrigin(init: ValidatorInit): Verdict {
   return init.now() - init.startedMs < SEEN_TTL_MS ? ignore('E_GOSSIP_SELF') : reject('E_GOSSIP_SELF')

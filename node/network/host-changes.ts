@@ -3,7 +3,7 @@ import type { Service } from '../host/service.ts'
 import { machineTime } from '../host/wall-clock.ts'
 
 const LOOK_EVERY_MS = 1_000
-/** When two looks are this far apart by the wall clock, the machine has slept. */
+/** When two checks are this far apart by the wall clock, the machine has slept. */
 const SLEEP_MS = 10_000
 
 export interface HostChangesInit {

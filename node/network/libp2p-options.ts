@@ -61,7 +61,7 @@ export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: O
   } satisfies Libp2pOptions
 }
 
-/** What every role speaks. @param started - nothing is pushed to peers before it resolves */
+/** The services of every role. @param started - nothing is pushed to peers before it resolves */
 export function baseServices(started = Promise.resolve()) {
   return {
     identify: identify({ maxMessageSize: 8192, timeout: 5000, maxInboundStreams: 1 }),

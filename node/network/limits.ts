@@ -1,14 +1,14 @@
-/** Everything that a peer can make grow on this node, with its bound. Figures: measured floods, see the tests of each. */
+/** The limits on everything that a peer can make grow on this node. The figures come from floods in the tests. */
 
 /** Connections accepted per second from one address: a stranger's, or loopback and the operator's ranges. */
 export const STRANGER_CONNECTIONS_PER_S = 5
 export const TRUSTED_CONNECTIONS_PER_S = 100
-/** Handshakes under way at once from one address; one more cuts the oldest, so idle sockets close nobody's door. */
+/** The most concurrent handshakes from one address. One more aborts the oldest, so idle sockets lock nobody out. */
 export const STRANGER_PENDING = 4
 export const TRUSTED_PENDING = 100
 /** Handshakes under way at once from everywhere. */
 export const MAX_PENDING = 256
-/** libp2p compares its own pending counter with `===`; above ours, it never decides. */
+/** libp2p compares its own pending counter with `===`. Its limit is set above ours so that it never applies. */
 export const LIBP2P_MAX_PENDING = 4 * MAX_PENDING
 /** Never reached: libp2p has one figure for all addresses, our gater has one per range. */
 export const LIBP2P_CONNECTION_THRESHOLD = 1_000_000
@@ -19,8 +19,8 @@ export const MAX_TRACKED_ADDRESSES = 10_000
 export const BANNED_IDS_PER_HOST = 3
 
 /**
- * A whole handshake, admission included. Idle sockets are cut by the limits above, so this may suit slow links and
- * busy machines: a mesh that starts as one on two cores would lose connections to a shorter one, and dial again.
+ * A whole handshake, admission included. Idle sockets are cut by the limits above, so this may suit slow links and busy
+ * machines: a mesh whose nodes all start together on two cores would lose connections to a shorter one, and dial again.
  */
 export const UPGRADE_TIMEOUT_MS = 10_000
 export const INBOUND_NEGOTIATION_TIMEOUT_MS = 3_000
@@ -39,7 +39,7 @@ export const LOW_POWER_SLOWDOWN = 20
 export const WATCHDOG_INTERVAL_MS = 200
 export const BAN_MS = 30 * 60_000
 export const MAX_BAN_MS = 24 * 60 * 60_000
-/** A peer's lost points come back by half in this time. */
+/** A peer's penalty halves in this time. */
 export const SCORE_HALF_LIFE_MS = 10 * 60_000
 export const MAX_LEDGER_ENTRIES = 10_000
 
@@ -60,8 +60,8 @@ export const HOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/hop'
 export const MAX_CIRCUITS_PER_SOURCE = 16
 
 /**
- * How long the address of a peer is believed in that was not heard of since. libp2p would forget it after an hour, and a
- * mesh whose members were together for longer could not find one that comes back elsewhere.
+ * How long the address of a silent peer is kept. libp2p would forget it after an hour, so members that had been
+ * connected for longer could not find one that comes back elsewhere.
  */
 export const ADDRESS_AGE_MS = 30 * 86_400_000
 

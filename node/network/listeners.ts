@@ -5,8 +5,8 @@ type Closable = Transport & { [CLOSE]?: () => Promise<unknown> }
 type Inner = { components: { transportManager: { getTransports(): Closable[] } } }
 
 /**
- * A transport whose listeners give their port back in any case. libp2p leaves one open that is closed while it begins to
- * listen, and does not wait for it where something else fails to stop.
+ * Wraps a transport so that its listeners always release their ports. libp2p leaves a listener open if it is closed
+ * while starting, and does not wait for it if something else fails to stop.
  */
 export function closable(transport: Transport): Transport {
   const listeners = new Set<Listener>()
@@ -29,7 +29,7 @@ function closeOnce(listener: Listener): void {
   listener.close = () => (closing ??= Promise.resolve(listening?.catch(() => undefined)).then(close))
 }
 
-/** Resolves when this node listens no more, however its stop went. */
+/** Resolves when this node no longer listens, even if its stop failed. */
 export async function closeListeners(libp2p: Libp2p): Promise<void> {
   const { transportManager } = (libp2p as unknown as Inner).components
   for (const transport of transportManager.getTransports()) await transport[CLOSE]?.()

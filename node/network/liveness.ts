@@ -11,7 +11,7 @@ const REDIAL_MS = 3_000
 /** A connection's round trip time is the least of this many pings, so that a passing queue does not count. */
 const ROUND_TRIP_SAMPLES = 4
 
-/** What libp2p's connections are made of, though its types do not say so. */
+/** The internals of a libp2p connection, which its types do not expose. */
 interface ConnectionParts {
   muxer?: { ping?: () => Promise<number> }
   maConn?: MessageStream & { socket?: Socket }

@@ -54,10 +54,10 @@ import { LedgerShare, Watchdog } from './watchdog.ts'
 const REPLAY_KEY = 'replay-windows'
 
 /**
- * Builds the node's network: libp2p with its limits, gossip, DHT, relay as the role says. Nothing is
- * listened on or dialled before `start`.
+ * Builds the node's network: libp2p with its limits, gossip, DHT, relay as the role says. Nothing is listened on or
+ * dialled before `start`.
  *
- * @throws {CodedError} of the storage
+ * @throws {CodedError} if the storage fails
  */
 export async function createNetwork(init: NetworkInit): Promise<Network> {
   const now = init.now ?? machineTime
@@ -111,7 +111,7 @@ class MeshNetwork implements Network {
   readonly records: ValueRecords
   readonly reach: Reach
   isIsolated = false
-  /** Tells this run of the node from others with its key. */
+  /** Distinguishes this run of the node from other runs with the same key. */
   readonly #run = randomBytes(8).toString('hex')
   readonly #init: NetworkInit
   readonly #made: Made
@@ -387,7 +387,7 @@ class MeshNetwork implements Network {
     void this.#remember(peerIdFromString(peerId)).catch((error: unknown) => this.#logFailure('remember a peer', error))
   }
 
-  /** A member that is heard, and may not be connected. */
+  /** Notes that a message came from a member, which may not be connected. */
   spoke(peerId: PeerId): void {
     this.#reconnect.spoke(peerId)
   }
@@ -416,7 +416,7 @@ class MeshNetwork implements Network {
   }
 
   async #stop(): Promise<void> {
-    // In the middle of its start libp2p does not stop, and would go on listening.
+    // libp2p cannot stop while it is starting, and would keep listening.
     await this.#starting?.catch(() => undefined)
     const { addressBook, memory, replay } = this.#made
     const steps = [
@@ -427,7 +427,7 @@ class MeshNetwork implements Network {
       () => memory.save(),
       () => this.#init.store.put(REPLAY_KEY, replay.save(), { sync: false }),
     ]
-    // Where the disk is full some cannot stop cleanly: the others still do.
+    // On a full disk some parts cannot stop cleanly. The others must still stop.
     const failures: unknown[] = []
     for (const step of steps) {
       try {

@@ -3,15 +3,15 @@ import type { ICryptoInterface } from '@chainsafe/libp2p-noise'
 import { asCrypto, defaultCrypto, nodeCrypto } from '@chainsafe/libp2p-noise/crypto'
 import { countBuffers } from '../host/heap.ts'
 
-/** Of shorter messages the cipher in wasm is faster than a call of OpenSSL. */
+/** For shorter messages, the wasm cipher is faster than a call to OpenSSL. */
 const NATIVE_FROM_BYTES = 800
 
-/** Keys as Node wants them: to make one anew takes as long as to encrypt 30 KB, and Noise does so for each message. */
+/** Caches Node's key objects. Making one takes as long as encrypting 30 KB, and Noise would make one per message. */
 const keys = new WeakMap<Uint8Array, Uint8Array>()
 
 function keyOf(bytes: Uint8Array): Uint8Array {
   let key = keys.get(bytes)
-  // Noise only hands it on to Node, which takes either.
+  // Noise only passes the key on to Node, which accepts bytes or a key object.
   if (key === undefined) keys.set(bytes, (key = createSecretKey(bytes) as unknown as Uint8Array))
   return key
 }

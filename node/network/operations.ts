@@ -12,7 +12,7 @@ export async function peersOf({ network, pool }: Pick<Parts, 'network' | 'pool'>
   return rows.map((peer) => ({ ...peer, reportAgeSeconds: pool.ageSeconds(peer.peerId) }))
 }
 
-/** @throws {CodedError} E_DIAL_FAILED, or why the peer refuses */
+/** @throws {CodedError} E_DIAL_FAILED, or the peer's refusal */
 export async function connectTo(
   parts: Pick<Parts, 'network' | 'pool'>,
   address: string,

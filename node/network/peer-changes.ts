@@ -25,7 +25,7 @@ export function patched(peer: Peer, data: PeerData): PeerData {
   return { ...peer, ...(data.multiaddrs && { addresses: [] }), ...Object.fromEntries(given) }
 }
 
-/** What `PeerStore.merge` means: all that is given is added, and a tag or metadata without a value goes. */
+/** Implements `PeerStore.merge`: all given data is added, and a tag or metadata without a value is removed. */
 export function merged(peer: Peer, data: PeerData): Peer {
   const { multiaddrs = [], addresses = [], protocols = [], metadata, tags, peerRecordEnvelope } = data
   const given = [...multiaddrs.map((multiaddr) => ({ multiaddr, isCertified: false })), ...addresses]

@@ -50,7 +50,7 @@ export class PeerMemory {
     return [...this.#peers.values()]
   }
 
-  /** @param peer - without addresses it keeps those that were known: an old one is better than none */
+  /** @param peer - if it has no addresses, the known ones are kept, because an old address is better than none */
   remember(peer: GoodPeer): void {
     const addresses = peer.addresses.length > 0 ? peer.addresses : (this.#peers.get(peer.peerId)?.addresses ?? [])
     this.#peers.delete(peer.peerId)

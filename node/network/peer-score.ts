@@ -3,10 +3,10 @@ import { BAN_MS, MAX_BAN_MS, MAX_LEDGER_ENTRIES, SCORE_HALF_LIFE_MS } from './li
 /** Times are Unix milliseconds. */
 export interface Ban {
   peerId: string
-  /** Whose address it came from (an IPv4 address or an IPv6 /64); absent over a relay. */
+  /** The address that the peer came from (an IPv4 address or an IPv6 /64); absent for a relayed peer. */
   owner?: string
   until: number
-  /** How often it was banned so far, ≥ 1: each time doubles the next. */
+  /** The number of bans so far, at least 1. Each ban lasts twice as long as the previous one. */
   times: number
 }
 
@@ -16,8 +16,8 @@ interface Entry {
 }
 
 /**
- * What this node holds against peers, by peer id: survives reconnects, which gossipsub's own score does
- * not. Pure: time is an input; `ban-store.ts` keeps the bans on disk.
+ * Keeps penalties and bans by peer id. Unlike gossipsub's own score, they survive reconnects. The class is pure, with
+ * time as an input; `ban-store.ts` keeps the bans on disk.
  */
 export class PeerScores {
   readonly #entries = new Map<string, Entry>()

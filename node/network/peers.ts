@@ -13,11 +13,11 @@ export interface PeersInit {
   scores(): (peerId: string) => number
 }
 
-/** One row per member that is connected or known, but this node. */
+/** Returns one row for each connected or known member other than this node. */
 export async function listPeers(init: PeersInit): Promise<NetworkPeer[]> {
   const { libp2p } = init
   const others = othersOf(init)
-  // Not all of the address book: it holds thousands that the DHT has named, and to list it empties its cache.
+  // Do not list the whole address book: it holds thousands of peers from the DHT, and listing it empties its cache.
   const stored = await Promise.all(
     others.map(({ peerId }) => libp2p.peerStore.get(memberId(peerId)).catch(unlessNotFound)),
   )

@@ -1,13 +1,13 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { MAX_PENDING } from './limits.ts'
 
-/** What a handshake runs on, as far as it can be cut. */
+/** The part of a connection that is needed to abort its handshake. */
 export interface Knock {
   abort(error: Error): void
   addEventListener(type: 'close', listener: () => void, options: { once: true }): void
 }
 
-/** Handshakes under way, oldest first. A full house costs the oldest its place, never the newcomer. */
+/** Tracks pending handshakes, oldest first. At the limit the oldest is aborted, never the new one. */
 export class PendingHandshakes {
   readonly #owners = new Map<Knock, string>()
 

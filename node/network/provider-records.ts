@@ -14,7 +14,7 @@ import { ToldRoots } from './told-roots.ts'
 import type { Provider } from './types.ts'
 
 const PROVIDE_TIMEOUT_MS = 60_000
-/** One silent peer holds up the next roots no longer than that. */
+/** A silent peer delays the next roots by at most this time. */
 const TELL_TIMEOUT_MS = 5_000
 const RETRY_MS = 5_000
 /** When no peer took a root, it is tried again when another peer comes, and no sooner than that. */

@@ -17,7 +17,7 @@ export function readAddress(text: string, hint = 'one looks like /ip4/192.0.2.7/
 }
 
 /**
- * The address of a node that is known by its key: nobody else can answer there.
+ * Parses an address that includes a peer id, so that only the holder of that key can answer.
  *
  * @throws {CodedError} E_ADDRESS_INVALID
  */

@@ -13,9 +13,9 @@ const TICK_MS = 250
 const DIALS_AT_ONCE = 8
 /** A peer that takes longer to answer is not counted on. */
 const ANSWER_MS = 3_000
-/** With this many peers, some of our own choice, only bootstrap peers are still dialled. */
+/** With this many peers, some of them outbound, only bootstrap peers are still dialled. */
 const ENOUGH_PEERS = 12
-/** Peers that came to us may all be one owner's; these we chose. */
+/** Inbound peers may all belong to one owner, so the node chooses at least this many itself. */
 const MIN_OUTBOUND = 4
 /** The longest wait before a peer that the node depends on is dialled again; a router may be back at any moment. */
 const NEEDED_RETRY_MS = 4_000
@@ -29,11 +29,11 @@ const SPARE_MS = 30_000
 interface Target {
   kind: 'bootstrap' | 'remembered' | 'hearsay'
   peerId: PeerId | undefined
-  /** It is whoever answers at a configured address that names no peer. */
+  /** The target is whichever peer answers at a configured address that has no peer id. */
   isAddress: boolean
   addresses: Multiaddr[]
   attempt: number
-  /** Of the next dial; during one, of its answer. */
+  /** When the next dial is due or, during a dial, when its answer is due. */
   dueMs: number
   dialling: boolean
 }
@@ -45,7 +45,7 @@ export interface ReconnectInit {
   remembered: GoodPeer[]
   isLowPower?: boolean | undefined
   isBanned(peerId: string): boolean
-  /** By all ways that there are to a member. */
+  /** Dials a member by every available route. */
   dial(peerId: PeerId, signal: AbortSignal): Promise<Connection>
 }
 
@@ -85,14 +85,14 @@ export class Reconnect implements Service {
     this.#init.libp2p.removeEventListener('peer:disconnect', this.#onDisconnect)
   }
 
-  /** A peer that did well: kept as long as this process lives, like those on disk. */
+  /** Keeps a well-behaved peer as a target for the life of this process, like the peers stored on disk. */
   keep(peerId: PeerId): void {
     const target = this.#targets.get(peerId.toString())
     if (target?.kind === 'hearsay') target.kind = 'remembered'
     else if (target === undefined) this.#add('remembered', peerId, [])
   }
 
-  /** A member that lives: one that only a relay reaches may have come back, and cannot dial those who have no relay. */
+  /** Notes that a member is alive. A member behind a relay may have returned, and cannot dial peers without a relay. */
   spoke(peerId: PeerId): void {
     if (this.#targets.size < MAX_HEARSAY && !this.#targets.has(peerId.toString())) this.#add('remembered', peerId, [])
   }
@@ -116,7 +116,7 @@ export class Reconnect implements Service {
     const { libp2p } = this.#init
     if (this.#init.isLowPower) return LOW_POWER_PEERS - libp2p.getPeers().length
     const outbound = libp2p.getConnections().filter(({ direction }) => direction === 'outbound').length
-    // Two that dialled each other at once have two connections.
+    // Two peers that dialled each other at once have two connections.
     return Math.max(ENOUGH_PEERS - libp2p.getPeers().length, MIN_OUTBOUND - outbound)
   }
 
@@ -165,7 +165,8 @@ export class Reconnect implements Service {
     const missing = this.#missingPeers()
     const underWay = [...this.#targets.values()].filter((target) => target.dialling)
     let dialling = underWay.length
-    // A quarter of those that are missing: others dial this node meanwhile, and the DHT dials whom it asks.
+    // Dial only a quarter of the missing peers: others dial this node meanwhile, and the DHT dials the peers it
+    // queries.
     let hearsayRoom = missing / 4 - underWay.filter(({ kind, dueMs }) => kind === 'hearsay' && now < dueMs).length
     for (const [key, target] of [...this.#targets].sort(([, a], [, b]) => failuresOf(a) - failuresOf(b))) {
       if (dialling >= DIALS_AT_ONCE) return
@@ -214,7 +215,7 @@ export class Reconnect implements Service {
     this.#targets.set(peerId.toString(), { ...target, peerId, dueMs: 0, dialling: false })
   }
 
-  /** Somebody else may answer there by now: a node that was made anew has another key. The one that did may have moved. */
+  /** Another peer may answer at the address now, since a recreated node has a new key. The old peer may have moved. */
   #askAgainWho(key: string, target: Target): void {
     this.#targets.set(key, { ...target, kind: 'remembered', isAddress: false, dialling: false })
     this.#targets.set(String(target.addresses[0]), { ...target, peerId: undefined, dialling: false })
@@ -226,7 +227,7 @@ function isUnused({ timeline, streams }: Connection, now: number): boolean {
   return now - timeline.open > SPARE_MS && streams.every(({ protocol }) => protocol.startsWith('/meshsub/'))
 }
 
-/** Hearsay that has failed comes after all else: dead peers must not keep a live one waiting. */
+/** Discovered peers that have failed are dialled last, so that dead peers do not delay a live one. */
 function failuresOf({ kind, attempt }: Target): number {
   return kind === 'hearsay' ? attempt : 0
 }

@@ -12,13 +12,13 @@ export interface Refusal {
   message: string
 }
 
-/** Peers whose last word is kept, and for how long it is news. */
+/** How many peers' last refusals are kept, and for how long they are reported. */
 const MAX_KEPT = 64
 const NEWS_MS = 10 * 60_000
 
 /**
- * Who would not have whom: counted by code, told to watchers, and what others said to this node kept
- * for its operator, who must learn why nobody talks to it.
+ * Counts refusals by code and reports them to watchers. Refusals of this node are also kept, so that its operator can
+ * learn why no peer talks to it.
  */
 export class Refusals {
   readonly #kept = new Map<string, Refusal & { at: number }>()
@@ -46,7 +46,7 @@ export class Refusals {
     if (this.#kept.size > MAX_KEPT && oldest !== undefined) this.#kept.delete(oldest)
   }
 
-  /** The peer and this node are connected: what it said before is settled. */
+  /** Forgets a peer's earlier refusal once the peer is connected. */
   forget(peerId: string): void {
     this.#kept.delete(peerId)
   }

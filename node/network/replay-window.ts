@@ -22,8 +22,8 @@ const windowsCodec = defineCodec(
 )
 
 /**
- * Refuses what an author already said, however long ago: gossipsub forgets after two minutes, and a
- * signature never ages. A sliding window as in RFC 4303 §3.4.3: numbers below it count as seen.
+ * Refuses replayed messages of any age, because gossipsub forgets after two minutes and a signature never expires. It
+ * is a sliding window as in RFC 4303 §3.4.3: numbers below it count as seen.
  */
 export class ReplayWindow {
   readonly #windows = new Map<string, Window>()
@@ -40,7 +40,7 @@ export class ReplayWindow {
     this.#windows.delete(author)
     this.#windows.set(author, window)
     const ahead = sequence - window.max
-    // Before the shift: its width is a peer's choice.
+    // Check before shifting, because a peer controls the width of the shift.
     if (-ahead >= WIDTH) return false
     if (ahead > 0n) {
       window.seen = ahead >= WIDTH ? 1n : ((window.seen << ahead) | 1n) & MASK

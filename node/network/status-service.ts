@@ -18,7 +18,7 @@ import type { Membership } from '../membership/index.ts'
 import { TwinWatch } from './twins.ts'
 
 const SWEEP_MS = 5_000
-/** Admission let it in, so it was a member: what it showed has ended since. */
+/** The peer passed admission, so it was a member, and its certificate has expired since. */
 const EXPIRED: StatusRefusal = { code: 'E_CERT_EXPIRED', message: 'your certificate has expired: join again' }
 
 export interface StatusServiceInit {
@@ -31,12 +31,12 @@ export interface StatusServiceInit {
   onRefused(peerId: string, outcome: Extract<StatusOutcome, { kind: 'refused' }>): void
 }
 
-/** Keeps the latest status of each connected peer, and parts from those it cannot agree with. */
+/** Keeps the latest status of each connected peer, and disconnects from incompatible peers. */
 export class StatusService implements Service {
   readonly name = 'status'
   readonly #init: StatusServiceInit
   readonly #latest = new Map<string, PeerStatus>()
-  /** When each was last heard on: two machines that use one key are one peer on two connections. */
+  /** When each connection was last heard. Two machines with one key appear as one peer on two connections. */
   readonly #heardMs = new WeakMap<Connection, number>()
   readonly #asking = new WeakSet<Connection>()
   readonly #outdated = new WeakSet<Connection>()
@@ -83,7 +83,7 @@ export class StatusService implements Service {
     return this.#twins.found
   }
 
-  /** Connected peers that say the same of this node's key. */
+  /** The connected peers that see this node's key on two machines. */
   get ownTwinSeenBy(): string[] {
     return [...this.#latest].filter(([, { heads }]) => heads['twin'] !== undefined).map(([peerId]) => peerId)
   }

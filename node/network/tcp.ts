@@ -63,7 +63,7 @@ function upgradingCoalesced<Options extends Upgraders>(options: Options, hooks?:
   return { ...options, upgrader: wrapped }
 }
 
-/** What libp2p's own connection of a socket has, though its types do not say so. */
+/** The internals of libp2p's socket connection, which its types do not expose. */
 interface SocketConnection {
   socket?: Socket
   sendData?: (data: Uint8ArrayList) => { sentBytes: number; canSendMore: boolean }
@@ -85,7 +85,7 @@ export function coalesced<Connection extends MultiaddrConnection>(connection: Co
       socket.cork()
       process.nextTick(release)
     }
-    // All of it: libp2p stops after 64 KiB, and keeps the rest in a buffer of its own for one system call after another.
+    // Write all the data. libp2p would stop after 64 KiB, buffer the rest, and make one system call after another.
     let canSendMore = true
     for (const piece of data) canSendMore = socket.write(piece)
     return { sentBytes: data.byteLength, canSendMore }

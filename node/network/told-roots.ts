@@ -6,8 +6,8 @@ import { MAX_PROVIDER_RECORDS_PER_PEER } from './limits.ts'
 export const TOLD_MS = 3_600_000
 
 /**
- * What each connected peer was told of lately. A peer keeps only so many roots of one provider, and to drop a further one
- * costs it nearly as much as to keep it.
+ * Tracks the roots that were recently announced to each connected peer. A peer stores a limited number of roots for
+ * each provider, and dropping a further one costs it nearly as much as storing it.
  */
 export class ToldRoots {
   readonly #peers = new Map<string, { roots: Set<string>; since: number }>()
@@ -17,7 +17,7 @@ export class ToldRoots {
     this.#now = now
   }
 
-  /** @returns those that are new to the peer, as far as it has room; they count as told from now on */
+  /** @returns the roots that are new to the peer and fit within its limit; they now count as announced */
   takeNews(peerId: string, roots: readonly CID[]): CID[] {
     let told = this.#peers.get(peerId)
     if (told === undefined || this.#now() - told.since >= TOLD_MS) told = { roots: new Set(), since: this.#now() }
@@ -32,7 +32,7 @@ export class ToldRoots {
     return news
   }
 
-  /** It did not hear them, or has gone and may come back with an empty store. */
+  /** Call this when the peer missed an announcement, or has left and may return with an empty store. */
   forget(peerId: string): void {
     this.#peers.delete(peerId)
   }

@@ -16,7 +16,7 @@ export class TwinWatch {
     this.#now = now
   }
 
-  /** Peer ids. */
+  /** The peer ids whose keys are in use on two machines. */
   get found(): string[] {
     return [...this.#twins.keys()].filter((peerId) => this.has(peerId))
   }

@@ -24,7 +24,7 @@ export interface NetworkConfig {
   upnp?: boolean
   /** The node keeps two peers, receives no gossip, and slows its timers down. */
   isLowPower?: boolean
-  /** The operator's own ranges, with the looser limits; loopback always is. */
+  /** The operator's own address ranges, which get the looser limits. Loopback is always included. */
   allowRanges: string[]
   maxConnections: number
   transport: 'noise' | 'tls'
@@ -73,17 +73,17 @@ export interface NetworkInit {
   topics: TopicSpec[]
   logger: ComponentLogger
   userAgent: string
-  /** Of the software, told to peers. */
+  /** The software version, which is sent to peers. */
   version: string
   /** Names and CIDs of what this node's planes have reached. */
   heads?: () => Record<string, string>
   /** Record kinds that the DHT takes; without one it takes none. */
   dhtNamespaces?: Record<string, DhtNamespace>
-  /** Whether the block of a root is here; one that is not is told no more. */
+  /** Whether a root's block is stored here. A root that is not stored is no longer announced. */
   holds?: (root: CID) => Promise<boolean>
-  /** Resolves when the node speaks all its protocols. Peers are told of them then, not of each as it comes. */
+  /** Resolves when the node speaks all its protocols. They are then announced together, not one by one. */
   started?: Promise<void>
-  /** Told of each gossip message that was judged. */
+  /** Called with the verdict on each gossip message. */
   onVerdict?: (topic: string, verdict: Verdict) => void
   /** The machine's time, Unix milliseconds. */
   now?: () => number
@@ -122,7 +122,7 @@ export interface NetworkEvents {
   connected: [peer: { peerId: string }]
   disconnected: [peer: { peerId: string }]
   banned: [ban: { peerId: string; until: number; score: number }]
-  /** A peer and this node parted over status; `side` says who refused. */
+  /** A status exchange ended in a disconnect; `side` says who refused. */
   refused: [refusal: { peerId: string; code: string; side: 'local' | 'remote'; message: string }]
   status: [status: { peerId: string; status: PeerStatus }]
 }
@@ -137,7 +137,7 @@ export interface Network extends Service {
   readonly libp2p: Libp2p
   readonly pubsub: GossipSub
   readonly events: EventEmitter<NetworkEvents>
-  /** Whether it had addresses of others when it was made, remembered or configured. */
+  /** Whether the node had remembered or configured peer addresses when it was created. */
   readonly knowsPeers: boolean
   /** Small values in the DHT of the mesh. */
   readonly records: Pick<ValueRecords, 'put' | 'get'>
@@ -174,16 +174,19 @@ export interface Network extends Service {
   isolate(isIsolated: boolean): void
   /** Tells all connected peers this node's status now, instead of within the next 30 s. */
   refreshStatus(): void
-  /** A member that is heard, and may not be connected. */
+  /** Notes that a message came from a member, which may not be connected. */
   spoke(peerId: PeerId): void
   /** Takes points (> 0) from a peer's score for what one of our own protocols saw; −80 in all is a ban. */
   penalise(peerId: string, points: number): void
-  /** Tells the DHT that this node holds a content root. Never blocks on a lonely node: told when peers come. */
+  /**
+   * Tells the DHT that this node holds a content root. It never blocks: a node without peers announces the root when
+   * peers connect.
+   */
   provide(root: CID): void
   findProviders(root: CID, signal: AbortSignal): AsyncIterable<Provider>
 }
 
-/** Of members other than this node. */
+/** Counts of the members other than this node. */
 export interface PeerCounts {
   connected: number
   known: number

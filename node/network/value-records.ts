@@ -5,7 +5,10 @@ import { unlessAborted } from '../../protocols/shared/unless-aborted.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
 
 const TIMEOUT_MS = 10_000
-/** How long a node that knows of peers waits for the first one, from its first lookup on: its start may take longer. */
+/**
+ * How long a node with known peers waits for the first connection. The wait begins at the first lookup, because the
+ * node's start may take longer.
+ */
 const FIRST_PEER_MS = 5_000
 
 /** Small values that the nodes of a mesh keep for each other, in its DHT; each kind is a namespace with its own check. */
@@ -24,7 +27,7 @@ export class ValueRecords {
     this.#dht = dht
   }
 
-  /** @returns how many other nodes took it; those of a release that does not know its kind refuse */
+  /** @returns how many other nodes stored the value; releases that do not know its kind refuse it */
   async put(key: Uint8Array, value: Uint8Array, signal: AbortSignal): Promise<number> {
     if (this.#isAlone) {
       await this.#store.keepValue(key, value).catch((error: unknown) => {
@@ -43,7 +46,7 @@ export class ValueRecords {
     return takers.size
   }
 
-  /** @returns what was found, also what is damaged or old */
+  /** @returns all values found, including damaged and outdated ones */
   async get(key: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
     await this.#firstPeer(signal)
     if (this.#isAlone) return [await this.#store.keptValue(key)].filter((value) => value !== undefined)
@@ -78,7 +81,7 @@ export class ValueRecords {
     }
   }
 
-  /** What was heard until a query failed or was late counts: one peer that is gone must not hide the others. */
+  /** Answers received before a query fails or times out still count, so that one lost peer does not hide the others. */
   async #each<Event>(
     signal: AbortSignal,
     ask: (until: AbortSignal) => AsyncIterable<Event>,

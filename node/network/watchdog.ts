@@ -11,8 +11,8 @@ export interface ScoredGossip {
 }
 
 /**
- * The ledger's part in gossipsub's scores. gossipsub keeps a score for a second: what it was told when it made the score
- * up is in there, not what the ledger says now.
+ * Tracks the ledger's share of gossipsub's scores. gossipsub caches a score for a second, so the score contains the
+ * ledger's value at the time it was computed, not the current value.
  */
 export class LedgerShare {
   readonly #ledger: PeerScores
@@ -22,7 +22,7 @@ export class LedgerShare {
     this.#ledger = ledger
   }
 
-  /** For gossipsub, which asks whenever it makes a score up. */
+  /** gossipsub calls this whenever it computes a score. */
   tell(peerId: string): number {
     const points = this.#ledger.score(peerId)
     this.#told.set(peerId, points)
@@ -34,7 +34,7 @@ export class LedgerShare {
     return this.#told.get(peerId) ?? 0
   }
 
-  /** Forgets whom gossipsub has forgotten. */
+  /** Forgets the peers that gossipsub has forgotten. */
   keepOnly(isScored: (peerId: string) => boolean): void {
     for (const peerId of this.#told.keys()) if (!isScored(peerId)) this.#told.delete(peerId)
   }
@@ -56,7 +56,7 @@ export interface WatchdogInit {
 export class Watchdog implements Service {
   readonly name = 'watchdog'
   readonly #init: WatchdogInit
-  /** What was below zero at the last look. */
+  /** The scores that were negative at the last check. */
   readonly #last = new Map<string, number>()
   #timer: NodeJS.Timeout | undefined
 
@@ -75,7 +75,7 @@ export class Watchdog implements Service {
     clearInterval(this.#timer)
   }
 
-  /** @returns the scores of peers as of now, ledger included: one look for as many peers as asked */
+  /** @returns a lookup of current scores, including the ledger, that uses one snapshot for all peers */
   scores(): (peerId: string) => number {
     const gossip = this.#gossipScores()
     return (peerId) => gossip.of(peerId) + this.#init.ledger.score(peerId)
@@ -99,7 +99,7 @@ export class Watchdog implements Service {
     }
   }
 
-  /** What gossipsub holds against peers, without the ledger's part, invalid messages counted as of now. */
+  /** Returns gossipsub's own scores without the ledger's share, with the current counts of invalid messages. */
   #gossipScores(): { of(peerId: string): number } {
     const { share } = this.#init
     const pubsub = this.#init.pubsub as GossipSub & ScoredGossip

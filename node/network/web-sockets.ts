@@ -32,10 +32,10 @@ export function boundedWebSockets(options: WebSocketOptions): (components: WebSo
 
 type Upgraded = (webSocket: EventEmitter, request: IncomingMessage) => void
 
-/** What libp2p's own listener has, though its types do not say so. */
+/** The internals of libp2p's listener, which its types do not expose. */
 interface Inner {
   server: Server
-  /** Of the package `ws`. */
+  /** The server of the `ws` package. */
   wsServer: {
     options: { maxPayload: number }
     on(event: 'headers', listener: (headers: string[], request: IncomingMessage) => void): void
@@ -63,7 +63,7 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
       pending.remove(knock)
     })
   })
-  // Written when a request is taken for a WebSocket.
+  // The headers are written when a request is accepted as a WebSocket.
   wsServer.on('headers', (_, { socket }) => settle.get(socket)?.())
   // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
   const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)

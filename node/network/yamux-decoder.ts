@@ -29,7 +29,7 @@ export class YamuxDecoder {
   readonly #maxDataBytes: number
   readonly #header = new DataView(new ArrayBuffer(HEADER_BYTES))
   #headerBytes = 0
-  /** Of the frame that has begun: what is not handed on yet. */
+  /** The part of the current frame that has not been passed on yet. */
   #rest: FrameHeader | undefined
 
   /** @param maxDataBytes - the largest window of a stream */
@@ -77,7 +77,7 @@ export class YamuxDecoder {
   }
 }
 
-/** The muxer tells the peer `reason` as it goes away. */
+/** The muxer sends `reason` to the peer when it closes the connection. */
 function refusal(code: string, message: string): CodedError {
   return Object.assign(new CodedError(code, `yamux: ${message}`), { reason: PROTOCOL_ERROR })
 }

@@ -6,7 +6,7 @@ import { YamuxDecoder, type FrameHeader } from './yamux-decoder.ts'
 import { Pacer } from './yamux-pacer.ts'
 import { wantedWindow, WindowBudget } from './yamux-window.ts'
 
-/** That of @libp2p/yamux. */
+/** The default of @libp2p/yamux. */
 const DEFAULT_MAX_WINDOW_BYTES = 16_777_216
 /** The queueing delay that blocks may add on a connection with an urgent stream, and on any other. */
 const URGENT_SLACK_MS = 20
@@ -25,7 +25,7 @@ export interface BulkOptions {
   nodeBudgetBytes: number
 }
 
-/** What a muxer of @libp2p/yamux is made of, though its types do not say so. */
+/** The internals of a muxer of @libp2p/yamux, which its types do not expose. */
 interface YamuxMuxer extends StreamMuxer {
   decoder: YamuxDecoder
   _newStream(...args: unknown[]): YamuxStream
@@ -33,7 +33,7 @@ interface YamuxMuxer extends StreamMuxer {
   handlePingResponse(id: number): void
 }
 
-/** What its streams are made of, as far as flow control goes. */
+/** The flow control internals of a yamux stream. */
 interface YamuxStream extends Stream {
   state: number
   streamId: number

@@ -3,7 +3,7 @@ import type { Reachability } from '../types.ts'
 
 /** What came of asking one member to dial back. */
 export interface Evidence {
-  /** Of the member's address. */
+  /** The scope of the member's address. */
   scope: Exclude<Scope, 'machine'>
   /** The member is in one of this node's own subnets, so no router stands between the two. */
   isNeighbour: boolean
