@@ -22,14 +22,14 @@ import { syncCodecs } from './sync/index.ts'
 import { frameCodec as topicsCodec } from './topics/index.ts'
 import { timeCodecs } from './time/index.ts'
 
-/** Anything that turns a peer's bytes into values, and how many it may be given. */
+/** Anything that turns a peer's bytes into values, with its size limit. */
 export interface Decoder {
   readonly name: string
   readonly maxBytes: number
   decode(bytes: Uint8Array): unknown
 }
 
-/** Every decoder of a peer's bytes: a new one is listed here, or the fuzz test says so. */
+/** Every decoder of a peer's bytes. The fuzz test fails if a new decoder is not listed here. */
 export const DECODERS: readonly Decoder[] = [
   ...admissionCodecs,
   ...agentsCodecs,

@@ -8,8 +8,8 @@ import type { Certificate } from './types.ts'
 export type CertificateBody = Omit<Certificate, 'signature'>
 
 /**
- * Signs what it is given; whether the issuer may give it, `brokenBy` decides. The signature is
- * deterministic (RFC 8032): equal bodies give equal bytes.
+ * Signs any body; `brokenBy` decides whether the issuer is entitled to it. The signature is deterministic (RFC 8032):
+ * equal bodies give equal bytes.
  */
 export async function issueCertificate(key: Ed25519PrivateKey, body: CertificateBody): Promise<Certificate> {
   return { ...body, signature: await sign(key, CERTIFICATE_DOMAIN, encode(body)) }

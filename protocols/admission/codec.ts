@@ -24,7 +24,7 @@ const exactly = (length: number) =>
 
 export const rightsSchema = z.array(rightSchema).max(2).refine(isSet, 'names a right twice')
 
-/** Base58 of an ed25519 peer id; whether it is one, and a strict key, `strictKeyOf` decides. */
+/** An ed25519 peer id in base58. `strictKeyOf` checks that it is one, and that its key is strict. */
 const peerIdSchema = z.string().min(40).max(64)
 const meshIdSchema = z.string().min(50).max(72)
 const timeSchema = z.int().min(0)
@@ -58,7 +58,7 @@ const ticketSchema = z.strictObject({
   signature: exactly(SIGNATURE_BYTES),
 }) satisfies z.ZodType<Ticket>
 
-/** An entry comes from somebody's file; further keys in it are nobody's business. */
+/** An entry comes from a user's file, so unknown keys are ignored. */
 export const foundersSchema = z.array(
   z.object({ peerId: peerIdSchema, name: nameSchema, role: roleSchema, cell: cellSchema }),
 ) satisfies z.ZodType<Founder[]>
@@ -108,7 +108,7 @@ const forwardSchema = z.strictObject({
   to: peerIdSchema,
 }) satisfies z.ZodType<ForwardRequest>
 
-/** One frame of the exchange. A refusal carries its code and nothing else: the refused is a stranger. */
+/** One frame of the exchange. A refusal carries its code and nothing else, because the refused peer is untrusted. */
 export type AdmissionMessage = { hello: Hello } | { forward: ForwardRequest } | { accepted: true } | { refused: string }
 
 const messageSchema: z.ZodType<AdmissionMessage> = z.union([
@@ -124,7 +124,7 @@ export const chainCodec = defineCodec<Certificate[]>('certificate chain', MAX_HE
 export const ticketCodec = defineCodec<Ticket>('ticket', MAX_TICKET_BYTES, ticketSchema)
 export const genesisCodec = defineCodec<Genesis>('genesis', MAX_GENESIS_BYTES, genesisSchema)
 export const messageCodec = defineCodec<AdmissionMessage>('admission message', MAX_HELLO_BYTES, messageSchema)
-/** The same messages, read from a node whose ticket this one holds. */
+/** The same messages with a larger limit, for the answer to this node's ticket. */
 export const welcomeCodec = defineCodec<AdmissionMessage>('admission welcome', MAX_WELCOME_BYTES, messageSchema)
 
 /** For the registry of decoders that are fuzzed. */

@@ -8,12 +8,12 @@ export const TLS_ADMISSION_PROTOCOL = '/kairos/tls/1.0.0'
 export const GUEST_PROTOCOL = '/kairos/guest/1.0.0'
 
 /**
- * Noise prologue of both ends. Multistream runs before encryption, so in an open mesh somebody in
- * the middle could talk two members down to plain `/noise`; with the id in the transcript that fails.
+ * Noise prologue of both ends. Multistream runs before encryption, so in an open mesh a man in the middle could
+ * downgrade two members to plain `/noise`. The id in the transcript prevents that.
  */
 export const NOISE_ADMISSION_PROLOGUE = fromString(NOISE_ADMISSION_PROTOCOL)
 
-/** What this release speaks after the encryption, and the oldest it still understands. */
+/** The admission version of this release, and the oldest version that it accepts. */
 export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
 /** Version 2 of the chain has the arithmetic `sites`. */
@@ -24,13 +24,13 @@ export const CHAIN_VERSION = 2
  * so that a stalled peer is cut with a code.
  */
 export const ADMISSION_TIMEOUT_MS = 2500
-/** How long a refuser keeps reading, so that a reset does not eat the code. */
+/** How long the refusing side keeps reading, so that a reset does not discard the code. */
 export const REFUSAL_LINGER_MS = 500
 
 export const MAX_HELLO_BYTES = 8192
 /** The answer to a ticket also carries the genesis. */
 export const MAX_WELCOME_BYTES = 49_152
-/** Bytes held while a check runs: early muxer data of the dialer; beyond it the connection is cut. */
+/** The most early muxer data that is buffered from the dialer during a check. More closes the connection. */
 export const MAX_BUFFERED_BYTES = 262_144
 
 /** What a relay forwards for one guest: a handshake and a hello in one direction, and a welcome in the other. */
@@ -38,7 +38,7 @@ export const MAX_BYTES_FROM_GUEST = 16_384
 export const MAX_BYTES_TO_GUEST = 65_536
 
 export const MAX_CHAIN_DEPTH = 4
-/** Decoded so that a chain over the depth is refused as such and not as garbage. */
+/** Chains up to this length are decoded, so that one that is too deep is refused for its depth, not as malformed. */
 export const MAX_DECODED_CHAIN = 8
 export const MAX_CERTIFICATE_BYTES = 1024
 export const MAX_TICKET_BYTES = 5120

@@ -16,7 +16,7 @@ import { refusalError, REFUSALS, refuse } from './refusals.ts'
 import type { Admission, AdmissionHost } from './types.ts'
 
 export interface AdmissionEncrypterInit {
-  /** NOISE_ADMISSION_PROTOCOL or TLS_ADMISSION_PROTOCOL, as the inner encrypter is. */
+  /** NOISE_ADMISSION_PROTOCOL or TLS_ADMISSION_PROTOCOL, to match the inner encrypter. */
   protocol: string
   /** For the inner handshake and the exchange together, milliseconds. */
   timeoutMs?: number
@@ -118,7 +118,7 @@ class AdmissionEncrypter implements ConnectionEncrypter {
       if (admitted !== undefined) this.#host.accepted(secured.remotePeer, admitted)
     } catch (error) {
       if (error instanceof GuestForwarded) throw error
-      // The dial was cancelled, or the upgrader gave up: no judgement of the peer.
+      // The dial was cancelled or the upgrader gave up, which is not the peer's fault.
       if (options.signal?.aborted === true && !timeout.aborted) throw error
       throw await this.#end(line, secured, timeout.aborted ? refuse('E_ADMISSION_TIMEOUT') : error)
     }
@@ -142,10 +142,10 @@ class AdmissionEncrypter implements ConnectionEncrypter {
       this.#report(error.code, 'remote', refused.message, remotePeer)
       return refused
     }
-    // The connection broke: nobody refused anybody.
+    // The connection broke, so this is not a refusal.
     if (connection.status !== 'open') return error instanceof Error ? error : new Error(messageOf(error))
     const code = tellable(error)
-    // A peer that has stalled until now gets no further half second.
+    // A peer that has already timed out gets no time to hang up.
     await line.turnAway(code, code === 'E_ADMISSION_TIMEOUT' ? 0 : this.#lingerMs)
     await hangUp(connection, this.#lingerMs)
     const refused = refusalError(code, 'local', code === codeOf(error) ? messageOf(error) : undefined, error)
@@ -158,13 +158,13 @@ class AdmissionEncrypter implements ConnectionEncrypter {
   }
 }
 
-/** Our own failures stay our own: the peer learns no more than that we cannot serve it. */
+/** Hides the details of local failures. The peer learns only that this node cannot serve it. */
 function tellable(error: unknown): string {
   const code = codeOf(error)
   return Object.hasOwn(REFUSALS, code) ? code : 'E_ADMISSION_UNAVAILABLE'
 }
 
-/** Must end before the upgrader hears of the refusal: it resets what is still open. */
+/** This must finish before the upgrader sees the refusal, because the upgrader resets what is still open. */
 async function hangUp(connection: MessageStream, withinMs: number): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(withinMs) })

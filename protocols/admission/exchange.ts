@@ -46,7 +46,9 @@ async function receiveHello(line: MessageChannel): Promise<Hello> {
   return message.hello
 }
 
-/** A ticket shown to the wrong node: the peer says only so, the ticket itself says where to go. */
+/**
+ * If a ticket is shown to the wrong node, the peer sends only the code. The ticket tells which node is the right one.
+ */
 function explained(error: unknown, hello: Hello): unknown {
   const wrongNode = error instanceof PeerRefused && error.code === 'E_TICKET_NOT_ISSUER'
   if (!wrongNode || hello.ticket === undefined) return error

@@ -16,20 +16,20 @@ import type { Founder, Genesis, GenesisOperator, Member } from './types.ts'
 
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
-/** With fewer operators nobody can stay under a third. */
+/** With fewer operators, at least one holds a third of the weight or more. */
 const OPERATORS_TO_TOLERATE_ONE = 4
 
 export interface GenesisOptions {
   /** The default is 1. */
   version?: Genesis['version']
   name: string
-  /** Unix milliseconds; now unless told. */
+  /** Unix milliseconds; the current time by default. */
   created?: number
   open?: boolean
   omega?: number
   collapseThreshold?: number
   epochMs?: number
-  /** By cell; an operator not named here is called as its cell and weighs 1. */
+  /** Keyed by cell. An operator that is not listed is named after its cell and has weight 1. */
   operators?: Record<string, { name?: string; weight?: number }>
 }
 
@@ -75,7 +75,7 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
 }
 
 /**
- * @param json - the text of a genesis file, or what it parses to; also as `kairos genesis show --json` has it
+ * @param json - the text of a genesis file, or what it parses to, or the output of `kairos genesis show --json`
  * @throws {CodedError} E_GENESIS_INVALID with what is wrong and where, E_KEY_WEAK
  */
 export function parseGenesis(json: unknown): Genesis {
@@ -88,7 +88,7 @@ function shown(json: unknown): unknown {
   return json !== null && typeof json === 'object' && 'meshId' in json && 'genesis' in json ? json.genesis : json
 }
 
-/** The genesis of every member is one object, asked for on every connection. */
+/** Caches the mesh id, which every connection needs. A member's genesis is always the same object. */
 const meshIds = new WeakMap<Genesis, string>()
 
 /** @returns the mesh id: CIDv1 (dag-cbor, sha2-256, base32) of the document's canonical bytes */

@@ -27,7 +27,7 @@ export function brokenBy(
   return grant.rights.every((right) => issuer.rights.includes(right)) ? undefined : 'E_CERT_RIGHTS'
 }
 
-/** What a node may give that its cell has granted the right `issue`, whatever its own certificate says. */
+/** The rights of a node to which its cell has granted `issue`, whatever its own certificate says. */
 export function granteeIn(cell: string): Grant {
   return { cell, role: 'full', rights: ['issue'] }
 }

@@ -25,8 +25,8 @@ export interface Joined {
 }
 
 /**
- * The host of a node that is no member yet. It dials the issuer of its ticket, or another full node of the issuer's cell,
- * once; genesis comes with the answer and is believed only if its CID is the ticket's mesh id.
+ * The admission host of a node that is not a member yet. It dials the issuer of its ticket, or another full node of the
+ * issuer's cell, once; genesis comes with the answer and is believed only if its CID is the ticket's mesh id.
  *
  * @returns the host for the encrypter, and `joined`: what to keep, once the dial has resolved
  */
@@ -89,7 +89,7 @@ function isGrantOf({ cell, role, rights }: Ticket, given: Member): boolean {
   return isAll && given.cell === cell && given.role === role
 }
 
-/** Its issuer does, and any full node of the issuer's cell: they agree on who has used it. */
+/** A ticket is redeemed by its issuer or by any full node of the issuer's cell, since they agree on who has used it. */
 function redeems(member: Member, ticket: Ticket, genesis: Genesis, now: number): boolean {
   if (member.peerId === ticket.issuer) return true
   const issuer = checkChain(genesis, ticket.chain, peerIdFromString(ticket.issuer), now, () => true)

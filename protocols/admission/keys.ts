@@ -13,7 +13,7 @@ export function strictKeyOf(peerId: PeerId): Uint8Array {
   return peerId.publicKey.raw
 }
 
-/** The same from text: only the canonical spelling of an ed25519 peer id passes. */
+/** Like `strictKeyOf`, but from text. Only the canonical spelling of an ed25519 peer id is accepted. */
 export function strictKeyFrom(text: string): Uint8Array {
   const peerId = parse(text)
   if (peerId?.toString() !== text) throw refuse('E_KEY_WEAK', 'not a peer id of an ed25519 key')

@@ -8,7 +8,7 @@ import { welcomeCodec, type AdmissionMessage } from './codec.ts'
 import { MAX_BUFFERED_BYTES } from './constants.ts'
 import { refuse } from './refusals.ts'
 
-/** The other side's refusal, as it came over the line. */
+/** The other side's refusal, as it was received. */
 export class PeerRefused extends Error {
   override name = 'PeerRefused'
   readonly code: string
@@ -52,7 +52,7 @@ export class MessageChannel {
     return message
   }
 
-  /** Waits for work of ours, but no longer than for the peer. */
+  /** Waits for local work, under the same deadline as the exchange. */
   until<T>(work: Promise<T>): Promise<T> {
     return unlessAborted(work, this.signal)
   }
@@ -63,8 +63,8 @@ export class MessageChannel {
   }
 
   /**
-   * Says the code and reads on until the peer has hung up, at most `lingerMs`: a socket closed over
-   * unread bytes is reset, and the reset would eat the code. The frame reader bounds what comes.
+   * Sends the code and keeps reading until the peer hangs up, for at most `lingerMs`. Closing a socket with unread
+   * bytes resets it, and the reset would discard the code. The frame reader limits what is read.
    */
   async turnAway(code: string, lingerMs: number): Promise<void> {
     const signal = AbortSignal.timeout(Math.max(lingerMs, 1))
@@ -73,7 +73,7 @@ export class MessageChannel {
       if (lingerMs > 0 && this.#connection.status === 'open')
         await once(this.#connection as EventTarget, 'close', { signal })
     } catch {
-      // The peer is gone or slow: nobody is left to tell.
+      // The peer is gone or slow, so it cannot be told.
     }
   }
 

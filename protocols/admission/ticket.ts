@@ -11,7 +11,7 @@ import type { Ticket } from './types.ts'
 /** Five bits a character. */
 const MAX_TICKET_CHARS = TICKET_PREFIX.length + Math.ceil((MAX_TICKET_BYTES * 8) / 5)
 
-/** Signs what it is given; `Membership.invite` checks that the issuer has it to give. */
+/** Signs any body; `Membership.invite` checks that the issuer is entitled to it. */
 export async function issueTicket(key: Ed25519PrivateKey, body: Omit<Ticket, 'signature'>): Promise<Ticket> {
   return { ...body, signature: await sign(key, TICKET_DOMAIN, encode(body)) }
 }
@@ -42,7 +42,7 @@ export function decodeTicket(bytes: Uint8Array): Ticket {
   return ticket
 }
 
-/** One spelling a ticket: the decoder alone would also take capitals and padding. */
+/** Each ticket has one spelling. The decoder alone would also accept capitals and padding. */
 function fromBase32(text: string): Uint8Array {
   const bytes = orAltered(() => base32.baseDecode(text))
   if (base32.baseEncode(bytes) !== text) throw refuse('E_TICKET_ALTERED')

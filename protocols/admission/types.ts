@@ -117,7 +117,7 @@ export interface Hello {
 /** What a successful check of a hello gives. */
 export interface Admission {
   member: Member
-  /** Unix milliseconds at which the first certificate of the chain ends; absent when none does. */
+  /** Unix milliseconds of the earliest expiry in the chain; absent if no certificate expires. */
   expires?: number
   /** When a ticket was redeemed: the redeemer's new chain, and the genesis that it may not know yet. */
   welcome?: Welcome

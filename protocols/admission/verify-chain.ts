@@ -39,7 +39,7 @@ export function checkChain(
   return member
 }
 
-/** @returns Unix milliseconds at which the first certificate of the chain ends, undefined when none does */
+/** @returns the earliest expiry in the chain in Unix milliseconds, or undefined if no certificate expires */
 export function expiryOf(chain: readonly Certificate[]): number | undefined {
   const ends = chain.flatMap(({ expires }) => (expires === undefined ? [] : [expires]))
   return ends.length === 0 ? undefined : Math.min(...ends)

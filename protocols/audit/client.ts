@@ -15,12 +15,12 @@ import { AUDIT_PROTOCOL, MAX_ANSWER_BYTES, OPEN_TIMEOUT_MS } from './constants.t
 
 export interface AskOptions {
   signal: AbortSignal
-  /** From the moment that the request leaves: opening the stream, when the peer knows nothing yet, has its own limit. */
+  /** Counted from when the request is sent. Opening the stream reveals nothing to the peer, and has its own limit. */
   deadlineMs: number
 }
 
 /**
- * Has one copy proven.
+ * Challenges a peer to prove that it holds one copy.
  *
  * @throws {CodedError} E_PEER_UNREACHABLE, E_AUDIT_UNSUPPORTED, E_TIMEOUT when the answer is late, E_AUDIT_PROTOCOL,
  * E_FRAME_*, E_ABORTED, or the code with which the peer refuses
@@ -38,7 +38,7 @@ export async function challenge(
   return answer
 }
 
-/** What the peer has found out itself, after a cursor. @throws {CodedError} as `challenge` */
+/** Fetches the peer's own audit results after a cursor. @throws {CodedError} as `challenge` */
 export async function askResults(libp2p: Libp2p, peer: PeerId, after: number, options: AskOptions): Promise<Results> {
   const answer = await ask(libp2p, peer, { type: 'results', after }, options)
   if (answer.type !== 'results') throw unasked()

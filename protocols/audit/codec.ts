@@ -16,7 +16,7 @@ const cid = z.string().min(1).max(128)
 
 const challenge = z.strictObject({
   type: z.literal('challenge'),
-  /** CID as text, as it is agreed on. */
+  /** The pin's CID as text, in its agreed spelling. */
   pin: cid,
   salt: bytes(SALT_BYTES),
   blocks: z.array(multihash).min(1).max(MAX_BLOCKS),
@@ -42,7 +42,7 @@ export type Challenge = Omit<z.infer<typeof challenge>, 'type'>
 export type Results = Omit<z.infer<typeof results>, 'type'>
 export type Row = z.infer<typeof row>
 export type AuditRequest = z.infer<typeof challenge> | z.infer<typeof resultsRequest>
-/** What a challenge is answered with. */
+/** The answer to a challenge. */
 export type ProofAnswer = z.infer<typeof proof> | z.infer<typeof missing> | z.infer<typeof unclaimed>
 export type AuditAnswer = ProofAnswer | z.infer<typeof results> | z.infer<typeof refused>
 

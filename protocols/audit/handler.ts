@@ -12,7 +12,7 @@ import * as limits from './constants.ts'
 import { prove, type AuditSource } from './prove.ts'
 import { ReadBudget } from './read-budget.ts'
 
-/** What costs the peer. */
+/** The errors for which the peer is penalised. */
 const FAULT = /^E_(FRAME_.*|AUDIT_PROTOCOL)$/
 
 export interface AuditHandlerInit {
@@ -102,7 +102,7 @@ class Handler implements AuditHandler {
     this.#init.log('an audit by %p was not answered - %s %s', peer, code, messageOf(error))
     const isFault = FAULT.test(code)
     if (isFault) this.#init.judge(peer, reject(code))
-    // A peer that has left was refused nothing.
+    // If the peer has left, this does not count as a refusal.
     if (isFault || stream.status === 'open') this.#init.refused(peer, code)
     if (stream.status !== 'open') return
     await refuse(stream, answerCodec.encode(refusalOf(error))).catch(() =>

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 export class ProofHash {
   readonly #salt: Uint8Array
   readonly #all = createHash('sha256')
-  /** Of the blocks so far. */
+  /** Totals of the blocks that were added so far. */
   bytes = 0
   blocks = 0
 
@@ -21,14 +21,14 @@ export class ProofHash {
     this.blocks++
   }
 
-  /** @returns 32 bytes, which never leave a node: `proofOf` does. Nothing can be added afterwards */
+  /** @returns 32 bytes, which never leave the node; only their `proofOf` is sent. Nothing can be added afterwards */
   digest(): Uint8Array {
     return this.#all.digest()
   }
 }
 
 /**
- * The answer, of one prover alone: another holder's answer to the same challenge is of no use to it.
+ * Binds the answer to one prover, so that it cannot reuse another holder's answer to the same challenge.
  *
  * @param prover - peer id as text
  * @returns 32 bytes

@@ -3,9 +3,9 @@ import type { Challenge, ProofAnswer } from './codec.ts'
 import { proofOf, ProofHash } from './proof-hash.ts'
 import type { ReadBudget } from './read-budget.ts'
 
-/** What a replica has, here and now: never fetches. */
+/** Reads a replica's local blocks. It never fetches. */
 export interface AuditSource {
-  /** Whether this node says of the pin that it holds all of it. */
+  /** Whether this node claims to hold the whole pin. */
   claims(pin: string): Promise<boolean>
   /** @returns undefined for a block that is not here, or damaged */
   read(multihash: Uint8Array): Promise<Uint8Array | undefined>

@@ -7,7 +7,7 @@ interface Account {
   at: number
 }
 
-/** How much may be read for each peer, and for all: a minute's worth at once, and what has come back since. */
+/** Limits the bytes read for each peer and for all peers. A minute's allowance may be used at once, and it refills. */
 export class ReadBudget {
   readonly #accounts = new Map<string, Account>()
   readonly #now: () => number
@@ -21,7 +21,7 @@ export class ReadBudget {
     return this.#account(peer).left > 0 && this.#account(ALL).left > 0
   }
 
-  /** What is read is known only afterwards, so one block may be over the budget. */
+  /** A block's size is known only after it is read, so one block may exceed the budget. */
   spend(peer: string, bytes: number): void {
     const cost = Math.max(bytes, MIN_COST_BYTES)
     this.#account(peer).left -= cost
@@ -34,7 +34,7 @@ export class ReadBudget {
     const account = this.#accounts.get(peer) ?? { left: limit, at: now }
     account.left = Math.min(limit, account.left + ((now - account.at) * limit) / 60_000)
     account.at = now
-    // Whoever is here is of the cell, so they are few.
+    // Only members of the cell get here, so the map stays small.
     this.#accounts.set(peer, account)
     return account
   }

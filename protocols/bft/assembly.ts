@@ -12,14 +12,14 @@ interface UnderWay {
   missing: number
 }
 
-/** Puts parts of blocks together, for each peer by itself: nobody spoils what another one sends. */
+/** Assembles blocks from parts, separately for each peer, so that no peer can corrupt what another sends. */
 export class Assembly {
   readonly #peers = new Map<string, Map<string, UnderWay>>()
   /** heights by value */
   readonly #completed = new Map<string, number>()
 
   /**
-   * @param height - that runs here: parts of it and of the next few are taken
+   * @param height - the running height; parts of it and of the next few heights are accepted
    * @returns the block's bytes, not checked yet, with its last part; a verdict where a part is not taken
    */
   add(peer: string, part: BftPart, height: number): Uint8Array | Verdict | undefined {
@@ -29,26 +29,26 @@ export class Assembly {
     const block = this.#blockOf(peer, key, part)
     if (block.total !== part.total || block.height !== part.height) return reject('E_BFT_PART')
     if (block.parts[part.index] !== undefined) return ignore('E_BFT_DUPLICATE')
-    // A copy: the frame that it is a part of would be kept alive.
+    // Copy the bytes, because a view would keep the whole frame alive.
     block.parts[part.index] = part.bytes.slice()
     if (--block.missing > 0) return undefined
     this.#drop(peer, key)
     return concat(block.parts as Uint8Array[])
   }
 
-  /** Its block is here: parts of it are not put together again. */
+  /** Notes that a block has arrived, so that its parts are not assembled again. */
   completed(height: number, value: Uint8Array): void {
     this.#completed.set(keyOf(value), height)
     if (this.#completed.size > MAX_COMPLETED) this.#completed.delete(this.#completed.keys().next().value!)
     for (const peer of this.#peers.keys()) this.#drop(peer, keyOf(value))
   }
 
-  /** It is asked for: whatever came before is not here. */
+  /** Notes that a block was requested. Any copy that arrived earlier is gone. */
   wanted(value: Uint8Array): void {
     this.#completed.delete(keyOf(value))
   }
 
-  /** The heights below are over. */
+  /** Drops the parts of the heights below this one. */
   reached(height: number): void {
     for (const [peer, blocks] of this.#peers)
       for (const [key, block] of blocks) if (block.height < height) this.#drop(peer, key)

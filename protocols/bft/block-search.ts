@@ -4,8 +4,8 @@ import { keyOf } from '../shared/key-of.ts'
 import { shuffled } from '../shared/shuffled.ts'
 
 /**
- * Whom to ask next for a block: a few at a time in an order of chance, each once before any is asked again. As a quorum
- * stands behind what is asked for, some honest one has it.
+ * Chooses the validators to ask for a block: a few at a time in random order, each once before any is asked again. A
+ * quorum has voted for the block, so some honest validator has it.
  */
 export class BlockSearch {
   readonly #validators: () => readonly PeerId[]

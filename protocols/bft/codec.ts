@@ -21,7 +21,7 @@ const round = z
   .max(2 ** 31 - 1)
 const value = bytes(VALUE_BYTES)
 
-/** The engine's own, opaque here. */
+/** The engine's message, which is opaque here. */
 const message = z.strictObject({ type: z.literal('message'), height, bytes: bytes(1, MAX_MESSAGE_BYTES) })
 
 /** All parts but the last have PART_BYTES. */

@@ -13,7 +13,7 @@ const FRAME_FAULT = /^E_FRAME_/
 export interface BftHandlerInit {
   libp2p: Pick<Libp2p, 'handle' | 'unhandle'>
   isPeer(peer: PeerId): boolean
-  /** A promise holds back the stream that the frame came on. */
+  /** The frame's stream is paused until the promise settles. */
   onFrame(from: PeerId, frame: BftFrame): Promise<void>
   /** A frame was dropped or a stream refused or ended for a fault. */
   refused(peer: PeerId, code: string): void
@@ -78,7 +78,7 @@ export class BftHandler {
   }
 
   async #onBytes(peer: PeerId, bytes: Uint8Array): Promise<void> {
-    // Asked again: it may have been put out since.
+    // Check again, because the peer may have been removed since.
     if (!this.#init.isPeer(peer)) throw new CodedError('E_BFT_STRANGER', 'no full node of the mesh any more')
     const verdict = this.#rate.spend(peer.toString(), bytes.byteLength, performance.now())
     if (verdict.kind === 'accept') return this.#init.onFrame(peer, frameCodec.decode(bytes))

@@ -8,21 +8,21 @@ import { frameCodec, refusalCodec, type BftFrame } from './codec.ts'
 import { MAX_BATCH_BYTES, STALL_MS } from './constants.ts'
 import { PeerQueue, type Priority } from './queue.ts'
 
-/** Whom this node talks to. */
+/** A peer that this node talks to. */
 export interface BftPeer {
   readonly peer: PeerId
-  /** Votes at the running height or the next; the others hear of governance and attestations only. */
+  /** Whether the peer votes at the running height or the next. Other peers get only governance and attestations. */
   readonly isValidator: boolean
 }
 
 export interface LinksInit {
   self: PeerId
-  /** Another array whenever it changed. */
+  /** Returns a new array whenever the peers have changed. */
   peers(): readonly BftPeer[]
   openStream(peer: PeerId, signal: AbortSignal): Promise<Stream>
   /** Something for the peer was lost: E_BFT_QUEUE_FULL, or why its stream cannot be opened or broke. */
   lost(peer: PeerId, code: string): void
-  /** The peer is none any more. */
+  /** Called when a node is no longer a peer. */
   ended(peer: PeerId): void
 }
 
@@ -34,11 +34,11 @@ interface Link extends BftPeer {
 export interface Envelope {
   readonly frame: BftFrame
   readonly priority: Priority
-  /** what is of a lower one goes first where not all fits; 0 for what is of none */
+  /** When the queue is full, lower heights are dropped first. A frame without a height has 0. */
   readonly height: number
 }
 
-/** One stream to each peer, and what waits for it. */
+/** Keeps one stream and one send queue for each peer. */
 export class Links {
   readonly #init: LinksInit
   readonly #links = new Map<string, Link>()
@@ -49,7 +49,6 @@ export class Links {
     this.#init = init
   }
 
-  /** Those that vote. */
   get validators(): PeerId[] {
     this.#refresh()
     return [...this.#links.values()].filter(({ isValidator }) => isValidator).map(({ peer }) => peer)
@@ -68,7 +67,7 @@ export class Links {
     this.#send(envelope, ({ peer }) => except?.equals(peer) !== true)
   }
 
-  /** To as many, chosen by chance. */
+  /** Sends to `count` peers chosen at random. */
   toSome(count: number, envelope: Envelope, except: PeerId): void {
     this.#refresh()
     const others = [...this.#links.values()].filter(({ peer }) => !peer.equals(except))

@@ -6,18 +6,18 @@ export interface Rate {
   readonly framesPerSecond: number
 }
 
-/** At once, in seconds' worth. */
+/** The burst size, in seconds of the rate. */
 const BURST_S = 2
 
 interface Spent {
-  /** how far ahead of the clock the peer has got, in ms of its rate, for what was taken and for what was dropped */
+  /** How far the peer has run ahead of the clock, in ms at its rate, for accepted and for dropped frames. */
   taken: { bytesUntil: number; framesUntil: number }
   droppedUntil: number
 }
 
 /**
- * What each peer may send: over its rate it is dropped, and held against it once as much was dropped as may come at once.
- * It survives streams and connections; the peer unused for longest is forgotten first.
+ * Limits what each peer may send. Frames over the rate are dropped, and the peer is penalised once a whole burst has
+ * been dropped. The state outlives streams and connections, and the least recently used peer is forgotten first.
  */
 export class PeerRate {
   readonly #rate: Rate
@@ -45,7 +45,7 @@ export class PeerRate {
     return reject('E_BFT_FLOOD')
   }
 
-  /** Counts what was done for a peer whose cost was not known before: what it asks for next waits for that. */
+  /** Charges a peer for work whose cost was not known in advance. Its next request has to wait for that cost. */
   charge(peer: string, bytes: number, nowMs: number): void {
     const { taken } = this.#of(peer)
     taken.bytesUntil = Math.max(taken.bytesUntil, nowMs) + (bytes * 1000) / this.#rate.bytesPerSecond

@@ -14,7 +14,7 @@ interface Item {
   readonly bytes: Uint8Array
 }
 
-/** What waits for one peer: messages before wants and answers, those before parts of blocks; each within limits. */
+/** A bounded send queue for one peer. Messages go first, then wants and answers, and then parts of blocks. */
 export class PeerQueue implements OutboundQueue {
   readonly #classes: Readonly<Record<Priority, HeightQueue>> = {
     message: new HeightQueue(MESSAGE_QUEUE),
@@ -32,7 +32,7 @@ export class PeerQueue implements OutboundQueue {
     return message.byteLength + other.byteLength + part.byteLength
   }
 
-  /** @returns how many were dropped for it, the newcomer counted when it did not fit */
+  /** @returns how many items were dropped, including the new one if it did not fit */
   push(priority: Priority, height: number, bytes: Uint8Array): number {
     return this.#classes[priority].push({ height, bytes })
   }
@@ -56,7 +56,7 @@ export class PeerQueue implements OutboundQueue {
   }
 }
 
-/** In the order of pushing. Where a newcomer does not fit, the oldest of the lowest height goes for it. */
+/** A FIFO queue. When a new item does not fit, the oldest item of the lowest height is dropped. */
 class HeightQueue {
   readonly #limits: Limits
   #items: Item[] = []
@@ -80,7 +80,7 @@ class HeightQueue {
 
   push(item: Item): number {
     const { bytes, count } = this.#limits
-    // What never fits costs nobody else the place.
+    // An item that can never fit must not evict others.
     if (item.bytes.byteLength > bytes) return 1
     let dropped = 0
     for (; this.#items.length >= count || this.#bytes + item.bytes.byteLength > bytes; dropped++) {

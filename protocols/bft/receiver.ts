@@ -14,7 +14,7 @@ import { Seen } from './seen.ts'
 
 export interface ReceiverInit {
   ports: BftPorts
-  /** of the last final epoch here */
+  /** The height of this node's last final epoch. */
   height(): number
   links: Links
   assembly: Assembly
@@ -28,7 +28,7 @@ export interface ReceiverInit {
 
 type Of<T extends BftFrame['type']> = Extract<BftFrame, { type: T }>
 
-/** What becomes of each frame of a peer. */
+/** Handles each frame from a peer. */
 export class Receiver {
   readonly #init: ReceiverInit
   readonly #answers = new PeerRate(ANSWER_RATE)
@@ -105,7 +105,7 @@ export class Receiver {
     return ACCEPT
   }
 
-  /** One that is known, or came twice, takes none of the others with it: what is asked for also comes on other ways. */
+  /** A known or duplicate report does not discard the others, because requested reports also arrive by other routes. */
   async #reports(peer: PeerId, { envelopes }: Of<'reports'>): Promise<Verdict> {
     let told = ACCEPT
     for (const envelope of envelopes) {
@@ -121,17 +121,17 @@ export class Receiver {
     return epoch === undefined ? ignore('E_BFT_UNASKED') : this.#init.ports.report(peer, epoch, envelope)
   }
 
-  /** Passed on once, by who accepts it: validators need not all hear of it from its author. */
+  /** A node that accepts the frame relays it once, so validators need not all hear it from its author. */
   async #relayed(peer: PeerId, frame: Of<'attestation' | 'governance'>): Promise<Verdict> {
     const { seen, ports, links } = this.#init
     const key = Seen.key(frame.type, frame.bytes)
     const known = seen.get(key)
     if (known !== undefined) return known
     const verdict = await ports[frame.type](peer, frame.bytes)
-    // Meanwhile it may have come from another peer too.
+    // The frame may have come from another peer in the meantime.
     if (seen.get(key) === undefined && verdict.kind === 'accept') {
       const envelope = { frame, priority: 'other', height: 0 } as const
-      // One comes from each cell in nearly every epoch, and its authors say it again until it is on the chain.
+      // Each cell sends one in nearly every epoch, and its authors repeat it until it is on the chain.
       if (frame.type === 'attestation') links.toSome(RELAY_WIDTH, envelope, peer)
       else links.toAll(envelope, peer)
     }

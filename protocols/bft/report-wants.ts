@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { MAX_ASKED_DIGESTS } from './constants.ts'
 import { keyOf } from '../shared/key-of.ts'
 
-/** Which reports were asked of whom: nobody sends any that it was not asked for. */
+/** Tracks which reports were requested from which peer. A peer may send only reports that were requested. */
 export class ReportWants {
   /** epochs by digest, for each peer */
   readonly #asked = new Map<string, Map<string, number>>()

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Verdict } from '../shared/verdict.ts'
 import { MAX_SEEN } from './constants.ts'
 
-/** What was judged for good, so that each command and attestation is looked at and passed on once. */
+/** Remembers final verdicts, so that each command and attestation is checked and relayed only once. */
 export class Seen {
   readonly #verdicts = new Map<string, Verdict>()
 
@@ -14,7 +14,7 @@ export class Seen {
     return this.#verdicts.get(key)
   }
 
-  /** What is only ignored may be welcome another time. */
+  /** An ignored message is not remembered, because it may be acceptable later. */
   add(key: string, verdict: Verdict): void {
     if (verdict.kind === 'ignore') return
     this.#verdicts.set(key, verdict)

@@ -18,16 +18,16 @@ import { Seen } from './seen.ts'
 export interface BftTransportInit {
   libp2p: Libp2p
   /**
-   * Full nodes that this node talks to; it itself may be among them. Asked whenever something is sent or a part comes:
-   * the same array as long as nothing changed.
+   * The full nodes that this node talks to, possibly including itself. It is called for every send and every received
+   * part, and must return the same array until something changes.
    */
   peers(): readonly BftPeer[]
-  /** Full by the record or by membership; all others are refused. */
+  /** Whether the chain or the membership lists the peer as a full node. All other peers are refused. */
   isPeer(peer: PeerId): boolean
-  /** of the last final epoch here, 0 for the genesis */
+  /** The height of this node's last final epoch; 0 for the genesis. */
   height(): number
   ports: BftPorts
-  /** A peer's fault, or what is merely not wanted. */
+  /** Reports a peer's fault, or a message that is merely unwanted. */
   judge(peer: PeerId, verdict: Verdict): void
   /** A frame or stream of a peer was not taken, E_BFT_… or E_FRAME_…; for counting. */
   refused(peer: PeerId, code: string): void
@@ -42,7 +42,7 @@ export interface BftTransport extends Transport {
   start(): Promise<void>
   /** Ends all streams, for good; idempotent. */
   stop(): Promise<void>
-  /** The height of the last final epoch has counted up: what is of earlier ones is let go. */
+  /** Reports a new final height. Data of earlier heights is released. */
   reached(height: number): void
   /** Asks peers for reports of an epoch by the sha-256 of their envelopes; they come through the port `report`. */
   requestReports(epoch: number, digests: readonly Uint8Array[], of: readonly PeerId[]): void
@@ -162,12 +162,12 @@ class LibP2pTransport implements BftTransport {
   }
 
   #tell(type: 'attestation' | 'governance', bytes: Uint8Array): void {
-    // It comes back from those who pass it on.
+    // Mark it as seen, because peers will relay it back.
     this.#seen.add(Seen.key(type, bytes), ACCEPT)
     this.#send(type, () => this.#links.toAll({ frame: { type, bytes }, priority: 'other', height: 0 }))
   }
 
-  /** What cannot be sent, for it is too large, is our own fault and lost. */
+  /** A frame that is too large to send is this node's own fault, and is dropped. */
   #send(what: string, send: () => void): void {
     try {
       send()

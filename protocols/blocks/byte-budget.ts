@@ -6,7 +6,7 @@ interface Waiting {
   admit(): void
 }
 
-/** Bytes that may be in memory for peers: so many for one of them, so many in all. Who does not fit waits in order. */
+/** Limits the bytes held in memory for each peer and for all peers. Callers queue when the budget is full. */
 export class ByteBudget {
   readonly #total: number
   readonly #perPeer: number
@@ -24,7 +24,10 @@ export class ByteBudget {
     return this.#total - this.#free
   }
 
-  /** @param bytes - ≤ the budget of one peer. @returns a way to give them back, to be called once */
+  /**
+   * @param bytes - ≤ the budget of one peer.
+   * @returns a function that releases them; call it once
+   */
   async reserve(peer: string, bytes: number, signal: AbortSignal): Promise<() => void> {
     if (signal.aborted) throw aborted(signal)
     if (this.#waiting.size > 0 || !this.#fits(peer, bytes)) await this.#turn(peer, bytes, signal)
@@ -50,7 +53,7 @@ export class ByteBudget {
     }
   }
 
-  /** In order; a peer that is over its own share holds up only itself. */
+  /** Admits waiters in order. A peer that is over its own share delays only itself. */
   #admit(): void {
     for (const waiting of this.#waiting) {
       if (waiting.bytes > this.#free) return

@@ -15,7 +15,7 @@ export interface BlocksClientInit {
   judge(peer: PeerId, verdict: Verdict): void
 }
 
-/** Wants at many peers, on one stream each, which is opened when it is needed. */
+/** Requests blocks from many peers. Each peer has one stream, which is opened on demand. */
 export class BlocksClient {
   readonly #init: BlocksClientInit
   readonly #streams = new Map<string, WantStream>()
@@ -31,17 +31,17 @@ export class BlocksClient {
     return this.#streams.get(peer.toString())?.pending ?? 0
   }
 
-  /** ms for which the peer has sent nothing though it was asked. */
+  /** How long the peer has sent nothing while it had open wants, in ms. */
   silentMs(peer: PeerId): number {
     return this.#streams.get(peer.toString())?.silentMs() ?? 0
   }
 
   /**
-   * Asks one peer for a block. An aborted signal takes the want back, at the peer, too.
+   * Asks one peer for a block. An aborted signal cancels the want, also at the peer.
    *
-   * @returns the checked block once `take` has stored it, undefined when the peer has it not
-   * @throws {CodedError} E_BLOCKS_DIAL, E_BLOCKS_UNSUPPORTED, E_BLOCKS_WRONG, E_STREAM_CLOSED, or the peer's refusal; what `take`
-   * throws; the signal's reason
+   * @returns the checked block once `take` has stored it, undefined when the peer does not have it
+   * @throws {CodedError} E_BLOCKS_DIAL, E_BLOCKS_UNSUPPORTED, E_BLOCKS_WRONG, E_STREAM_CLOSED, or the peer's refusal;
+   * what `take` throws; the signal's reason
    */
   async want(peer: PeerId, cid: CID, options: { take: Take; signal: AbortSignal }): Promise<Uint8Array | undefined> {
     return this.#streamTo(peer).want(cid, options.take, options.signal)

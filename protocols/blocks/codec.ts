@@ -33,14 +33,14 @@ export interface Block {
   readonly bytes: Uint8Array
 }
 
-/** A header whose entries of `blocks` stand with their bytes. */
+/** A header in which the entries of `blocks` include their bytes. */
 type WithBytes<T> = T extends { blocks: unknown } ? Omit<T, 'blocks'> & { blocks: Block[] } : T
 
 export type Request = WithBytes<z.infer<typeof requestHeader>>
 export type Answer = WithBytes<z.infer<typeof answerHeader>>
 
 export interface FrameCodec<T> extends Pick<Codec<T>, 'name' | 'maxBytes' | 'decode'> {
-  /** In parts, the blocks' own bytes among them: nothing large is copied. */
+  /** Encodes in parts that include the blocks' own buffers, so that nothing large is copied. */
   encode(value: T): Uint8Array[]
 }
 
@@ -49,7 +49,7 @@ export const answerCodec = withBlocks<Answer>(defineCodec('blocks answer', MAX_H
 
 export const blocksCodecs = [requestCodec, answerCodec] as const
 
-/** The blocks' bytes stand after the header: not copied to send, and no large structure can be decoded from them. */
+/** The blocks' bytes follow the header, so sending does not copy them and they cannot decode to a large structure. */
 function withBlocks<T extends object>(headers: Codec<object>): FrameCodec<T> {
   const { name, encode: encodeHeader } = headers
   return {

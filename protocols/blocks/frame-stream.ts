@@ -29,7 +29,7 @@ export async function writeFrame(stream: Stream, parts: readonly Uint8Array[], s
   }
 }
 
-/** Says why, reads nothing more, and waits a little for the other side to close. */
+/** Sends the reason, stops reading, and waits briefly for the other side to close. */
 export async function refuse(stream: Stream, error: unknown): Promise<void> {
   const closed = new Promise<void>((resolve) => {
     stream.addEventListener('close', () => resolve())

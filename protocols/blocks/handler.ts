@@ -14,7 +14,7 @@ import { Leases } from './leases.ts'
 import { servePush, type Lease, type PushSink } from './serve-push.ts'
 import { serveWants, type BlockSource, type Served } from './serve-wants.ts'
 
-/** What costs the peer; all else that ends a stream is ours, or nobody's fault. */
+/** The errors for which the peer is penalised. Any other error is local, or nobody's fault. */
 const FAULT = /^E_(FRAME_.*|BLOCKS_(PROTOCOL|LIMIT|WRONG))$/
 
 export interface BlocksHandlerInit {
@@ -25,7 +25,7 @@ export interface BlocksHandlerInit {
   mayPush(peer: PeerId): boolean
   /** A new lease for the blocks of one push. */
   lease(): Lease
-  /** Of answers to the wants of each peer; BYTES_PER_SECOND_PER_PEER when absent. */
+  /** The rate limit on answers to each peer; BYTES_PER_SECOND_PER_PEER by default. */
   bytesPerSecondPerPeer?: number
   /** Blocks were sent to a peer that wanted them; for counting. */
   served?(blocks: number, bytes: number): void
@@ -39,7 +39,7 @@ export interface BlocksHandler {
   start(): Promise<void>
   /** Ends all streams and leases; idempotent. */
   stop(): Promise<void>
-  /** A pin of what was pushed last in some push is whole, or gone: its blocks need no lease any more. */
+  /** Ends the lease of a push whose last block is `root`, because the pin of that root is complete or removed. */
   settled(root: CID): void
   /** Bytes loaded for peers that have not yet taken them. */
   loadedBytes(): number
@@ -145,7 +145,7 @@ async function firstFrame(stream: Stream, frames: AsyncGenerator<Uint8Array>): P
   }
 }
 
-/** Asked one by one, not iterated: leaving an iteration resets the stream, and a refusal could not be told. */
+/** Frames are read with `next`, because leaving a loop would reset the stream before a refusal could be sent. */
 function servedOn(
   stream: Stream,
   peer: PeerId,

@@ -11,8 +11,8 @@ interface Held {
 }
 
 /**
- * Holds the blocks of each push until its root is pinned, but no longer than LEASE_MS after its end: so long the pin that
- * is to keep them may take.
+ * Holds the blocks of each push until its root is pinned, but no longer than LEASE_MS after the push ends, which is the
+ * time that the pin is allowed to take.
  */
 export class Leases {
   readonly #open: () => Lease
@@ -37,7 +37,7 @@ export class Leases {
     }
   }
 
-  /** A pin of the block has got all that it needs, or is gone. */
+  /** Called when the pin of `root` has all its blocks, or was removed. */
   settled(root: CID): void {
     for (const [lease, held] of this.#held) if (held.root?.equals(root) === true) this.#release(lease)
   }

@@ -11,18 +11,18 @@ import { writeFrame } from './frame-stream.ts'
 /** Blocks on their way to one member. */
 export interface Push {
   /**
-   * Resolves when the block is durable there. Many at once is the way to be fast; who awaits `room` first keeps few
-   * blocks in memory.
+   * Resolves when the block is durable there. Push many blocks at once for speed, and await `room` first to keep few of
+   * them in memory.
    *
-   * @throws {CodedError} why the member refused (E_QUOTA, E_BLOCKS_STRANGER, …), or E_STREAM_CLOSED, E_BLOCKS_STALLED: then no
-   * further block goes there
+   * @throws {CodedError} why the member refused (E_QUOTA, E_BLOCKS_STRANGER, …), or E_STREAM_CLOSED, E_BLOCKS_STALLED:
+   * then no further block goes there
    */
   push(cid: CID, bytes: Uint8Array): Promise<void>
-  /** Resolves when a block more fits into the window. @throws as `push` */
+  /** Resolves when another block fits into the window. @throws as `push` */
   room(): Promise<void>
   /** Waits for what was pushed, and closes. The member holds the blocks for ten minutes more. @throws as `push` */
   finish(): Promise<void>
-  /** Ends it at once; what is durable there stays until the lease ends. */
+  /** Ends the push at once. Blocks that are already durable at the member stay until the lease ends. */
   abort(error: Error): void
 }
 
@@ -74,7 +74,7 @@ class PushStream implements Push {
     const sent: Sent = { bytes: bytes.byteLength, result: Promise.withResolvers() }
     this.#sent.set(key, sent)
     sent.result.promise.catch(() => {})
-    // One after the other, each once it fits.
+    // Blocks are sent in order, each as soon as it fits the window.
     this.#turn = this.#turn.then(() => this.#send(cid, bytes)).catch((error: unknown) => this.#end(asError(error)))
     return sent.result.promise
   }

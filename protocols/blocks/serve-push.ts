@@ -6,9 +6,9 @@ import { MAX_PUSHED_BLOCKS, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS, PUSH_WINDOW_BYTES 
 import { writeFrame } from './frame-stream.ts'
 import { parseCid, type Served } from './serve-wants.ts'
 
-/** Blocks that no collection of garbage takes until `release`. */
+/** Protects blocks from garbage collection until `release`. */
 export interface Lease {
-  /** Resolves when no collection takes the block any more. */
+  /** Resolves when the block is safe from garbage collection. */
   add(cid: CID): Promise<void> | void
   release(): void
 }
@@ -62,7 +62,7 @@ class Push {
   #bytes = 0
   #blocks = 0
   #total = 0
-  /** Aborts with what storing or acknowledging has failed with. */
+  /** Aborts with the error if storing or acknowledging fails. */
   readonly #failed = new AbortController()
 
   constructor(served: Served, sink: PushSink, lease: Lease) {
@@ -71,7 +71,7 @@ class Push {
     this.#lease = lease
   }
 
-  /** Waits for this work, and no longer when storing or acknowledging has failed: rejects with what that failed with. */
+  /** Waits for the work, but rejects with the error as soon as storing or acknowledging fails. */
   unlessFailed<T>(work: Promise<T>): Promise<T> {
     return unlessAborted(work, this.#failed.signal)
   }
@@ -109,7 +109,7 @@ class Push {
       if (!(await this.#sink.matches(cid, block.bytes))) {
         throw new CodedError('E_BLOCKS_WRONG', `the bytes pushed as ${cid} are others`)
       }
-      // Before it is stored, so that no collection comes between.
+      // Lease the block before storing it, so that garbage collection cannot run in between.
       await this.#lease.add(cid)
       await this.#sink.put(cid, block.bytes)
     } catch (error) {
@@ -120,13 +120,13 @@ class Push {
     this.#acknowledging ??= this.#acknowledge()
   }
 
-  /** All that became durable in this turn, in one frame. */
+  /** Acknowledges in one frame all blocks that became durable in this turn of the event loop. */
   async #acknowledge(): Promise<void> {
     try {
       await new Promise((resolve) => setImmediate(resolve))
       while (this.#stored.length > 0) {
         const stored = this.#stored.splice(0)
-        // First, as the pusher may push more as soon as it reads this.
+        // Update the counts first, because the pusher may send more as soon as it reads the acknowledgement.
         this.#blocks -= stored.length
         this.#bytes -= stored.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
         const cids = stored.map(({ cid }) => cid)

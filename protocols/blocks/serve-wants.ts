@@ -56,7 +56,7 @@ export async function serveWants(served: Served, service: WantService): Promise<
   const answering = new Answering({ ...served, signal }, queue, service).run().catch((error: unknown) => {
     if (!signal.aborted) throw error
   })
-  // Whichever ends first ends the stream: the client's leave or fault, or a long idleness or a stall.
+  // The stream ends with whichever comes first: the client leaves or misbehaves, or the stream idles or stalls.
   await Promise.race([reading, answering])
   if (left.signal.aborted) await answering
 }
@@ -138,7 +138,7 @@ class Answering {
     }
   }
 
-  /** Takes wants for one frame: what is here goes into `found`, until it is BATCH_BYTES or one larger block. */
+  /** Takes the wants for one frame. Local blocks go into `found`, up to BATCH_BYTES or one larger block. */
   async #choose(absent: Uint8Array[]): Promise<{ found: Uint8Array[]; bytes: number }> {
     const found: Uint8Array[] = []
     let bytes = 0

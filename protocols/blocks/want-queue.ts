@@ -3,7 +3,7 @@ import { keyOf } from '../shared/key-of.ts'
 import type { Request } from './codec.ts'
 import { IDLE_MS, MAX_WANTS } from './constants.ts'
 
-/** What one client wants and was not yet answered: each want gets exactly one answer, a taken back one, too. */
+/** The unanswered wants of one client. Each want gets exactly one answer, even a cancelled one. */
 export class WantQueue {
   readonly #wants = new Map<string, Uint8Array>()
   #cancelled: Uint8Array[] = []
@@ -11,13 +11,13 @@ export class WantQueue {
   #ended = false
   #wake: (() => void) | undefined
 
-  /** @throws {CodedError} E_BLOCKS_LIMIT, E_BLOCKS_PROTOCOL for a want that stands already */
+  /** @throws {CodedError} E_BLOCKS_LIMIT, E_BLOCKS_PROTOCOL for a duplicate want */
   add({ cids, cancel }: Extract<Request, { type: 'want' }>): void {
     for (const cid of cids) {
       if (this.#wants.has(keyOf(cid))) throw new CodedError('E_BLOCKS_PROTOCOL', 'a block wanted twice at once')
       this.#wants.set(keyOf(cid), cid)
     }
-    // One whose answer is under way already gets no other.
+    // A want whose answer is already being sent gets no second answer.
     for (const cid of cancel) if (this.#wants.delete(keyOf(cid))) this.#cancelled.push(cid)
     const outstanding = this.#wants.size + this.#cancelled.length + this.#answering
     if (outstanding > MAX_WANTS) throw new CodedError('E_BLOCKS_LIMIT', `${outstanding} blocks wanted at once`)
@@ -45,14 +45,14 @@ export class WantQueue {
     return this.#wants.values().next().value
   }
 
-  /** @returns false when it was taken back; else it counts until `answered` */
+  /** @returns false if the want was cancelled; otherwise it counts towards the limit until `answered` */
   take(cid: Uint8Array): boolean {
     const isWanted = this.#wants.delete(keyOf(cid))
     if (isWanted) this.#answering++
     return isWanted
   }
 
-  /** Those taken back since the last time; they count until `answered`. */
+  /** Returns the wants that were cancelled since the last call. They count towards the limit until `answered`. */
   takeCancelled(): Uint8Array[] {
     const cancelled = this.#cancelled
     this.#cancelled = []

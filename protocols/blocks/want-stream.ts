@@ -7,7 +7,7 @@ import { answerCodec, requestCodec, type Answer, type Block } from './codec.ts'
 import { IDLE_MS, MAX_FRAME_BYTES, MAX_UNSTORED_BYTES, MAX_WANTS } from './constants.ts'
 import { sendFrame } from './frame-stream.ts'
 
-/** What becomes of a block that came, until it is stored: meanwhile it counts as held in memory. */
+/** Stores a received block. The block counts as held in memory until the promise settles. */
 export type Take = (bytes: Uint8Array) => Promise<void>
 
 export interface WantStreamInit {
@@ -25,14 +25,14 @@ interface Want {
 
 interface Asked {
   readonly cid: CID
-  /** Nothing: taken back, the answer is still to come. */
+  /** Undefined if the want was cancelled and its answer is still to come. */
   want: Want | undefined
   isCancelled: boolean
 }
 
 /**
- * The wants of this node on one stream to one peer: many in a frame, ≤ MAX_WANTS unanswered, the rest wait here. Each
- * want has exactly one answer, so whatever comes besides is the peer's fault.
+ * This node's wants on one stream to one peer. A frame carries many wants. At most MAX_WANTS are unanswered, and the
+ * rest wait here. Each want has exactly one answer, so anything else that arrives is the peer's fault.
  */
 export class WantStream {
   readonly #init: WantStreamInit
@@ -57,13 +57,13 @@ export class WantStream {
     return this.#waiting.size + this.#asked.size
   }
 
-  /** ms for which the peer has sent nothing though it was asked; 0 when it has nothing to do. */
+  /** How long the peer has sent nothing while it had open wants, in ms; 0 if it has none. */
   silentMs(): number {
     return this.pending === 0 ? 0 : performance.now() - this.#lastHeardMs
   }
 
   /**
-   * @returns the block once it is taken, undefined when the peer has it not
+   * @returns the block once it is taken, undefined when the peer does not have it
    * @throws what `take` throws, the signal's reason, or why the stream ended
    */
   async want(cid: CID, take: Take, signal: AbortSignal): Promise<Uint8Array | undefined> {
@@ -125,7 +125,7 @@ export class WantStream {
     const asked = this.#asked.get(key)
     if (this.pending === 0) this.#lastHeardMs = performance.now()
     if (asked?.want !== undefined || this.#waiting.has(key)) {
-      // One operation asks for a block once; two of them share their fetch before it comes here.
+      // An operation asks for a block only once, and two operations share their fetch before it gets here.
       want.result.reject(new CodedError('E_BLOCKS_PROTOCOL', 'a block wanted twice at once'))
     } else if (asked !== undefined) asked.want = want
     else this.#waiting.set(key, want)
@@ -146,7 +146,7 @@ export class WantStream {
     this.#closeWhenIdle()
   }
 
-  /** One frame for all that comes in this turn. */
+  /** Sends one frame for all wants of this turn of the event loop. */
   #flushSoon(): void {
     if (this.#isFlushing) return
     this.#isFlushing = true
@@ -205,7 +205,7 @@ export class WantStream {
 
   #onAbsent(bytesOfCid: Uint8Array): void {
     const { want, isCancelled } = this.#answered(bytesOfCid)
-    // Wanted again since it was taken back: this answers only the taking back.
+    // The block was wanted again after it was cancelled. This answer is only for the cancellation.
     if (want !== undefined && isCancelled) this.#waiting.set(keyOf(bytesOfCid), want)
     else want?.result.resolve(undefined)
   }

@@ -5,7 +5,7 @@ import { openStream } from '../shared/open-stream.ts'
 import { answerCodec, requestCodec, type JournalAnswer, type JournalRequest } from './codec.ts'
 import { ANSWER_TIMEOUT_MS, JOURNAL_PROTOCOL, MAX_ANSWER_BYTES } from './constants.ts'
 
-/** By the type of the request. */
+/** The answer to each type of request. */
 interface Answers {
   head: Extract<JournalAnswer, { type: 'head' }>
   entries: Extract<JournalAnswer, { type: 'entries' }>

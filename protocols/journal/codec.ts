@@ -14,12 +14,14 @@ const size = z.int().min(0)
 const checkpoint = z.string().max(MAX_CHECKPOINT_CHARS)
 
 const request = z.discriminatedUnion('type', [
-  /** the newest one, or that of an older size; with the entries from one on, where the asker may have them */
+  /**
+   * Asks for the newest head or that of an older size, and for the entries from `from` on if the caller may read them.
+   */
   z.strictObject({ type: z.literal('head'), size: size.optional(), from: size.optional() }),
   z.strictObject({ type: z.literal('entries'), from: size, count: z.int().min(1).max(MAX_ENTRIES) }),
-  /** a witness has checked the asked node's journal up to `size`: a signature line */
+  /** A witness sends its signature line after checking the receiver's journal up to `size`. */
   z.strictObject({ type: z.literal('cosigned'), size, signature: z.string().max(1_024) }),
-  /** a head that the asked node has signed, and that its journal does not reach or fit */
+  /** A head that the receiver has signed, and that is beyond its journal or conflicts with it. */
   z.strictObject({ type: z.literal('known'), checkpoint }),
 ])
 
@@ -30,7 +32,7 @@ const answer = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('entries'),
     entries,
-    /** in the place of entries that are not kept any more */
+    /** Hashes stand in for entries that were pruned. */
     hashes: z.array(bytes(HASH_BYTES)).max(MAX_ENTRIES).optional(),
   }),
   z.strictObject({ type: z.literal('taken') }),

@@ -15,5 +15,5 @@ export const ANSWER_TIMEOUT_MS = 10_000
 /** Answers under way, to one peer and to all. */
 export const MAX_ANSWERS_PER_PEER = 4
 export const MAX_ANSWERS = 32
-/** Above the limit per peer, so that a refusal can still be told. */
+/** Higher than the limit per peer, so that a refusal can still be sent. */
 export const MAX_STREAMS = 8

@@ -10,7 +10,7 @@ import { WorkCount } from '../shared/work-count.ts'
 import { answerCodec, requestCodec, type JournalAnswer, type JournalRequest } from './codec.ts'
 import * as limits from './constants.ts'
 
-/** What costs the peer. */
+/** The errors for which the peer is penalised. */
 const FAULT = /^E_(FRAME_.*|JOURNAL_PROTOCOL)$/
 
 export interface JournalHandlerInit {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineCodec } from '../shared/codec.ts'
 
-/** As many as a cell has members. */
+/** The most members that a cell can have. */
 export const MAX_LINKS = 64
 
 const peerId = z.string().min(1).max(128)

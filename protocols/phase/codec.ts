@@ -37,7 +37,7 @@ export interface PhaseReport {
 
 const Q30_ONE = 2 ** 30
 const part = z.int().min(-Q30_ONE).max(Q30_ONE)
-/** A liar's T may not leave the unit disc by more than the rounding of both parts (docs/coherence.md P1). */
+/** A reported T may not leave the unit disc by more than the rounding of both parts (docs/coherence.md P1). */
 const complex = z
   .tuple([part, part])
   .refine(([re, im]) => re * re + im * im <= (Q30_ONE + 1) ** 2, 'lies outside the unit disc')

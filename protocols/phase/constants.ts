@@ -4,9 +4,12 @@ export const PHASE_TOPIC_PREFIX = '/kairos/phase/1'
 export const PHASE_DOMAIN = 'kairos/phase/1'
 /** Whole envelope. A full node's report takes about 260 bytes. */
 export const MAX_REPORT_BYTES = 512
-/** A report's time may differ from our clock by this much, either way: later it is a replay or nobody's fault. */
+/**
+ * A report's time may differ from our clock by this much, either way. Beyond it, the cause is a replay or a wrong
+ * clock.
+ */
 export const MAX_CLOCK_DIFFERENCE_MS = 60_000
-/** Bounds of the period that an author announces: it is fresh for a few of them, so a long one must be limited. */
+/** Bounds on the period that an author announces. A report stays fresh for a few periods, so the period is limited. */
 export const MIN_PERIOD_MS = 200
 export const MAX_PERIOD_MS = 60_000
 

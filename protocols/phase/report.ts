@@ -21,15 +21,15 @@ export interface ReportContext {
   /** Raw public key of the gossip message's origin. */
   from: Uint8Array
   nowMs: number
-  /** Whether the epoch is one that still has no end: what belongs to it may have been said long ago. */
+  /** Whether the epoch is still open. A report for an open epoch may have been made long ago. */
   isOpen?: (epoch: number) => boolean
 }
 
 /**
- * Decides on the bytes alone; replay and rate are the receiver's own windows.
+ * Judges a report by its bytes alone. The receiver checks for replays and rates itself.
  *
- * @returns the report, or the verdict on who sent it: everything here is provably the author's fault,
- * save a time too far from ours: a replay by somebody else, or a clock that may be ours
+ * @returns the report, or a verdict on the sender. Every fault here is provably the author's, except a time that is too
+ * far from ours, which may be a replay by another peer or a fault of our own clock
  */
 export function openReport(bytes: Uint8Array, context: ReportContext): PhaseReport | Verdict {
   return judged(bytes, (report) => {
@@ -39,17 +39,17 @@ export function openReport(bytes: Uint8Array, context: ReportContext): PhaseRepo
   })
 }
 
-/** As {@link openReport}, whoever brings it and whenever: what the record of the mesh carries. */
+/** Like {@link openReport}, but ignores the sender and the time. It is for reports that the chain carries. */
 export function readReport(bytes: Uint8Array, mesh: Uint8Array): PhaseReport | Verdict {
   return judged(bytes, (report) => (equals(report.mesh, mesh) ? undefined : reject('E_REPORT_MESH')))
 }
 
-/** What a checked envelope holds: of a final epoch, whose validators have verified it. @throws {CodedError} E_FRAME_… */
+/** Decodes an envelope of a final epoch, which the validators have already verified. @throws {CodedError} E_FRAME_… */
 export function reportIn(bytes: Uint8Array): PhaseReport {
   return decodeReport(envelopeCodec.decode(bytes).b)
 }
 
-/** T_sync is the mean of master and emissary, but for the rounding of each; a node without a master has none to weigh. */
+/** Whether T_sync is the mean of master and emissary, within rounding. A node without a master has no such mean. */
 export function isMeanOfHalves({ master, emissary, sync }: PhaseReport): boolean {
   return master !== null && sync.every((part, i) => Math.abs(2 * part - master[i]! - emissary[i]!) <= 2)
 }
@@ -59,8 +59,8 @@ export function isReport(result: PhaseReport | Verdict): result is PhaseReport {
 }
 
 /**
- * The signature last: it costs more than all the rest. An envelope has one form of bytes, so that nobody can make two of
- * what an author said once.
+ * The signature is checked last, because it costs more than all the rest. An envelope has only one encoding, so that
+ * nobody can turn one report into two.
  */
 function judged(bytes: Uint8Array, fault: (report: PhaseReport) => Verdict | undefined): PhaseReport | Verdict {
   try {
@@ -75,7 +75,7 @@ function judged(bytes: Uint8Array, fault: (report: PhaseReport) => Verdict | und
   }
 }
 
-/** A report of an epoch that has not ended is said again as it was, however long the epoch takes. */
+/** A report of an open epoch is repeated unchanged, however long the epoch takes. */
 function isOfNow({ time, epoch }: PhaseReport, { nowMs, isOpen }: ReportContext): boolean {
   if (time - nowMs > MAX_CLOCK_DIFFERENCE_MS) return false
   return nowMs - time <= MAX_CLOCK_DIFFERENCE_MS || isOpen?.(epoch) === true

@@ -16,7 +16,7 @@ import {
   REQUEST_TIMEOUT_MS,
 } from './constants.ts'
 
-/** What costs the peer; all else that ends a request is ours, or nobody's fault. */
+/** The errors for which the peer is penalised. Any other error is local, or nobody's fault. */
 const FAULT = /^E_(FRAME_.*|PINS_PROTOCOL)$/
 
 export interface PinsHandlerInit {

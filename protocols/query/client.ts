@@ -51,7 +51,7 @@ export async function* query(
   }
 }
 
-/** The frames of a reader whose first was already asked for. */
+/** Yields the frames of a reader whose first frame was already requested. */
 async function* resume(
   first: Promise<IteratorResult<Uint8Array>>,
   frames: AsyncGenerator<Uint8Array>,

@@ -6,9 +6,9 @@ import { MAX_REQUEST_BYTES, MAX_ROW_BYTES, MAX_ROWS } from './constants.ts'
 const value = z.union([z.string().max(256), z.number(), z.boolean(), z.null()])
 
 const request = z.strictObject({
-  /** Chosen by the asker, for its and the other's logs. */
+  /** An id that the caller chooses, for the logs of both sides. */
   id: z.string().max(64).optional(),
-  /** Any name: that it is unknown is said in an answer, not by a reset. */
+  /** Any name is accepted here, so that an unknown one gets an error answer and not a reset. */
   what: z.string().regex(/^[a-z][a-z-]{0,31}$/),
   params: z
     .record(z.string().max(32), value)

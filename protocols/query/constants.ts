@@ -11,7 +11,7 @@ export const REQUEST_TIMEOUT_MS = 5_000
 export const QUERY_TIMEOUT_MS = 30_000
 /** Answers under way to one peer; more are refused with E_QUERY_BUSY. */
 export const MAX_QUERIES_PER_PEER = 8
-/** Above the limit per peer, so that a refusal can still be told. */
+/** Higher than the limit per peer, so that a refusal can still be sent. */
 export const MAX_QUERY_STREAMS = 16
 /** Answers under way to all peers together. */
 export const MAX_QUERIES = 64

@@ -6,7 +6,7 @@ import { writeFrame } from '../shared/frames.ts'
 import { answerCodec, type Answer, type JoinAnswer } from './codec.ts'
 import { MAX_BLOCK_BYTES, MAX_BLOCKS_BYTES } from './constants.ts'
 
-/** What requests are answered from. */
+/** Supplies the data for answers to requests. */
 export interface RequestPorts {
   /** @throws {CodedError} told to the asker as a refusal */
   join(peer: PeerId, incarnation: Uint8Array, signal: AbortSignal): Promise<JoinAnswer>
@@ -25,7 +25,7 @@ export async function answerJoin(
   await send(stream, answer, signal)
 }
 
-/** In the order asked for, as many as fit; then `end`. */
+/** Sends as many blocks as fit, in the requested order, and then `end`. */
 export async function answerBlocks(
   stream: Stream,
   cids: readonly CID[],

@@ -4,7 +4,7 @@ import { CodedError } from '../shared/errors.ts'
 import { answerCodec, openingCodec, type Answer, type JoinAnswer, type Opening } from './codec.ts'
 import { MAX_ANSWER_BYTES, MAX_BLOCKS_BYTES, MAX_CIDS, REQUEST_TIMEOUT_MS } from './constants.ts'
 
-/** On the connection that there is, or on a new one. */
+/** Opens a stream on the existing connection, or on a new one. */
 export type OpenStream = (peer: PeerId, signal: AbortSignal) => Promise<Stream>
 
 export interface RequestOptions {

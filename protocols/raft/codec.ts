@@ -27,7 +27,7 @@ const message = z.strictObject({
   type: z.literal('message'),
   from: raftId,
   to: raftId,
-  /** the engine's own, opaque here */
+  /** The engine's message, which is opaque here. */
   bytes: bytes(0, MAX_MESSAGE_BYTES),
   snapshot: z
     .strictObject({
@@ -69,7 +69,7 @@ export type RaftMessage = z.infer<typeof message>
 export type SnapshotReport = z.infer<typeof report>
 export type RaftFrame = RaftMessage | SnapshotReport
 export type Answer = z.infer<typeof answer>
-/** A member's word on a request to join: the ids of the cell, or why not. */
+/** A member's answer to a request to join: the cell's ids, or a refusal. */
 export type JoinAnswer = z.infer<typeof joined> | z.infer<typeof refused>
 
 export const openingCodec = defineCodec<Opening>('raft opening', MAX_OPENING_BYTES, opening)

@@ -9,20 +9,23 @@ export const MAX_FRAME_BYTES = MAX_MESSAGE_BYTES + 8_192
 /** The first frame of a stream: 64 CIDs at most. */
 export const MAX_OPENING_BYTES = 8_192
 export const MAX_CID_BYTES = 64
-/** Of a node that asks to join; with its log it is made anew. */
+/** The size of the id with which a node asks to join. The id is created anew with the node's log. */
 export const INCARNATION_BYTES = 16
 
-/** One block of a snapshot: as many as a block of the state may have, or one large run of keys would end all snapshots. */
+/**
+ * The size of a snapshot block. It must match the limit on a block of the state, or one large run of keys would prevent
+ * all snapshots.
+ */
 export const MAX_BLOCK_BYTES = 2_097_152
 /** A block, or the list of members, with its envelope. */
 export const MAX_ANSWER_BYTES = MAX_BLOCK_BYTES + 1_024
 /** Blocks asked for at once. */
 export const MAX_CIDS = 64
-/** Of one answer: what comes after is asked for again. The first block always fits. */
+/** The most block bytes in one answer. The rest is requested again, and the first block always fits. */
 export const MAX_BLOCKS_BYTES = 4_194_304
 /** Requests for blocks under way during one fetch. */
 export const FETCH_CONCURRENCY = 4
-/** Of one snapshot, shared ones counted each time: an endless tree ends here. */
+/** The most blocks in one snapshot, counting shared blocks each time. It stops an endless tree. */
 export const MAX_SNAPSHOT_BLOCKS = 1_048_576
 
 /** Waiting for one member, besides the batch that is being written. */
@@ -31,18 +34,18 @@ export const URGENT_QUEUE = { bytes: 262_144, count: 1_024 } as const
 /** Written at once; a larger message goes alone. */
 export const MAX_BATCH_BYTES = 262_144
 
-/** For the first frame. */
+/** The time limit for the first frame. */
 export const OPEN_TIMEOUT_MS = 5_000
-/** A batch that a member does not take for so long costs the stream. */
+/** The stream is reset if a member does not accept a batch within this time. */
 export const STALL_MS = 15_000
 /** A whole request. A join waits for its commit. */
 export const REQUEST_TIMEOUT_MS = 30_000
 
 /** Requests answered to one peer at once; more are refused with E_RAFT_BUSY. */
 export const MAX_REQUESTS_PER_PEER = 8
-/** To all peers together. */
+/** The most requests that are answered at once for all peers together. */
 export const MAX_REQUESTS = 32
-/** Of one connection: requests, two lanes, the streams that these replace, and room to tell refusals. */
+/** The limit per connection: requests, two lanes, the streams that these replace, and room to send refusals. */
 export const MAX_RAFT_STREAMS = 24
-/** Longest that what need not be heard at once waits for a message that must be. */
+/** The longest time that a lazy message waits for an urgent one. */
 export const LAZY_MS = 5

@@ -23,22 +23,21 @@ interface Fetched {
 interface FetchInit extends RequestOptions {
   open: OpenStream
   peer: PeerId
-  /** A block that is here, perhaps without those below it: from a fetch that was broken off. */
+  /** Returns a local block. Its children may be missing if an earlier fetch was interrupted. */
   get(cid: CID): Promise<Uint8Array | undefined>
   /** Durable when it resolves. */
   put(blocks: readonly Block[]): Promise<void>
-  /** The blocks that a block links to. @throws when it is none of the tree's */
+  /** The blocks that a block links to. @throws if the block is not part of the tree */
   links(block: Block): readonly CID[]
   judge(peer: PeerId, verdict: Verdict): void
 }
 
 /**
- * Brings everything below `root` here, a few requests at a time. What was found last is asked for first, so that little
- * is known of at a time: of each level what a few blocks link to. Broken off, it goes on where it was:
- * what is here is read, not asked for.
+ * Fetches everything below `root`, a few requests at a time. The order is depth-first, so only the links of a few
+ * blocks on each level are held at once. An interrupted fetch resumes, because local blocks are read and not requested.
  *
- * @throws {CodedError} E_RAFT_BLOCK_MISSING, E_RAFT_BLOCK_WRONG (the peer is judged), E_RAFT_SNAPSHOT_TOO_LARGE,
- * and the codes of `requestBlocks`
+ * @throws {CodedError} E_RAFT_BLOCK_MISSING, E_RAFT_BLOCK_WRONG (the peer is judged), E_RAFT_SNAPSHOT_TOO_LARGE, and
+ * the codes of `requestBlocks`
  */
 export async function fetchSnapshot(root: CID, init: FetchInit): Promise<Fetched> {
   return new Fetch(init).run(root)
@@ -48,9 +47,9 @@ class Fetch {
   readonly #init: FetchInit
   readonly #failed = new AbortController()
   readonly #options: RequestOptions
-  /** known of, and not looked at yet */
+  /** Blocks that are known but not yet visited. */
   readonly #ahead: CID[] = []
-  /** batches that are being looked at */
+  /** The number of batches in progress. */
   #looking = 0
   #seen = 0
   #learned = Promise.withResolvers<void>()
@@ -68,7 +67,7 @@ class Fetch {
     return this.#count
   }
 
-  /** Until nothing is known of that was not looked at, and nobody is about to learn of more. */
+  /** Runs until no unvisited block is left and no batch in progress can discover more. */
   async #work(): Promise<void> {
     for (;;) {
       const batch = this.#ahead.splice(-MAX_CIDS)
@@ -141,7 +140,7 @@ class Fetch {
     }
   }
 
-  /** Its hash was the leader's word: a block that is no part of a tree is the peer's fault too. */
+  /** The leader supplied the hash, so a block that is not part of a tree is also the peer's fault. */
   #linksOf(block: Block): readonly CID[] {
     try {
       return this.#init.links(block)

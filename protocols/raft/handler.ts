@@ -23,9 +23,9 @@ const FRAME_FAULT = /^E_FRAME_/
 
 export interface RaftHandlerInit extends RequestPorts {
   libp2p: Libp2p
-  /** Of this cell by its certificate, with the raft id that is known of it, 0 for none yet; undefined for a stranger. */
+  /** Returns the raft id (0 if it has none yet) of a peer whose certificate is for this cell; undefined for others. */
   memberOf(peer: PeerId): { readonly raftId: number } | undefined
-  /** A promise holds back the stream that the frame came on. */
+  /** A returned promise pauses the frame's stream until it settles. */
   onFrame(from: PeerId, frame: RaftFrame): void | Promise<void>
   /** A stream was refused: E_RAFT_STRANGER, E_RAFT_BUSY. */
   refused(peer: PeerId, code: string): void
@@ -125,7 +125,7 @@ class Handler implements RaftHandler {
         await answer()
         await stream.close({ signal })
       } catch (error) {
-        // Ours, or that the asker left: nothing to hold against it.
+        // The error is local or the caller has left, so the peer is not penalised.
         this.#end(stream, peer, error)
       }
     })
@@ -144,7 +144,7 @@ async function readOpening(stream: Stream, frames: AsyncGenerator<Uint8Array>): 
     const first = await frames.next()
     if (first.done === true) throw unasked(stream, 'E_RAFT_PROTOCOL')
     const opening = openingCodec.decode(first.value)
-    // An asker says nothing more and closes its end.
+    // After its request, a caller must send nothing more and close its end.
     if (opening.type !== 'messages' && (await frames.next()).done !== true) {
       throw new CodedError('E_RAFT_PROTOCOL', 'a second request on one stream')
     }

@@ -10,10 +10,10 @@ import { SendQueue, type QueueLimits } from './send-queue.ts'
 export interface LaneInit {
   name: LaneName
   limits: QueueLimits
-  /** a batch that the member does not take for so long costs the stream */
+  /** The stream is reset if the member does not accept a batch within this time. */
   stallMs: number
   openStream(signal: AbortSignal): Promise<Stream>
-  /** Something was lost: not opened, broken off, refused or too much. Called again and again while it lasts. */
+  /** Reports lost frames: the stream failed to open, broke, was refused or overflowed. It repeats during an outage. */
   onLost(code: string): void
   /** Everything that waited has been written. */
   onWritten(): void
@@ -41,7 +41,7 @@ export class Lane {
     })
   }
 
-  /** @param isLazy - it may wait a moment for company; its order stays */
+  /** @param isLazy - the frame may wait briefly to be batched, and keeps its order */
   push(frame: Uint8Array, isLazy = false): void {
     if (this.#lane.isStopped) return
     const dropped = this.#queue.push(concat([varint(frame.byteLength), frame]))

@@ -34,7 +34,7 @@ export class MemberLink {
     this.#lanes[lane].push(bytes, isLazy)
   }
 
-  /** The member says what became of an offer; of an older one it is no longer of interest. */
+  /** Records the member's report on an offered snapshot. A report on an older offer is ignored. */
   settle(index: number, ok: boolean): void {
     if (this.#offered !== index) return
     this.#offered = undefined
@@ -65,7 +65,7 @@ export class MemberLink {
   #lost(name: LaneName, code: string): void {
     if (this.#failing.size === 0) this.#init.unreachable(code)
     this.#failing.add(name)
-    // The offer, or the word on it, may have been in what was lost.
+    // The offer, or the report on it, may have been among the lost frames.
     if (this.#offered !== undefined) this.settle(this.#offered, false)
   }
 }

@@ -21,7 +21,7 @@ interface Linked {
 export class MemberLinks {
   readonly #init: MemberLinksInit
   readonly #links = new Map<number, Linked>()
-  /** ids that the state does not name yet: how a follower that lags answers a leader newer than its state */
+  /** Ids that the state does not name yet. They let a lagging follower answer a leader that is newer than its state. */
   readonly #learned = new Map<number, PeerId>()
   /** ids without a peer, each reported once */
   readonly #unknown = new Set<number>()
@@ -33,7 +33,7 @@ export class MemberLinks {
     this.#init = init
   }
 
-  /** The state's word goes before what was learned. */
+  /** The agreed state takes precedence over learned ids. */
   members(map: ReadonlyMap<number, PeerId>): void {
     this.#agreed = new Map(map)
     this.#unknown.clear()
@@ -44,7 +44,9 @@ export class MemberLinks {
     }
   }
 
-  /** Whether a peer may speak as `id`: ids are counted up, so that one which the state does not name is a newer one. */
+  /**
+   * Whether a peer may use `id`. Ids only increase, so an id that the state does not name must be newer than the rest.
+   */
   maySpeak(id: number, peer: PeerId): boolean {
     return this.#agreed.get(id)?.equals(peer) ?? id > this.#newest
   }

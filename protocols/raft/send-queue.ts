@@ -2,8 +2,8 @@ export interface QueueLimits {
   readonly bytes: number
   readonly count: number
   /**
-   * What goes when a newcomer does not fit. `newest` keeps the beginning: an append is worth nothing without those
-   * before it. `oldest` keeps the end: of two heartbeats the later one says more.
+   * What is dropped when a new item does not fit. Dropping the `newest` suits appends, which are useless without the
+   * earlier ones. Dropping the `oldest` suits heartbeats, where the later one says more.
    */
   readonly drop: 'newest' | 'oldest'
 }
@@ -26,9 +26,9 @@ export class SendQueue {
     return this.#bytes
   }
 
-  /** @returns how many were dropped for it, the newcomer counted when it did not fit */
+  /** @returns how many items were dropped, including the new one if it did not fit */
   push(item: Uint8Array): number {
-    // What never fits costs nobody else the place.
+    // An item that can never fit must not evict others.
     if (item.byteLength > this.#limits.bytes) return 1
     let dropped = 0
     for (; !this.#fits(item.byteLength); dropped++) {

@@ -6,7 +6,7 @@ export interface Offer {
   readonly meta: SnapshotMeta
   readonly from: PeerId
   deliver(): void | Promise<void>
-  /** Delivered, or not: the fetch failed, or something newer took its place. */
+  /** Reports whether the message was delivered. It was not if the fetch failed or a newer offer replaced it. */
   settled(ok: boolean, error?: unknown): void
 }
 
@@ -73,7 +73,9 @@ function isSame(a: Offer, b: Offer): boolean {
   return a.meta.index === b.meta.index && a.meta.term === b.meta.term && a.from.equals(b.from)
 }
 
-/** Of a later term or index, or the same one from another member, who is then the leader. */
+/**
+ * Whether an offer has a later term or index, or repeats the snapshot from another member, which is then the leader.
+ */
 function isNewer({ meta, from }: Offer, than: Offer): boolean {
   if (meta.index !== than.meta.index) return meta.index > than.meta.index
   return meta.term > than.meta.term || (meta.term === than.meta.term && !from.equals(than.from))

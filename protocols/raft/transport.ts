@@ -24,13 +24,13 @@ export interface RaftTransportInit extends RequestPorts, Pick<RaftHandlerInit, '
   /** This node's raft id, 0 while it has none. */
   self(): number
   /**
-   * May overtake appends: heartbeats, votes, and the answers to them. Everything else keeps its order; taken for an
-   * urgent one, an append that overtakes another is refused and sent again.
+   * Whether a message may overtake appends, as heartbeats, votes and their answers may. All other messages keep their
+   * order, because an append that overtook another would be refused and sent again.
    */
   isUrgent(message: Uint8Array): boolean
-  /** Need not be heard at once; it may wait for what is sent to the member next. */
+  /** Whether a message may wait for the next message to the same member. */
   isLazy?(to: number, message: Uint8Array): boolean
-  /** A promise holds back the sender. */
+  /** A returned promise pauses the sender. */
   deliver(message: ReceivedMessage): void | Promise<void>
   /** Brings the blocks of an offered snapshot here; `signal` aborts when a newer offer takes its place. */
   beforeSnapshot: BeforeSnapshot
@@ -45,9 +45,9 @@ export interface RaftTransport extends Transport {
   start(): Promise<void>
   /** Ends all streams and the fetch under way, for good; idempotent. */
   stop(): Promise<void>
-  /** Who has which raft id, by the agreed state; replaces what was said before. This node itself may be among them. */
+  /** Replaces the map of raft ids with that of the agreed state. The map may include this node. */
   members(map: ReadonlyMap<number, PeerId>): void
-  /** There is a connection to the peer again: do not wait to try. */
+  /** Reports that the peer is connected again, so that the next attempt does not wait. */
   connected(peer: PeerId): void
 }
 
@@ -113,8 +113,8 @@ class LibP2pTransport implements RaftTransport {
   }
 
   /**
-   * Only what is meant for the id that the cell gave to this incarnation, and only as itself. The sender's id may be newer
-   * than what is known here (a follower that lags behind a new leader), never older, and never another's.
+   * Accepts a frame only if it is addressed to this incarnation's id and the sender uses its own id. The sender's id
+   * may be newer than any known here, when a follower lags behind a new leader, but never older or another member's.
    */
   #check(peer: PeerId, { from, to }: RaftFrame): Verdict | undefined {
     const known = this.#init.memberOf(peer)?.raftId ?? 0

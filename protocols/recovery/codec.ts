@@ -8,7 +8,10 @@ const MAX_STANDING_BYTES = 16_384
 /** A mesh state and the signatures of 64 validators. */
 const MAX_RECOVERY_BYTES = 663_568
 
-/** The chain can count on from it. It is above 2⁴⁸, to which a liar could move the log of an earlier release. */
+/**
+ * The limit leaves the chain room to continue. It is above 2⁴⁸, the height to which a dishonest peer could move the log
+ * of an earlier release.
+ */
 const height = z
   .int()
   .min(0)

@@ -7,7 +7,7 @@ export const SPACE_NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
 export const MAX_KEY_CHARS = 256
 export const MAX_VALUE_BYTES = 65_536
 export const MAX_LINKED_KEYS = 16
-/** Of the values of one entry together. */
+/** The total size of the values of one entry. */
 export const MAX_WRITE_BYTES = 131_072
 export const MAX_WEIGHT = 1_000_000
 export const MAX_CELLS = 64

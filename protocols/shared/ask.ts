@@ -5,11 +5,11 @@ import { readFrames, writeFrame } from './frames.ts'
 export interface AskOptions {
   signal: AbortSignal
   maxFrameBytes: number
-  /** for dialling, asking and the whole answer; none when absent */
+  /** The time limit for dialling, asking and the whole answer; unlimited by default. */
   timeoutMs?: number
-  /** longest wait for the next frame, dialling included; a slow reader of ours does not count */
+  /** The longest wait for the next frame, including the dial. Time spent in a slow local reader does not count. */
   silenceMs?: number
-  /** of an answer that breaks off */
+  /** The error code for an answer that breaks off. */
   brokenCode: string
 }
 
@@ -50,7 +50,7 @@ export async function* ask(
   }
 }
 
-/** What is waited for, and for how long. */
+/** Enforces the time limits of one request. */
 class Patience {
   readonly signal: AbortSignal
   readonly #options: AskOptions

@@ -44,7 +44,7 @@ export function defineCodec<T>(name: string, maxBytes: number, schema: z.ZodType
 }
 
 /**
- * Decodes what is short enough.
+ * Decodes bytes that have passed the size check.
  *
  * @param asViews - as for `decodeUsual`
  * @throws {CodedError} E_FRAME_MALFORMED

@@ -12,12 +12,12 @@ export interface ContentPath {
   segments: string[]
 }
 
-/** Spellings that `CID.parse` knows only when told, by their first letter. */
+/** Bases that `CID.parse` supports only when given a decoder, keyed by their prefix. */
 const OTHER_BASES: Readonly<Record<string, MultibaseDecoder<string>>> = Object.fromEntries(
   [base16, base16upper, base32upper, base36upper, base64, base64url].map((base) => [base.prefix, base.decoder]),
 )
 
-/** Reads a CID in any spelling. @throws where it is none */
+/** Reads a CID in any spelling. @throws if the text is not a CID */
 export function parseCid(text: string): CID {
   const base = OTHER_BASES[text.charAt(0)]
   return base === undefined ? CID.parse(text) : CID.parse(text, base)
@@ -39,7 +39,7 @@ export function usualCid(text: string): string {
 /** A link to a gateway: `https://HOST/ipfs/CID/…`, or `https://CID.ipfs.HOST/…`. */
 const GATEWAY = /^https?:\/\/(?:[^/]+\/ipfs\/|([^./]+)\.ipfs\.[^/]+)([^?#]*)/i
 
-/** What stands after `/ipfs/` in whatever other tools print before a CID; in links the names are escaped. */
+/** Strips the prefix that other tools print before a CID. In links, the names are percent-encoded. */
 function withoutPrefix(text: string): string {
   const [, subdomain = '', path] = GATEWAY.exec(text) ?? []
   if (path !== undefined) return unescaped(`${subdomain}${path}`)
@@ -74,12 +74,14 @@ export function parsePath(text: string): ContentPath {
   }
 }
 
-/** Whether a text is `@NAME[/path]`, `@CELL/NAME[/path]` or `/ipns/KEY[/path]`: others than this node say what it means. */
+/**
+ * Whether a text is `@NAME[/path]`, `@CELL/NAME[/path]` or `/ipns/KEY[/path]`, which must be resolved as a name.
+ */
 export function isNamed(text: string): boolean {
   return /^\s*(@[a-z0-9][\w.-]*(\/|\s*$)|@?\/ipns\/|ipns:\/\/)/i.test(text)
 }
 
-/** @returns the same as `parsePath` reads, of a link without what only a link has; undefined where it is none */
+/** @returns the path as `parsePath` reads it, without the parts that only a link has; undefined if it is not a path */
 export function contentPath(text: string): string | undefined {
   try {
     const { root, segments } = parsePath(text)
@@ -90,8 +92,8 @@ export function contentPath(text: string): string | undefined {
 }
 
 /**
- * A name that is one step down in a file system and nothing else. The author of a directory
- * chooses its names: `..` or `a/../../b` would write outside the place that a user named.
+ * Checks that a name is exactly one path segment. The author of a directory chooses its names: `..` or `a/../../b`
+ * would write outside the place that a user named.
  *
  * @throws {CodedError} E_PATH_UNSAFE
  */

@@ -3,8 +3,8 @@ import { equals } from 'multiformats/bytes'
 import { CID } from 'multiformats/cid'
 
 /**
- * The bytes of `@ipld/dag-cbor`, several times as fast: half of the work on a small message was that library's. What is
- * no plain data (a Map, a big integer) is left to it, and so is to say why something cannot be encoded.
+ * Produces the same bytes as `@ipld/dag-cbor`, several times as fast. That library took half of the time spent on a
+ * small message. It still handles values that are not plain data (a Map, a big integer), and reports encoding errors.
  */
 export function encode(value: unknown): Uint8Array {
   at = 0
@@ -18,7 +18,7 @@ export function encodesTo(value: unknown, bytes: Uint8Array): boolean {
   return compareInNode === undefined ? equals(own, bytes) : compareInNode(own, bytes) === 0
 }
 
-/** A page has none, and bundlers find no import of it. */
+/** This is undefined in a browser, and bundlers see no import. */
 const compareInNode = globalThis.process?.getBuiltinModule?.('node:buffer')?.Buffer.compare
 const MAX_DEPTH = 64
 /** A longer text is quicker encoded by the library of the platform. */
@@ -27,12 +27,12 @@ const FEW_KEYS = 16
 const [UINT, NEGATIVE, BYTES, TEXT, LIST, MAP] = [0x00, 0x20, 0x40, 0x60, 0x80, 0xa0]
 const [FALSE, TRUE, NULL, FLOAT] = [0xf4, 0xf5, 0xf6, 0xfb]
 const encoder = new TextEncoder()
-/** Grows to the largest value that there was: blocks of the chain, some MiB at most. */
+/** Grows to the largest value so far. The largest values are blocks of the chain, a few MiB at most. */
 let buffer = new Uint8Array(4096)
 let view = new DataView(buffer.buffer)
 let at = 0
 
-/** @returns whether it could be written; if not, what was is to be thrown away */
+/** @returns whether the value could be written; if not, the partial output must be discarded */
 function write(value: unknown, depth: number): boolean {
   switch (typeof value) {
     case 'string':
@@ -165,7 +165,7 @@ function writeByte(byte: number): boolean {
   return true
 }
 
-/** What comes, and its value or length (RFC 8949 §3). */
+/** Writes an item's major type, and its value or length (RFC 8949 §3). */
 function writeHead(kind: number, value: number): void {
   reserve(9)
   if (value < 24) {

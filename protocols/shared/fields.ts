@@ -13,10 +13,10 @@ export function bytes(min: number, max = min): z.ZodType<Uint8Array> {
   )
 }
 
-/** Of an error, as a peer may be told it. */
+/** An error code that may be sent to a peer. */
 const errorCode = z.string().regex(CODE)
 
-/** Why nothing more comes. */
+/** A refusal, which ends the answer. */
 export const refused = z.strictObject({
   type: z.literal('refused'),
   code: errorCode,
@@ -42,7 +42,7 @@ export function failureOf(error: unknown): z.infer<typeof failed> {
   return hint === undefined ? failure : { ...failure, hint: hint.slice(0, MAX_ERROR_CHARS) }
 }
 
-/** What a peer may know: of an error that is not of our making, only that there was one. */
+/** Returns what a peer may know of an error. Of an unexpected error it learns only that one occurred. */
 function told(error: unknown): { code: string; message: string; hint?: string | undefined } {
   const isOurs = error instanceof CodedError && CODE.test(error.code)
   return isOurs ? error : { code: 'E_INTERNAL', message: 'the node failed' }

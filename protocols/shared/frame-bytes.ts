@@ -8,18 +8,18 @@ export const MAX_PREFIX_BYTES = 4
 const PIECE_BYTES = 4_096
 
 /**
- * What has come of a stream and is not cut into frames yet.
+ * Buffers the bytes of a stream that are not yet split into frames.
  *
- * The sender decides how small the pieces are. One byte kept by itself costs a hundred, and a list of 160 000 pieces, one
- * frame of which is taken, stops this process for a minute (`Uint8ArrayList.consume` shifts them one by one).
+ * The sender decides how small the pieces are. A one-byte piece costs a hundred bytes, and taking one frame from a list
+ * of 160 000 pieces blocks the process for a minute (`Uint8ArrayList.consume` shifts them one by one).
  */
 export class FrameBytes {
   readonly #list = new Uint8ArrayList()
-  /** of the small pieces: what is not in the list yet is `#from` to `#to` */
+  /** Collects small pieces. The bytes from `#from` to `#to` are not in the list yet. */
   #small = new Uint8Array(0)
   #from = 0
   #to = 0
-  /** bytes without which there is nothing to look at: then small pieces are left as they are */
+  /** The bytes needed before parsing can continue. Until then the small pieces are left alone. */
   #needed = 1
 
   get byteLength(): number {

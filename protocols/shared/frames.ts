@@ -49,7 +49,7 @@ export async function* readFrames(stream: Stream, options: FrameOptions): AsyncG
   }
 }
 
-/** Who closed its end had all the time to finish its frame; a reset or a lost connection is nobody's fault. */
+/** A peer that closed its end had time to finish its frame. A reset or a lost connection is nobody's fault. */
 function brokenFrame(isClosed: boolean): CodedError {
   return isClosed
     ? new CodedError('E_FRAME_TRUNCATED', 'the stream ended inside a frame')
@@ -75,7 +75,7 @@ class Inbox {
   readonly bytes = new FrameBytes()
   ended = false
   error: Error | undefined
-  /** The peer has closed its end: what libp2p tells of a stream that broke is the same, but for the event. */
+  /** Whether the peer closed its end. Only the event distinguishes that from a broken stream in libp2p. */
   isClosed: boolean
   readonly #stream: Stream
   readonly #maxQueuedBytes: number

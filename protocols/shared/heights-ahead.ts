@@ -1,6 +1,6 @@
 /**
- * Heights after the running one whose messages and blocks a validator keeps; transport and driver must agree on it. One that
- * the others did not need for a moment then finds what they said meanwhile. Else it would stand still until it asks, and so
- * would they when it is to propose.
+ * The number of heights after the running one for which a validator keeps messages and blocks. The transport and the
+ * driver must agree on it. A validator that briefly fell behind then has the messages that it missed. Otherwise it
+ * would stall until it asked for them, and so would the others when it is the proposer.
  */
 export const HEIGHTS_AHEAD = 4

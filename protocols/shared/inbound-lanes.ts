@@ -9,16 +9,19 @@ interface Served {
 }
 
 /**
- * One stream served for each peer and lane: a newer one takes the place of the older, whose connection may be dead
- * without our knowing. What the older one still has in hand is finished first, so that nothing overtakes it, and only
- * one may wait for that: a handler that hangs costs two streams, however often the peer reconnects.
+ * Serves one stream for each peer and lane. A newer stream replaces the older one, whose connection may be dead
+ * unnoticed. The older stream finishes its current work first, which keeps the order. Only one stream may wait for
+ * that, so a hung handler costs two streams however often the peer reconnects.
  */
 export class InboundLanes {
   readonly #served = new Map<string, Served>()
   readonly #replacedCode: string
   readonly #waitMs: number
 
-  /** @param replacedCode - with which an older stream is reset; @param waitMs - longest wait for what it has in hand */
+  /**
+   * @param replacedCode - the code with which an older stream is reset
+   * @param waitMs - the longest wait for the older stream to finish its work
+   */
   constructor(replacedCode: string, waitMs: number) {
     this.#replacedCode = replacedCode
     this.#waitMs = waitMs

@@ -2,7 +2,7 @@
 export class KeyQueue {
   readonly #last = new Map<string, Promise<unknown>>()
 
-  /** @param keys - each once; the task begins when all that was called before for any of them has ended */
+  /** @param keys - distinct keys; the task starts when all earlier tasks of these keys have ended */
   async run<T>(keys: string | readonly string[], task: () => Promise<T>): Promise<T> {
     const own = typeof keys === 'string' ? [keys] : keys
     const before = own.flatMap((key) => this.#last.get(key) ?? [])
@@ -15,7 +15,7 @@ export class KeyQueue {
     }
   }
 
-  /** Resolves when all that was called has ended. */
+  /** Resolves when all queued tasks have ended. */
   async idle(): Promise<void> {
     while (this.#last.size > 0) await Promise.allSettled(this.#last.values())
   }

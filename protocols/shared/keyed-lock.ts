@@ -10,7 +10,7 @@ interface Queue {
 export class KeyedLock {
   readonly #queues = new Map<string, Queue>()
 
-  /** The task gets a signal that aborts with `signal`, by `end` and by whoever takes over. */
+  /** The task gets a signal that is aborted by `signal`, by `end` or by `takeOver`. */
   async run<T>(key: string, signal: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const queue = this.#queues.get(key) ?? { last: Promise.resolve(), controllers: new Set() }
     this.#queues.set(key, queue)

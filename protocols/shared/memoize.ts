@@ -1,4 +1,4 @@
-/** Keeps the results of a pure function, at most `max`: the oldest makes room. What throws is not kept. */
+/** Caches at most `max` results of a pure function, and evicts the oldest. Exceptions are not cached. */
 export function memoize<Value extends {}>(max: number, compute: (key: string) => Value): (key: string) => Value {
   const values = new Map<string, Value>()
   return (key) => {

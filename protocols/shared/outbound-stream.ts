@@ -6,13 +6,13 @@ import { readFrames, writeFrame } from './frames.ts'
 
 /** Dialling, negotiating and the first frame. */
 const OPEN_TIMEOUT_MS = 5_000
-/** Between two attempts to open a stream: doubled from the first to the last, half of it at random. */
+/** The delay between attempts to open a stream doubles from the first value to the last. Half of it is random. */
 const BACKOFF_FIRST_MS = 100
 const BACKOFF_LAST_MS = 2_000
-/** What a peer says on a stream of ours before it ends it. */
+/** The size limit of the refusal that a peer may send on our stream before ending it. */
 const MAX_REFUSAL_BYTES = 8_192
 
-/** What waits for the peer; its owner bounds it. Frames with their length before them. */
+/** The length-prefixed frames that wait for the peer. The queue's owner limits its size. */
 export interface OutboundQueue {
   readonly length: number
   /** The next ones up to `maxBytes` together, but at least one if there is any. */
@@ -22,18 +22,18 @@ export interface OutboundQueue {
 
 export interface OutboundStreamInit {
   queue: OutboundQueue
-  /** said at the beginning of every stream */
+  /** Sent at the start of every stream. */
   opening?: Uint8Array
-  /** What the peer said, which can be a refusal only, as an error. @throws {CodedError} */
+  /** Converts the peer's frame, which can only be a refusal, to an error. @throws {CodedError} */
   refusalOf(frame: Uint8Array): Error
-  /** written at once; a larger frame goes alone */
+  /** The most bytes in one write. A larger frame is written alone. */
   maxBatchBytes: number
-  /** a batch that the peer does not take for so long costs the stream */
+  /** The stream is reset if the peer does not accept a batch within this time. */
   stallMs: number
-  /** longest that what need not be heard at once waits for what must; 0 when all must */
+  /** The longest time that a lazy frame waits for an urgent one; 0 if all frames are urgent. */
   lazyMs?: number
   openStream(signal: AbortSignal): Promise<Stream>
-  /** Something was lost: not opened, broken off or refused. Called again and again while it lasts. */
+  /** Reports lost frames: the stream failed to open, broke or was refused. It repeats during an outage. */
   onLost(code: string): void
   /** Everything that waited has been written. */
   onWritten(): void
@@ -59,7 +59,7 @@ export class OutboundStream {
     return this.#stopped.signal.aborted
   }
 
-  /** Something waits in the queue. @param isLazy - it may wait a moment for company */
+  /** Sends what is in the queue. @param isLazy - the frames may wait briefly to be batched */
   send(isLazy = false): void {
     if (this.isStopped) return
     if (isLazy) this.#later ??= setTimeout(() => this.#start(), this.#init.lazyMs ?? 0)
@@ -135,7 +135,7 @@ export class OutboundStream {
     return stream
   }
 
-  /** The peer sends nothing on this stream but a refusal; its end is ours. */
+  /** The peer sends nothing on this stream but a refusal. When its side ends, ours ends too. */
   #watch(stream: Stream): void {
     const read = async (): Promise<void> => {
       for await (const frame of readFrames(stream, { maxFrameBytes: MAX_REFUSAL_BYTES })) {
@@ -154,7 +154,7 @@ export class OutboundStream {
     if (this.isStopped || this.#stream !== stream) return
     this.#stream = undefined
     stream?.abort(asError(error))
-    // Old by the time of the next attempt; engines say it again.
+    // The frames would be stale by the next attempt, and the engines resend them.
     this.#init.queue.clear()
     const now = performance.now()
     if (now - this.#openedAt > 2 * BACKOFF_LAST_MS) this.#failures = 0

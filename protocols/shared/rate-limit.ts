@@ -1,6 +1,6 @@
 const MAX_REMEMBERED = 1_024
 
-/** How fast bytes may leave to each peer: what is over its rate waits, up to one second's worth goes at once. */
+/** Limits the rate of bytes sent to each peer. Up to one second's worth goes at once, and the rest waits. */
 export class RateLimit {
   readonly #bytesPerSecond: number
   readonly #paidUntilMs = new Map<string, number>()
@@ -19,7 +19,7 @@ export class RateLimit {
     return Math.max(0, from - nowMs)
   }
 
-  /** A peer that has paid is as good as new. */
+  /** Forgets peers without a backlog, because their state equals that of a new peer. */
   #forgetPaid(nowMs: number): void {
     if (this.#paidUntilMs.size < MAX_REMEMBERED) return
     for (const [peer, until] of this.#paidUntilMs) if (until <= nowMs - 1000) this.#paidUntilMs.delete(peer)

@@ -6,15 +6,16 @@ import { readFrames } from './frames.ts'
 export interface RequestOptions {
   /** a peer that takes longer to send one small frame is stalling */
   timeoutMs: number
-  /** of a stream with no request, or a second one */
+  /** The error code for a stream with no request, or with a second one. */
   faultCode: string
   signal: AbortSignal
 }
 
 /**
- * The one frame of an asker, whose end must then close.
+ * Reads a caller's single request frame. The caller must then close its end.
  *
- * @throws {CodedError} `faultCode`, E_FRAME_*; E_STREAM_CLOSED where the asker left; E_ABORTED when it takes too long, and the stream is reset
+ * @throws {CodedError} `faultCode`, E_FRAME_*; E_STREAM_CLOSED where the asker left; E_ABORTED when it takes too long,
+ * and the stream is reset
  */
 export async function readRequest<T>(
   stream: Stream,
@@ -23,7 +24,7 @@ export async function readRequest<T>(
 ): Promise<T> {
   const patience = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
   const frames = readFrames(stream, { maxFrameBytes: codec.maxBytes, signal: patience })
-  // Asked one by one, not iterated: leaving an iteration resets the stream, and a refusal could not be told.
+  // Frames are read with `next`, because leaving a loop would reset the stream before a refusal could be sent.
   const first = await frames.next()
   if (first.done === true) throw unasked(stream, faultCode)
   const request = codec.decode(first.value)
@@ -31,7 +32,7 @@ export async function readRequest<T>(
   return request
 }
 
-/** Of a stream that ended before anything came: only who closed its end, and nothing else, had nothing to ask. */
+/** The error for a stream that ended without a request. It is the peer's fault only if the peer just closed its end. */
 export function unasked(stream: Stream, faultCode: string): CodedError {
   return stream.status === 'open'
     ? new CodedError(faultCode, 'no request')

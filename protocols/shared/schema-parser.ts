@@ -8,7 +8,7 @@ export function parserOf<T>(schema: z.ZodType<T>): (input: unknown) => z.ZodSafe
   let current = schema
   let uses = 0
   return (input) => {
-    // A page may not make code of text.
+    // A browser page may not be allowed to compile code from text.
     if (++uses === COMPILE_AFTER_USES && z.config().jitless !== true) current = z.compile(schema)
     return current.safeParse(input)
   }

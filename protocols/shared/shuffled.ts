@@ -1,4 +1,4 @@
-/** @returns the same in random order */
+/** @returns the items in random order */
 export function shuffled<T>(items: readonly T[]): T[] {
   return items
     .map((item) => ({ item, at: Math.random() }))

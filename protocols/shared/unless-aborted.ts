@@ -1,8 +1,8 @@
 /**
- * Waits for this work, and no longer when the signal aborts.
+ * Waits for the work, or until the signal aborts.
  *
- * Not by a race with one promise of the abortion for all turns of a loop: that would keep the result of each. On the signal
- * nothing is left behind; the work goes on, unheard.
+ * A loop that raced every turn against one shared abort promise would retain each turn's result. This function leaves
+ * no listener on the signal. After an abort the work continues, and its result is ignored.
  *
  * @throws the signal's reason, or what the work failed with
  */

@@ -1,4 +1,4 @@
-/** What is being done for peers: so much for each, so much in all. */
+/** Limits the concurrent work for each peer and for all peers. */
 export class WorkCount {
   readonly #running = new Map<string, number>()
   readonly #perPeer: number

@@ -7,7 +7,7 @@ export interface Certified {
   cell: string
 }
 
-/** @returns why the two must part, told to the peer; undefined when they may stay together */
+/** @returns the reason to disconnect, which is sent to the peer; undefined if the peer is acceptable */
 export function checkStatus(status: PeerStatus, certified: Certified): StatusRefusal | undefined {
   if (Math.abs(status.protocolVersion - PROTOCOL_VERSION) > MAX_VERSION_DISTANCE) {
     return {

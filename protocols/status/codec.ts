@@ -8,7 +8,7 @@ const status = z.strictObject({
   role: z.enum(['full', 'light', 'witness', 'relay']),
   cell: z.string().min(1).max(64),
   name: z.string().min(1).max(64),
-  /** Of the software, for people. */
+  /** The software version, for display. */
   version: z.string().min(1).max(64),
   protocolVersion: z.int().min(1).max(65_535),
   /** What the sender's planes have reached, by name: CIDs as text. */

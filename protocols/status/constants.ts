@@ -1,7 +1,7 @@
 export const STATUS_PROTOCOL = '/kairos/status/1.0.0'
 /** What this release speaks, counted up with each breaking change of any protocol. */
 export const PROTOCOL_VERSION = 1
-/** A breaking change is spoken for one more release; peers further apart part. */
+/** An old protocol is supported for one release after a breaking change. Peers that are further apart disconnect. */
 export const MAX_VERSION_DISTANCE = 1
 
 export const MAX_STATUS_BYTES = 4096

@@ -14,9 +14,9 @@ import {
 import type { SyncEpoch, SyncHead } from './types.ts'
 
 /**
- * Asks one peer; nothing of what it says is checked but that it is what was asked for. Leaving a loop early cancels the
- * request. All throw {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_SYNC_PROTOCOL, E_TIMEOUT, E_ABORTED, E_FRAME_*, or the code of the
- * peer's refusal: E_SYNC_PRUNED, E_SYNC_UNKNOWN, E_SYNC_BUSY, E_SYNC_STRANGER, E_SYNC_STALLED.
+ * Asks one peer; the only check is that an answer matches its request. Leaving a loop early cancels the request. All
+ * throw {CodedError} E_PEER_UNREACHABLE, E_STREAM_CLOSED, E_SYNC_PROTOCOL, E_TIMEOUT, E_ABORTED, E_FRAME_*, or the code
+ * of the peer's refusal: E_SYNC_PRUNED, E_SYNC_UNKNOWN, E_SYNC_BUSY, E_SYNC_STRANGER, E_SYNC_STALLED.
  */
 export interface SyncClient {
   head(peer: PeerId, signal: AbortSignal): Promise<SyncHead>
@@ -37,7 +37,7 @@ export interface SyncTimeouts {
   followSilenceMs?: number
 }
 
-/** @param open - on the connection that there is, or on a new one */
+/** @param open - opens a stream on the existing connection, or on a new one */
 export function createSyncClient(
   open: (peer: PeerId, signal: AbortSignal) => Promise<Stream>,
   timeouts: SyncTimeouts = {},
@@ -84,7 +84,7 @@ class Client implements SyncClient {
         yield { epoch: epochOf(answer, height++) }
         continue
       }
-      // Epochs cost their sender valid signatures; signs of life would keep this node at work for nothing.
+      // Epochs need valid signatures, but heartbeats cost the sender nothing and could keep this node busy.
       if (++heads > MAX_EARLY_HEADS + (performance.now() - since) / MIN_HEARTBEAT_MS)
         throw broken('signs of life without a pause')
       yield { head: headOf(answer) }
@@ -128,7 +128,7 @@ function headOf({ height, value, lowest }: SyncHead): SyncHead {
   return { height, value, lowest }
 }
 
-/** By a peer that stops, or a connection that was lost: a stream that was reset looks like one that was ended. */
+/** The peer stopped or the connection was lost. A reset stream looks like one that was closed. */
 function brokenOff(): CodedError {
   return new CodedError('E_STREAM_CLOSED', 'the answer broke off')
 }

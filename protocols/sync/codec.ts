@@ -19,11 +19,14 @@ const request = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('range'), from: height, count: z.int().min(1).max(MAX_RANGE) }),
   z.strictObject({ type: z.literal('follow'), from: height }),
   z.strictObject({ type: z.literal('state'), height }),
-  /** `from`: of an epoch that the asker has verified, 0 for the genesis */
+  /** `from` is the height of an epoch that the caller has verified, or 0 for the genesis. */
   z.strictObject({ type: z.literal('proof'), from: z.int().min(0) }),
 ])
 
-/** `value`: CID of the last final header, of the genesis at 0. `lowest`: of the first that is kept, height + 1 for none. */
+/**
+ * `value` is the CID of the last final header, or of the genesis at height 0. `lowest` is the first retained height, or
+ * height + 1 if there is none.
+ */
 const head = z.strictObject({
   type: z.literal('head'),
   height: z.int().min(0),
@@ -42,7 +45,7 @@ const answer = z.discriminatedUnion('type', [
   epoch,
   z.strictObject({ type: z.literal('state'), height, bytes: bytes(1, MAX_STATE_BYTES) }),
   z.strictObject({ type: z.literal('proof'), file: bytes(1, MAX_PROOF_BYTES) }),
-  /** of a range: nothing was cut off */
+  /** Marks the end of a range, which shows that nothing was cut off. */
   z.strictObject({ type: z.literal('end') }),
   refused,
 ])

@@ -1,5 +1,5 @@
 export const SYNC_PROTOCOL = '/kairos/sync/1.0.0'
-/** The same, and `proof`. */
+/** The sync protocol with the `proof` request added. */
 export const PROOF_PROTOCOL = '/kairos/sync/1.1.0'
 
 /** CID bytes of a header. */
@@ -18,11 +18,11 @@ export const MAX_RANGE = 64
 
 /** The request is one small frame: a peer that takes longer to send it is stalling. */
 export const OPEN_TIMEOUT_MS = 5_000
-/** A peer that takes nothing for so long has ended the answer. */
+/** An answer is ended if the peer accepts nothing for this long. */
 export const STALL_MS = 30_000
-/** A follower that nothing new is sent to hears so often that the other side lives. */
+/** The interval of heartbeats to a follower while there are no new epochs. */
 export const HEARTBEAT_MS = 5_000
-/** More often than this a peer that is followed has no reason to say so; and how often it may all the same. */
+/** The shortest legitimate interval between heartbeats, and how many earlier ones are tolerated. */
 export const MIN_HEARTBEAT_MS = 1_000
 export const MAX_EARLY_HEADS = 64
 /** Follow streams that heard nothing for so long are given up. */
@@ -37,11 +37,11 @@ export const MAX_ANSWERS_PER_PEER = 8
 export const MAX_ANSWERS = 64
 /** Followers in all, one stream each. */
 export const MAX_FOLLOWERS = 256
-/** For what a follower's older stream has in hand. */
+/** How long a follower's new stream waits for its older stream to finish its work. */
 export const REPLACE_TIMEOUT_MS = 5_000
-/** To one peer; what is over waits. */
+/** The rate limit for one peer. Data over the limit waits. */
 export const BYTES_PER_SECOND_PER_PEER = 33_554_432
 /** The least that an answer counts as: reads cost too. */
 export const MIN_ANSWER_COST_BYTES = 4_096
-/** Of one connection: answers, two followers, and room to tell refusals. */
+/** The limit per connection: answers, two followers, and room to send refusals. */
 export const MAX_SYNC_STREAMS = 16

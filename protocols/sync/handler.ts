@@ -13,7 +13,7 @@ import * as limits from './constants.ts'
 import { Answerer, type SyncChain } from './serve.ts'
 
 const PROTOCOLS = [limits.PROOF_PROTOCOL, limits.SYNC_PROTOCOL]
-/** What costs the peer. */
+/** The errors for which the peer is penalised. */
 const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL)$/
 
 export interface SyncHandlerInit {
@@ -42,7 +42,7 @@ export function createSyncHandler(init: SyncHandlerInit): SyncHandler {
 class Handler implements SyncHandler {
   readonly #init: SyncHandlerInit
   readonly #answers = new WorkCount(limits.MAX_ANSWERS_PER_PEER, limits.MAX_ANSWERS)
-  // Two of one peer: the older one may still have something in hand.
+  // A peer may have two, because its older stream may still be finishing.
   readonly #followers = new WorkCount(2, limits.MAX_FOLLOWERS)
   readonly #lanes = new InboundLanes('E_SYNC_REPLACED', limits.REPLACE_TIMEOUT_MS)
   readonly #answerer: Answerer

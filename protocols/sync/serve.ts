@@ -11,7 +11,7 @@ import type { SyncEpoch, SyncHead } from './types.ts'
 /** Epochs of a range are written together, once they have so many bytes. */
 const BATCH_BYTES = 49_152
 
-/** What is handed out. */
+/** The data that this node serves. */
 export interface SyncChain {
   head(): SyncHead
   /** @returns undefined for what is not final here, or no longer kept */
@@ -24,7 +24,7 @@ export interface SyncChain {
    * @throws {CodedError} E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE
    */
   proof(from: number): Promise<Uint8Array>
-  /** Told whenever the head has moved. @returns what takes the listener away */
+  /** Calls the listener whenever the head moves. @returns a function that removes the listener */
   onHead(listener: () => void): () => void
 }
 
@@ -68,7 +68,7 @@ export class Answerer {
     }
   }
 
-  /** As many as there are; the asker sees by their heights what is missing. */
+  /** Sends as many epochs as exist. The caller sees from their heights which are missing. */
   async #range(to: To, from: number, count: number): Promise<void> {
     try {
       for (let height = from; height < from + count && height <= this.#init.chain.head().height; height++) {
@@ -77,7 +77,7 @@ export class Answerer {
       }
       await this.#add(to, { type: 'end' })
     } finally {
-      // Also those before one that is not kept.
+      // Send the batch even if a later epoch was pruned.
       await this.#flush(to)
     }
   }
@@ -144,7 +144,7 @@ export class Answerer {
   }
 }
 
-/** Waits for the head to move; what moved it while nobody waited is not lost. */
+/** Waits for the head to move. A move while nobody was waiting is remembered. */
 class Wake {
   #isRung = false
   #resolve: ((rung: boolean) => void) | undefined
@@ -154,7 +154,10 @@ class Wake {
     this.#resolve?.(true)
   }
 
-  /** @returns false when it was not within `ms`. @throws the signal's reason */
+  /**
+   * @returns false if the head did not move within `ms`.
+   * @throws the signal's reason
+   */
   async rung(ms: number, signal: AbortSignal): Promise<boolean> {
     signal.throwIfAborted()
     if (!this.#isRung) await this.#wait(ms, signal)

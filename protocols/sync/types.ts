@@ -1,10 +1,10 @@
 /** How far a node has got. */
 export interface SyncHead {
-  /** of its last final epoch, 0 for the genesis */
+  /** The height of its last final epoch; 0 for the genesis. */
   readonly height: number
-  /** CID of that epoch's header, of the genesis at 0; bytes */
+  /** The CID bytes of that epoch's header, or of the genesis at height 0. */
   readonly value: Uint8Array
-  /** of the first epoch that it keeps, height + 1 when none */
+  /** The height of the first epoch that it keeps; height + 1 if it keeps none. */
   readonly lowest: number
 }
 
