@@ -19,15 +19,15 @@ const TELL_TIMEOUT_MS = 5_000
 const RETRY_MS = 5_000
 /** When no peer took a root, it is tried again when another peer comes, and no sooner than that. */
 const PAUSE_MS = 60_000
-/** Roots waiting to be told; what is over is told by kad-dht's own hourly round. */
+/** The most roots that wait to be announced. kad-dht's own hourly round announces the rest. */
 const MAX_WAITING = 10_000
-/** Roots that each peer is told of over one stream. */
+/** The number of roots that are announced to a peer over one stream. */
 const ROOTS_AT_ONCE = 256
-/** Rest after each root that was told. Each costs every peer a write: in a burst, the content itself goes first. */
+/** The pause for each announced root. A root costs every peer a write, and in a burst the content itself goes first. */
 const REST_PER_ROOT_MS = 4
-/** The least rest after a round: its lookup and streams cost as much for one root as for many. */
+/** The shortest pause after a round, whose lookup and streams cost as much for one root as for many. */
 const REST_MS = 250
-/** So many new roots during a rest are a burst: the rest is made longer by REST_MS, at most so many times. */
+/** This many new roots during a pause are a burst. It extends the pause by REST_MS, at most MAX_BURST_RESTS times. */
 const BURST_ROOTS = 16
 const MAX_BURST_RESTS = 40
 /** Roots that are looked up at once, where the mesh is too large for a stream to each peer. */
@@ -57,7 +57,7 @@ export class ProviderRecords implements Service {
   #resting: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
-  /** Roots since the start: how fast it grows tells a burst. */
+  /** The number of roots since the start. Its growth reveals a burst. */
   #provided = 0
 
   constructor({ libp2p, dht, meshId, records, logger }: ProviderRecordsInit) {
@@ -85,7 +85,7 @@ export class ProviderRecords implements Service {
 
   provide(root: CID): void {
     if (!isTellable(root)) return
-    // First of all: a stop or a crash before it is told must not lose it.
+    // Store the root first, so that a stop or a crash before the announcement does not lose it.
     this.#keep(root)
     this.#wait(root)
     this.#provided += 1
@@ -106,7 +106,7 @@ export class ProviderRecords implements Service {
     return this.#libp2p.getConnections().length === 0
   }
 
-  /** What was not told before the last stop. */
+  /** Queues the roots that were not announced before the last stop. */
   async #resume(): Promise<void> {
     for await (const root of this.#records.untold()) {
       if (this.#waiting.size >= MAX_WAITING || this.#stopped.signal.aborted) return
@@ -119,7 +119,7 @@ export class ProviderRecords implements Service {
     if (this.#waiting.size < MAX_WAITING) this.#waiting.set(root.toString(), root)
   }
 
-  /** Its failure is the database's, which stops the node. */
+  /** A failure comes from the database, which then stops the node. */
   #keep(root: CID): void {
     void this.#records.tellLater(root).catch(() => undefined)
   }
@@ -149,7 +149,7 @@ export class ProviderRecords implements Service {
     })
   }
 
-  /** @param moreRests - how often it may yet be made longer */
+  /** @param moreRests - how many more times the pause may be extended */
   #rest(ms: number, moreRests: number): void {
     if (this.#stopped.signal.aborted) return
     const isFilling = this.#waiting.size > MAX_WAITING / 2
@@ -171,7 +171,7 @@ export class ProviderRecords implements Service {
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(PROVIDE_TIMEOUT_MS)])
     try {
       const closest = await this.#closestTo(roots[0]!, signal)
-      // With fewer than that, all are the closest of each root.
+      // In a mesh with fewer peers than that, every peer is among the closest to every root.
       const isLarge = Math.max(closest.length, this.#libp2p.getPeers().length) >= BUCKET_SIZE
       if (isLarge) return await this.#tellEach(roots)
       const told = await Promise.all(closest.map((peer) => this.#tellAll(peer, roots)))
@@ -191,7 +191,7 @@ export class ProviderRecords implements Service {
     return peers
   }
 
-  /** @returns whether the peer has heard all that it can keep of them */
+  /** @returns whether the peer has received as many of the roots as it can store */
   async #tellAll(peer: PeerId, all: readonly CID[]): Promise<boolean> {
     const roots = this.#told.takeNews(peer.toString(), all)
     if (roots.length === 0) return true

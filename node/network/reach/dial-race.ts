@@ -40,7 +40,7 @@ interface RaceInit {
 interface Attempt {
   address: Multiaddr
   abort: LinkedAbort
-  /** Somebody has answered, or the address is on this machine: no other address is started meanwhile. */
+  /** The address has answered or is on this machine, so no other address is tried meanwhile. */
   isPromising: boolean
 }
 

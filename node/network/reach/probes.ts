@@ -31,7 +31,7 @@ interface Probe extends Kind {
   /** Undefined while the member has given no usable answer. */
   outcome: Evidence['outcome'] | undefined
   dueMs: number
-  /** Of the latest request. */
+  /** The nonce of the latest request. */
   nonce: string
   ports: number[]
   /** The ports on which the latest nonce has arrived. */
