@@ -13,7 +13,7 @@ export interface AddressAdvice {
 }
 
 /**
- * Says who is left out by addresses of this scope, and what to type to change that.
+ * Explains who cannot reach addresses of this scope, and which command changes that.
  *
  * @returns undefined if anybody can use the addresses
  */

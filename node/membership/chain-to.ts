@@ -1,7 +1,7 @@
 import { founderOf, MAX_CHAIN_DEPTH, refuse, type Certificate, type Genesis } from '../../protocols/admission/index.ts'
 
 /**
- * From a founder or a grantee to a member, by certificates that are known here; nothing of them is checked.
+ * Builds the chain from a founder or a grantee to a member out of known certificates, without checking them.
  *
  * @throws {CodedError} E_ADMISSION_UNAVAILABLE when one is missing
  */

@@ -16,7 +16,7 @@ interface Flags extends ArithmeticFlags {
   epoch?: number
 }
 
-/** By cell; `*` for all that are not named. */
+/** Weights by cell. The key `*` applies to all cells that are not named. */
 type Weights = Record<string, number>
 
 export const register: Register = (program, io) => {

@@ -22,7 +22,7 @@ export const register: Register = (program, io) => {
       'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
     )
     .addOption(profileOption())
-    // More than one where a ticket was pasted with its line breaks and without quote marks.
+    // There are several parts if a ticket was pasted with line breaks and without quotes.
     .action((parts: string[], flags: Flags) => join(io, parts.join(' '), flags))
   examples(command, 'kairos join kairos1…', 'kairos join kairos1… --at /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…')
 }
@@ -69,7 +69,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, signal: io.signal })
     const { genesis, chain } = joined
     const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
-    // The configuration first: membership is what says that the joining is done.
+    // Write the configuration first, because the membership files mark the join as complete.
     await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
     await writeMembership(place.paths, { genesis, chain })
     const document = { peerId, name, role, cell, meshId: mesh, meshName: genesis.name }

@@ -5,7 +5,7 @@ import type { Paths } from '../config/paths.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
 
-/** What makes a node a member, as its directory holds it. */
+/** The files that make a node a member. */
 export interface MembershipFiles {
   genesis: Genesis
   /** Empty for a founder. */
@@ -40,8 +40,8 @@ export async function requireMembership(paths: Paths): Promise<MembershipFiles> 
 }
 
 /**
- * The certificate first: a genesis in place is what says that the node is a member. The genesis of
- * a mesh that is left stays beside it as `genesis.old-…`, the end of its mesh id: it may be the only one.
+ * Writes the certificate first, because the genesis marks the node as a member. The genesis of a previous mesh may be
+ * the only copy, so it is kept as `genesis.old-…`, with the end of its mesh id.
  */
 export async function writeMembership(paths: Paths, files: MembershipFiles): Promise<void> {
   const former = (await readMembership(paths))?.genesis
@@ -52,12 +52,12 @@ export async function writeMembership(paths: Paths, files: MembershipFiles): Pro
   await writeFileDurable(paths.genesis, genesisText(files.genesis))
 }
 
-/** A genesis as people read it; its id is that of its dag-cbor form, whatever the spacing here. */
+/** Formats a genesis for people. Its id comes from its dag-cbor form, so the spacing does not matter. */
 export function genesisText(genesis: Genesis): string {
   return `${JSON.stringify(genesis, null, 2)}\n`
 }
 
-/** As its genesis says; others may have entered it with tickets since. */
+/** Whether the genesis describes a mesh of one node. Others may have joined with tickets since. */
 export function isMeshOfOne({ genesis, chain }: MembershipFiles): boolean {
   return chain.length === 0 && genesis.operators.length === 1 && genesis.operators[0]?.founders.length === 1
 }

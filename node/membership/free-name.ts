@@ -1,7 +1,7 @@
 import { refuse, type Member } from '../../protocols/admission/index.ts'
 
 /**
- * The joiner chooses its name, and people know others by theirs: nobody may pass for somebody else.
+ * Refuses a name that is in use. A joiner chooses its own name, and must not be able to pass for another member.
  *
  * @throws {CodedError} E_NAME_TAKEN
  */

@@ -16,15 +16,16 @@ export interface IdentityInit {
   config: Config
   store: Sublevel
   now: () => number
-  /** Asked in roles that take part in a cell. */
+  /** Admission consults the cell in the roles that take part in one. */
   cell: Promise<CellRecord>
   fatal: (error: unknown) => void
 }
 
 /**
- * The key of this node and its place in the mesh.
+ * Loads this node's key and membership.
  *
- * @throws {CodedError} E_CONFIG_INVALID for another place than that; whatever key and membership files fail with
+ * @throws {CodedError} E_CONFIG_INVALID if the configured role or cell differs from the membership's; errors of the key
+ * and membership files
  */
 export async function openIdentity({ paths, config, store, now, cell, fatal }: IdentityInit): Promise<{
   privateKey: Ed25519PrivateKey
@@ -46,7 +47,7 @@ export async function openIdentity({ paths, config, store, now, cell, fatal }: I
   return { privateKey, membership }
 }
 
-/** The configuration cannot give what the mesh has not: every peer would hang up on such a claim. */
+/** The configured role and cell must match the membership, because every peer would disconnect otherwise. */
 function checkPlace({ node }: Config, self: Member): void {
   for (const key of ['role', 'cell'] as const) {
     if (node[key] === self[key]) continue

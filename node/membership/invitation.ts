@@ -1,7 +1,7 @@
 import { parseTicket } from '../../protocols/admission/index.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 
-/** The ticket in what a person pasted: a mail breaks its line, quotes it, and sets it in quote marks. */
+/** Extracts the ticket from pasted text. An email may have wrapped it, quoted it or put it in quotation marks. */
 export function ticketIn(pasted: string): string {
   const joined = pasted.replace(/[\s"'`“”„‘’«»<>|*=\u00ad\u200b]+/g, '')
   return /kairos1[a-z2-7]+/i.exec(joined)?.[0].toLowerCase() ?? pasted
@@ -14,7 +14,7 @@ export function requireWhole(what: string, value: number, max: number): void {
 }
 
 /**
- * A ticket that nobody can read must not leave the house: cell and addresses come from people and the network.
+ * Checks that a new ticket can be parsed, because its cell and addresses come from users and from the network.
  *
  * @throws {CodedError} E_INVALID_INPUT
  */

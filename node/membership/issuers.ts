@@ -9,7 +9,7 @@ import type { LedgerStore } from './ticket-ledger.ts'
 const ROUND_MS = 1_000
 /** A node that has just started waits this long for its network; the whole handshake has 10 s. */
 const NETWORK_WAIT_MS = 3_000
-/** Several times what a cell may grant: the bound for members that lie. */
+/** The limit against dishonest members. It is several times the number of grants that a cell may have. */
 const MAX_KEPT = 4_000
 
 const codec = defineCodec<string[]>('granted issuers', 524_288, z.array(z.string()).max(MAX_KEPT))
@@ -26,7 +26,7 @@ export interface IssuersInit {
   /** This node's own chain if it starts at a grantee, which this node then believes to be one; otherwise empty. */
   chain: readonly Certificate[]
   self: Member
-  /** By the agreed state of this node's own cell, where this node has it. */
+  /** Answers from the agreed state of this node's own cell, if this node has that state. */
   isGranted: (peerId: string) => boolean
   /** @returns undefined for strangers and revoked members */
   member: (peerId: string) => Member | undefined
@@ -67,10 +67,10 @@ export class Issuers {
     return this.#operators.find((operator) => operator.cell === cell)?.members.map(peerIdFromKey) ?? []
   }
 
-  /** By what this node knows now, without asking anybody. */
+  /** Answers from local knowledge, without asking any peer. */
   has(peerId: string, cell: string): boolean {
     if (this.#isCertain(peerId, cell)) return true
-    // The word of a node that may issue gives that node no new power, as long as it ends with its membership.
+    // Trusting a node that may issue gives it no new power, provided that the trust ends with its membership.
     for (const [witness, issuers] of this.#cells.get(cell)?.answers ?? [])
       if (issuers.has(peerId) && this.#mayIssue(witness, cell)) return true
     return false

@@ -9,7 +9,7 @@ import { rankOf, widestScope } from './ticket-routes.ts'
 
 /** The next address is tried as well if the last one has not answered in this time. Hidden hosts never answer. */
 const NEXT_ATTEMPT_MS = 1_000
-/** Another node may answer differently, so any other refusal is more worth telling. */
+/** Another node may answer differently, so any other refusal is reported in preference to these. */
 const ELSEWHERE: ReadonlySet<string> = new Set([
   'E_ADMISSION_TIMEOUT',
   'E_ADMISSION_UNAVAILABLE',

@@ -5,7 +5,7 @@ export const MAX_KNOWN_MEMBERS = 4096
 
 interface Known {
   member: Member
-  /** Unix milliseconds at which its proof ends. */
+  /** When the member's proof expires, in Unix milliseconds. */
   expires: number
 }
 

@@ -58,15 +58,15 @@ export interface MembershipInit {
   /** This node's own chain; empty for a founder. */
   chain: Certificate[]
   store: LedgerStore
-  /** What this node calls itself in its hello; what others call it stands in genesis or its certificate. */
+  /** The name in this node's hello. Other nodes use the name in the genesis or in its certificate. */
   name: string
   /** Unix milliseconds. */
   now?: () => number
   /** Told when the ticket ledger could not be written: the node must stop. */
   fatal?: (error: unknown) => void
-  /** Of a full node: its cell decides who comes in, as soon as there is one. Without it this node decides alone. */
+  /** On a full node, the cell decides who joins as soon as it runs. Without a cell this node decides alone. */
   cell?: Promise<CellRecord>
-  /** Whom other cells have put out. Without it this node knows of its own cell's alone. */
+  /** The members that other cells have revoked. Without this the node knows only its own cell's revocations. */
   revocations?: MeshRevocations
   /** `useNetwork` will be called, so that this node can ask other cells whom they have granted the right `issue`. */
   asksPeers?: boolean
@@ -75,7 +75,7 @@ export interface MembershipInit {
 export interface MembershipEvents {
   admitted: CustomEvent<{ peerId: string; member: Member }>
   refused: CustomEvent<RefusalInfo>
-  /** The mesh's record has just told that a member was put out by its cell: hang up. */
+  /** The chain has just reported that a cell revoked a member. The node must disconnect from it. */
   revoked: CustomEvent<Revoked>
 }
 
@@ -83,13 +83,13 @@ export interface MembershipEvents {
 export type Invitation = InviteRequest & { addresses: string[] }
 
 const DEFAULT_EXPIRY_SECONDS = 86_400
-/** A node that has just started admits when it is part of its cell again; the handshake waits no longer. */
+/** A node that has just started admits peers once it has rejoined its cell. A handshake waits this long for that. */
 const CELL_WAIT_MS = 4_000
 /** Its issuer's clock may be a little ahead. */
 const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
 const MAX_OUTDATED = 4096
 
-/** Who belongs to the mesh, as far as this node can prove it, and whom it brings in itself. */
+/** Tracks the members that this node has proof of, and admits new ones. */
 export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly meshId: string
   readonly genesis: Genesis
@@ -172,7 +172,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return this.#known.all(this.#now()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
   }
 
-  /** Takes over what the mesh's record says of who was put out: at the start, and with each epoch. */
+  /** Adopts the chain's revocations. It is called at the start and after each epoch. */
   noteRecord(record: MeshView & { readonly policy?: { readonly arithmetic?: string } }): void {
     this.#hasSwitched = record.policy?.arithmetic !== undefined
     this.#issuers.noteRecord(record)
@@ -272,7 +272,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return { member, ...optionalExpiry(certificate), welcome: { certificate, genesis: this.genesis } }
   }
 
-  /** As `checkChain`; about a first issuer that is neither a founder nor a known grantee, its cell is asked. */
+  /** Like `checkChain`. If the first issuer is neither a founder nor a known grantee, its cell is asked about it. */
   async #memberBy(chain: readonly Certificate[], remote: PeerId): Promise<Member> {
     const check = (isGranted: IsGranted) => checkChain(this.genesis, chain, remote, this.#now(), isGranted)
     try {
@@ -296,7 +296,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   readonly #isGranted: IsGranted = (peerId, cell) => this.#issuers.has(peerId, cell)
 
-  /** @param member - of this node's cell */
+  /** @param member - a member of this node's cell */
   #withGrant(member: Member): Member {
     const isGranted = !member.rights.includes('issue') && this.#record?.isGranted(member.peerId) === true
     return isGranted ? { ...member, rights: ['issue', ...member.rights] } : member
@@ -313,8 +313,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /**
-   * What a revoked member issued counts only when the cell had committed it: the date in it proves nothing. What another
-   * cell committed is not known here, so the mesh's record decides.
+   * A revoked member's certificate counts only if the cell had committed it, because its date proves nothing. This node
+   * does not know what another cell committed, so the chain decides for those.
    */
   #isVoid(chain: readonly Certificate[], at: number): boolean {
     const certificate = chain[at]!
@@ -361,7 +361,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     })
   }
 
-  /** Of the cell's state, which a node that has just started must have before it judges who was put out. */
+  /** Waits for the cell's state, which a node that has just started needs before it can check revocations. */
   async #recordSoon(cell: Promise<CellRecord>): Promise<CellRecord> {
     const record = await Promise.race([cell, delay(CELL_WAIT_MS, undefined, { ref: false })])
     if (record === undefined) throw refuse('E_ADMISSION_UNAVAILABLE')
@@ -369,8 +369,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /**
-   * Another node of its cell redeems a ticket as well, since the cell counts the uses: when both may give what it gives.
-   * By the chain in the ticket, since its issuer may never have been met here.
+   * Another node of the issuer's cell may redeem a ticket, because the cell counts the uses. Both nodes must be
+   * entitled to give what the ticket grants. The issuer is checked by the ticket's chain, since this node may never
+   * have met it.
    */
   #requireIssuer(ticket: Ticket): void {
     if (ticket.issuer === this.self.peerId) return
@@ -381,7 +382,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (brokenBy(this.genesis, this.#withGrant(issuer), ticket) !== undefined) throw refuse('E_TICKET_RIGHTS')
   }
 
-  /** @throws {CodedError} E_TICKET_RIGHTS: whoever is no member any more, or never was, has nothing to give */
+  /** @throws {CodedError} E_TICKET_RIGHTS if the issuer is not a current member */
   #issuerOf({ issuer, chain }: Ticket): Member {
     try {
       this.#requireStanding(issuer, chain)
@@ -412,7 +413,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return chain.length < MAX_CHAIN_DEPTH && (last === undefined || brokenBy(this.genesis, last, grant) === undefined)
   }
 
-  /** Also proves that this node is itself still a member: what a lapsed one signs is worth nothing. */
+  /** Also checks that this node is still a member, because a former member's signature is worthless. */
   #requireToGive(grant: Grant): void {
     checkChain(this.genesis, this.#chain, peerIdFromPrivateKey(this.#key), this.#now(), () => true)
     const isGranted = this.#record?.isGranted(this.self.peerId) === true

@@ -5,14 +5,14 @@ interface Called {
   name: string
 }
 
-/** All ed25519 keys begin with the same eight letters: with fewer than this many nobody is meant yet. */
+/** All ed25519 peer ids begin with the same eight characters, so a shorter prefix identifies nobody. */
 const LEAST_OF_ID = 10
 
 /**
- * Whom a person means: by name, by peer id, or by how that begins, as tables show it.
+ * Resolves a name, a peer id, or the prefix of a peer id as tables show it.
  *
- * @returns the peer id; undefined where nobody of these is called so
- * @throws {CodedError} E_INVALID_INPUT where several are
+ * @returns the peer id; undefined if no peer matches
+ * @throws {CodedError} E_INVALID_INPUT if several match
  */
 export function peerIdNamed(known: Iterable<Called>, text: string): string | undefined {
   const all = [...known]

@@ -18,7 +18,7 @@ export function profileOption(): Option {
   return new Option('--profile <profile>', purposes).choices(Object.keys(PROFILES))
 }
 
-/** @returns the values of the profile, by dotted key; an address that was given goes before its */
+/** @returns the values of the profile, by dotted key; an address that was given overrides the profile's */
 export function profileSettings({ profile = 'local', listen }: ProfileFlags): Record<string, string> {
   return { ...PROFILES[profile], ...(listen === undefined ? {} : { 'network.listen': listen.join(',') }) }
 }

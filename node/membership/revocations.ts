@@ -5,18 +5,18 @@ import { defineCodec } from '../../protocols/shared/codec.ts'
 import type { LedgerStore } from './ticket-ledger.ts'
 
 const KEY = 'mesh/revocations'
-/** As many as the mesh's record holds. */
+/** The most revocations that the chain holds. */
 const MAX_REVOCATIONS = 4096
 const MAX_BYTES = 1_048_576
 
-/** A membership that its own cell took back. `time`: of the epoch with which this node learned of it, Unix ms. */
+/** A membership that its own cell revoked. `time` is that of the epoch from which this node learned it, in Unix ms. */
 export interface Revoked {
   readonly peerId: string
   readonly cell: string
   readonly time: number
 }
 
-/** What admission needs of the mesh's record. */
+/** The part of the chain's state that admission needs. */
 export type MeshView = Pick<MeshState, 'time' | 'revoked' | 'operators'>
 
 const codec = defineCodec<Revoked[]>(
@@ -25,7 +25,7 @@ const codec = defineCodec<Revoked[]>(
   z.array(z.strictObject({ peerId: z.string(), cell: z.string(), time: z.int().min(0) })).max(MAX_REVOCATIONS),
 )
 
-/** Whom the cells of the mesh have put out, each its own, by the mesh's record; known again at once after a restart. */
+/** The members that their own cells have revoked, according to the chain. The list is stored to survive a restart. */
 export class MeshRevocations {
   readonly #store: LedgerStore
   readonly #byPeer = new Map<string, Revoked>()
@@ -37,21 +37,21 @@ export class MeshRevocations {
     for (const one of revoked) this.#byPeer.set(idOf(one), one)
   }
 
-  /** @throws {CodedError} of the storage, or E_FRAME_… when what it holds is damaged */
+  /** @throws {CodedError} a storage error, or E_FRAME_… if the stored list is damaged */
   static async open(store: LedgerStore): Promise<MeshRevocations> {
     const bytes = await store.get(KEY)
     return new MeshRevocations(store, bytes === undefined ? [] : codec.decode(bytes))
   }
 
-  /** @param cell - of the peer: what another one says of it counts for nothing */
+  /** @param cell - the peer's cell; a revocation by any other cell does not count */
   isRevoked(peerId: string, cell: string | undefined): boolean {
     return this.#byPeer.size > 0 && cell !== undefined && this.#byPeer.has(idOf({ peerId, cell }))
   }
 
   /**
-   * Whether a certificate's issuer was put out and nothing but its own word says that it was one of the cell's when it
-   * signed. Full nodes must stand in the record of their cell, if it has one; of the others only the date is known,
-   * which a thief can set: their own cell knows better, and they have no weight.
+   * Whether a certificate's issuer was revoked, and only the issuer's own word says that it signed while it was a
+   * member. A full node must be listed in its cell's entry on the chain, if there is one. For other roles only the date
+   * is known, which a thief can forge, but their own cell knows better and they have no weight.
    */
   isVoid(certificate: Certificate, issuerCell: string | undefined): boolean {
     const { issuer, cell, subject, role, issued } = certificate
@@ -64,9 +64,10 @@ export class MeshRevocations {
   }
 
   /**
-   * Takes over what the record says now: what it no longer holds is forgotten.
+   * Adopts the chain's current revocations, and forgets those that it no longer holds.
    *
-   * @returns `added`: those that were not known; `stored`: when it is durable, @throws as the store does
+   * @returns `added`, the new revocations, and `stored`, which resolves when they are durable or rejects with the
+   * store's error
    */
   take({ time, revoked, operators }: MeshView): { added: Revoked[]; stored: Promise<void> } {
     this.#operators = operators

@@ -10,19 +10,19 @@ import { hasRedemptions } from './ticket-ledger.ts'
 import { createNodeKey, loadNodeKey } from '../storage/key-file.ts'
 import type { Workplace } from '../cli/workplace.ts'
 
-/** Text by dotted key; undefined ones are left as they are. */
+/** New values by dotted key. A key whose value is undefined stays unchanged. */
 type Changes = Record<string, string | undefined>
 
-/** @returns the node's key, made where there is none; its peer id is the multihash of its public key */
+/** @returns the node's key, created if there is none; its peer id is the multihash of its public key */
 export async function ensureKey({ paths }: Workplace): Promise<{ key: Ed25519PrivateKey; peerId: string }> {
   const key = await ((await exists(paths.key)) ? loadNodeKey(paths.key) : createNodeKey(paths.key))
   return { key, peerId: key.publicKey.toString() }
 }
 
 /**
- * What the configuration will be. Nothing is written yet, so that a refused flag leaves nothing behind.
+ * Plans the configuration. Nothing is written yet, so that a refused flag leaves nothing behind.
  *
- * @returns the changes with a name for a node that has none: its machine's
+ * @returns the changes, which name an unnamed node after its machine
  * @throws {CodedError} E_CONFIG_INVALID
  */
 export async function planConfig(
@@ -41,7 +41,9 @@ export async function isConfigured({ paths, env }: Workplace, key: string): Prom
   return (await loadConfig({ path: paths.config, env })).sources[key] !== 'default'
 }
 
-/** @throws {CodedError} E_ALREADY_MEMBER when the node would leave a mesh with others in it for one that is not the same */
+/**
+ * @throws {CodedError} E_ALREADY_MEMBER when the node would leave a mesh that has other members for a different mesh
+ */
 export async function requireFree(place: Workplace, isSame: (files: MembershipFiles) => boolean): Promise<void> {
   const files = await readMembership(place.paths)
   if (files === undefined || isSame(files)) return
@@ -73,7 +75,7 @@ async function hasGuests({ paths, env }: Workplace): Promise<boolean> {
   }
 }
 
-/** A node is called as its machine unless told. */
+/** By default a node is named after its machine. */
 function defaultName(): string {
   return hostname().split('.')[0]?.slice(0, 64) || 'kairos'
 }

@@ -11,7 +11,7 @@ export interface LedgerStore {
 
 const LEDGER_KEY = 'admission/tickets'
 const MAX_LEDGER_BYTES = 4_194_304
-/** All redemptions that are remembered at once: about 1 MB, written whole with each. */
+/** The most redemptions that are remembered. They take about 1 MB, which is rewritten for each redemption. */
 export const MAX_REDEMPTIONS = 2048
 /** A joiner that crashed before it had stored its certificate may ask again this long after the ticket's end. */
 export const REDEMPTION_GRACE_MS = 7 * 86_400_000
@@ -27,7 +27,9 @@ interface Redemption {
 type Issue = (issued: Certificate[]) => Promise<Certificate>
 
 interface Ledger {
-  /** Tickets that ended by then are gone from the ledger, so they are void even if the clock is set back. */
+  /**
+   * Tickets that expired by this time were dropped from the ledger, so they stay void even if the clock is set back.
+   */
   forgotten: number
   redemptions: Redemption[]
 }
@@ -48,14 +50,14 @@ const ledgerCodec = defineCodec<Ledger>(
   }),
 )
 
-/** @returns whether anybody has ever entered with a ticket of this node: the first one writes the ledger, and it stays */
+/** @returns whether anybody has ever joined with a ticket of this node; the first join creates the ledger for good */
 export async function hasRedemptions(store: Pick<LedgerStore, 'get'>): Promise<boolean> {
   return (await store.get(LEDGER_KEY)) !== undefined
 }
 
 /**
- * Counts the uses of this node's tickets. One redemption at a time, and durable before anybody
- * hears of it: neither a race nor a crash gives a ticket one use more, or burns one.
+ * Counts the uses of this node's tickets. Redemptions run one at a time and are durable before they are answered, so
+ * neither a race nor a crash can add or waste a use.
  */
 export class TicketLedger {
   readonly #store: LedgerStore
@@ -71,10 +73,10 @@ export class TicketLedger {
   }
 
   /**
-   * @param issue - makes the certificate when a use is left; is given all that are remembered
+   * @param issue - makes the certificate when a use is left; it receives all remembered redemptions
    * @param now - Unix milliseconds
-   * @returns the certificate for the subject; the same bytes for the same key, until REDEMPTION_GRACE_MS
-   *   after the ticket's end
+   * @returns the certificate for the subject; the same bytes for the same key, until REDEMPTION_GRACE_MS   after the
+   * ticket's end
    * @throws {CodedError} E_TICKET_EXPIRED, E_TICKET_USED, E_ADMISSION_UNAVAILABLE
    */
   redeem(ticket: Ticket, subject: string, now: number, issue: Issue): Promise<Certificate> {
