@@ -18,7 +18,7 @@ export function createToken(): string {
   return randomBytes(32).toString('base64url')
 }
 
-/** Publishes where the node listens; the token first, so that whoever finds the address finds both. */
+/** Publishes where the node listens. The token is written first, so a client that finds the address finds both. */
 export async function writeApiFiles(paths: ApiPaths, access: ApiAccess): Promise<void> {
   await writeFileDurable(paths.apiToken, `${access.token}\n`)
   await writeFileDurable(paths.api, `${access.url}\n`)

@@ -30,7 +30,7 @@ export class ByteReader {
     return this.#bytes.subarray(this.#at, (this.#at += length))
   }
 
-  /** Bytes that their length precedes. */
+  /** Reads a length-prefixed byte string. */
   string(): Buffer {
     return this.bytes(this.varint())
   }

@@ -75,7 +75,7 @@ async function checkLogs(directory: string, names: string[], manifest: Manifest,
     if (log.records.length > 0) sequence = Math.max(sequence, lastSequenceOf(log.records.at(-1)!))
     isTorn = log.isTorn
   }
-  // A copy of a running node is the database of an earlier moment, which is no damage.
+  // A copy of a running node holds the database of an earlier moment, which is not damage.
   if (mark === undefined || sequence >= mark.sequence || (mark.isLiveCopy && !isTorn)) return sequence
   throw damage(file, `is cut short or overwritten: it ends at write ${sequence}, but ${mark.sequence} were synced`)
 }

@@ -9,7 +9,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 const CHECKSUM_BYTES = 4
 
 export function seal(key: Uint8Array, value: Uint8Array): Uint8Array {
-  // From Node's pool: an own ArrayBuffer for each small record costs more than the record.
+  // Use Node's buffer pool, because a separate ArrayBuffer costs more than a small record.
   const sealed = Buffer.allocUnsafe(value.byteLength + CHECKSUM_BYTES)
   sealed.set(value)
   sealed.writeUInt32BE(crc32(value, crc32(key)), value.byteLength)

@@ -18,17 +18,17 @@ export const DATA_VERSION = 1
 const META = 'kairos-meta'
 const VERSION_KEY = 'version'
 
-/** The node's one database: durable unless told otherwise, checked on every read. */
+/** The node's database. Writes are durable by default, and every read is checked. */
 export interface Database {
   /** The same object for the same name; options count at the first call. */
   sublevel(name: string, options?: SublevelOptions): Sublevel
   /** One atomic batch over several sublevels. */
   batch(parts: { sublevel: Sublevel; writes: Write[] }[], options?: WriteOptions): Promise<void>
   /**
-   * All rows as of the first one, for a backup; {@link loadRows} writes them. Their checksums are checked, so a database
-   * with a `selfChecked` sublevel cannot be read in this way.
+   * Reads a snapshot of all rows, for a backup; {@link loadRows} writes them. Their checksums are checked, so a
+   * database with a `selfChecked` sublevel cannot be read in this way.
    *
-   * @param prefix - how the names of the sublevels begin; a whole name ends in `!`
+   * @param prefix - the prefix of the sublevels' names; a whole name ends in `!`
    */
   rows(prefix?: string): AsyncIterable<DatabaseRow>
   /** Waits for accepted writes. Idempotent. */
@@ -65,7 +65,7 @@ function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
   return { name: Buffer.from(prefixed.subarray(1, end)).toString(), key: prefixed.subarray(end + 1) }
 }
 
-/** LevelDB maps each open table of 2 MiB into memory; of its own 1000, those of a large database would be most of it. */
+/** LevelDB maps each open 2 MiB table into memory. With its default of 1000, a large database would use most of it. */
 const MAX_OPEN_FILES = 64
 
 export interface DatabaseOptions {
@@ -75,7 +75,7 @@ export interface DatabaseOptions {
   configKey?: string
   /** What the operator is to do when this database is damaged: the hint of E_STORAGE_CORRUPT. */
   remedy?: string
-  /** LevelDB's own, where they differ from its defaults. */
+  /** LevelDB options that differ from its defaults. */
   level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
 }
 
@@ -97,7 +97,7 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
   })
   let mark: SyncMark | undefined
   let opened = false
-  // Until it is open, a failure is thrown and nobody is left to stop.
+  // While the database is opening, a failure is thrown and there is nothing to stop.
   const onFatal = (error: CodedError) => void (opened && options.onFatal(error))
   try {
     await level.open()

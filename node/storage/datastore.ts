@@ -9,8 +9,8 @@ export class NotFoundError extends Error {
 }
 
 /**
- * interface-datastore over one sublevel, for libp2p's peer store, the DHT and Helia. Not synced
- * unless told: what libp2p keeps there it can learn again.
+ * interface-datastore over one sublevel, for libp2p's peer store, the DHT and Helia. Writes are not synced by default,
+ * because libp2p can learn the data again.
  */
 export class LevelDatastore extends BaseDatastore {
   readonly #store: Sublevel

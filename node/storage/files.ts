@@ -9,7 +9,7 @@ const DIRECTORY_MODE = 0o700
 const OTHERS = 0o077
 
 export interface WriteOptions {
-  /** 0600 unless told. */
+  /** The default is 0600. */
   mode?: number
   /** Fail with EEXIST (as `cause`) rather than replace a file. */
   exclusive?: boolean
@@ -58,7 +58,7 @@ export async function readSecretFile(file: string): Promise<string> {
 }
 
 /**
- * Creates a directory of the node (0700) where it is missing, and makes sure of one that is there.
+ * Creates a node directory (0700) if it is missing, and checks an existing one.
  *
  * @throws {CodedError} E_MODE_TOO_WIDE, E_STORAGE_UNWRITABLE, E_DISK_FULL
  */

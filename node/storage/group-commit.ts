@@ -16,12 +16,11 @@ interface Waiting<Operation> extends Commit<Operation> {
 }
 
 /**
- * Puts the writes of all concurrent callers, in their order, into as few batches as possible: all
- * that waits when the previous batch returns goes in the next, so one fsync serves everybody.
+ * Puts the writes of all concurrent callers, in their order, into as few batches as possible: everything that is
+ * waiting when a batch returns goes into the next one, so one fsync serves everybody.
  *
- * The first failure is final. After a failed fsync nobody knows what is on disk (the kernel drops
- * the dirty pages), so trying again would acknowledge lost writes: `onFatal` is called once, and
- * this write and all later ones are refused.
+ * The first failure is final. After a failed fsync nobody knows what is on disk (the kernel drops the dirty pages), so
+ * trying again would acknowledge lost writes: `onFatal` is called once, and this write and all later ones are refused.
  */
 export class GroupCommit<Operation> {
   readonly #write: (operations: Operation[], sync: boolean) => Promise<void>

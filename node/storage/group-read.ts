@@ -1,4 +1,4 @@
-/** Keys of one call of the database. More would keep a reader of few waiting. */
+/** The most keys in one database call. More would delay a reader that needs only a few. */
 const MAX_KEYS = 64
 
 type Values = (Uint8Array | undefined)[]
@@ -16,8 +16,8 @@ export interface ReadSource {
 }
 
 /**
- * Puts the reads of all who ask in one turn of the event loop into as few calls of the database as possible: each call
- * is a task of libuv's thread pool, which costs several times what the read itself does.
+ * Combines the reads of one turn of the event loop into as few database calls as possible. Each call is a task of
+ * libuv's thread pool, which costs several times what the read itself does.
  */
 export class GroupRead {
   readonly #source: ReadSource
@@ -29,7 +29,7 @@ export class GroupRead {
 
   get(key: Uint8Array): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
-      // A tick that is asked for in a microtask comes after all of them: those ask in them who waited for the same event.
+      // A tick requested in a microtask runs after all microtasks, so readers that wake together share a batch.
       if (this.#waiting.push({ key, resolve, reject }) === 1)
         queueMicrotask(() => process.nextTick(() => this.#readAll()))
     })
@@ -47,7 +47,7 @@ export class GroupRead {
       const values = await this.#source.many(readers.map(({ key }) => key))
       for (const [at, { resolve }] of readers.entries()) resolve(values[at])
     } catch {
-      // It does not say whose read has failed.
+      // The error does not say which read failed.
       await this.#readEach(readers)
     }
   }

@@ -1,8 +1,11 @@
-/** What reads may take of one turn of the event loop. */
+/** The time that reads may take in one turn of the event loop. */
 const TURN_MS = 1
 /** A read that takes longer has waited for the disk. */
 const SLOW_READ_MS = 5
-/** After a slow read all go to the thread pool for so many times as long: a slow disk holds the event loop 2 % of the time. */
+/**
+ * After a slow read, reads use the thread pool for this multiple of its duration. A slow disk therefore blocks the
+ * event loop 2 % of the time.
+ */
 const BACKOFF_FACTOR = 50
 
 /**
@@ -22,7 +25,7 @@ export class InlineReads {
   /** Reads in one of the two ways. */
   run<T>(inline: () => T, inPool: () => Promise<T>): T | Promise<T> {
     const began = this.#now()
-    // Counted from the first read, with what callers do between two: a loop that awaits nothing else must yield, too.
+    // The time includes the callers' work between reads, so that a loop which awaits nothing else also yields.
     if (began < this.#notBefore || began > (this.#turnEndsAt ??= this.#beginTurn(began))) return inPool()
     const value = inline()
     const tookMs = this.#now() - began

@@ -65,7 +65,7 @@ export function parseNodeKey(text: string, origin: string): Ed25519PrivateKey {
 function decode(base64: string) {
   try {
     const bytes = Buffer.from(base64, 'base64')
-    // Buffer skips what is not base64: only what encodes back to itself was written by us.
+    // Buffer skips invalid base64, so accept only text that encodes back to itself.
     return bytes.toString('base64') === base64 ? privateKeyFromProtobuf(bytes) : undefined
   } catch {
     return undefined

@@ -12,15 +12,14 @@ export interface Lock {
 }
 
 /**
- * Takes the lock, also from a process that has died. A pid alone is not enough to know that: it
- * is used again, so the holder's start time is compared where the system tells it. LevelDB's own
- * lock stands behind this one (processes that cannot see each other, such as two containers).
+ * Takes the lock, even from a dead process. Pids are reused, so the holder's start time is also compared where the
+ * system reports it. LevelDB's own lock covers processes that cannot see each other, such as two containers.
  *
  * @throws {CodedError} E_LOCKED naming the pid
  */
 export async function acquireLock(file: string): Promise<Lock> {
   const own = `${process.pid} ${startOf(process.pid) ?? ''}`.trim()
-  // Each turn but the last clears one dead holder; losing every race to others means somebody lives.
+  // Each turn but the last clears one dead holder. Losing every race means that a live process holds the lock.
   for (let turn = 0; turn < 3; turn++) {
     if (await place(file, own)) return { release: () => release(file, own) }
     const held = await readLock(file)
@@ -94,8 +93,8 @@ function isAlive(held: string): boolean {
 }
 
 /**
- * When a process started, as `BOOT-ID TICKS`; a zombie has no start. Undefined where there is no
- * /proc, or not this process in it.
+ * Returns a process's start as `BOOT-ID TICKS`, or '' for a zombie. It is undefined without /proc or if the process is
+ * not listed there.
  */
 function startOf(pid: number): string | undefined {
   try {

@@ -3,12 +3,12 @@ import { crc32c, storedCrc } from './crc32c.ts'
 
 /**
  * LevelDB's write-ahead log and its manifest (its own document log_format): blocks of 32 KiB, fragments of
- * `crc32c(4, masked) length(2) type(1) data`, all little-endian; a record is one fragment of type
- * FULL, or FIRST, MIDDLE…, LAST.
+ * `crc32c(4, masked) length(2) type(1) data`, all little-endian; a record is one fragment of type FULL, or FIRST,
+ * MIDDLE…, LAST.
  *
- * On opening, LevelDB skips damaged records without a word, and with them writes that were
- * acknowledged. Damage at the end is what a power cut leaves of the record being written then;
- * damage with the start of a later record behind it is lost data.
+ * On opening, LevelDB skips damaged records silently, and with them writes that were acknowledged. Damage at the end is
+ * what a power cut leaves of the record being written then; damage with the start of a later record behind it is lost
+ * data.
  */
 const BLOCK = 32_768
 const HEADER = 7
@@ -19,7 +19,7 @@ const BATCH_HEADER = 12
 const PUT = 1
 
 export interface LogFile {
-  /** The whole records, also those behind damage. */
+  /** The intact records, including those after any damage. */
   records: Buffer[]
   /** The offset of the first damage that a later record follows. */
   damagedAt: number | undefined

@@ -1,7 +1,7 @@
 import { ByteReader } from './byte-reader.ts'
 import { readLog } from './log-check.ts'
 
-/** What LevelDB's manifest says that the database consists of. */
+/** The contents of the database according to LevelDB's manifest. */
 export interface Manifest {
   /** The oldest write-ahead log that is still needed; 0 in a database that was never opened to the end. */
   logNumber: number

@@ -2,7 +2,7 @@ import { sha256 } from '../../protocols/shared/sha256.ts'
 
 const MARK_BYTES = 8
 
-/** A record that consensus rests on, as it lies on disk: its body, then a mark over key and body. */
+/** Returns the stored form of a record that consensus depends on: its body, followed by a mark over key and body. */
 export function marked(key: Uint8Array, body: Uint8Array): Uint8Array {
   return Buffer.concat([body, markOf(key, body)])
 }

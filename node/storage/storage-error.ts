@@ -13,7 +13,7 @@ const UNWRITABLE = new Set([
   'ENAMETOOLONG',
 ])
 
-/** A damaged store is never repaired by us. */
+/** Kairos never repairs a damaged store. */
 export const RESTORE_HINT =
   'nothing was changed; restore the directory from a backup, or move it away and let the mesh fill a new one'
 

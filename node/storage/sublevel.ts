@@ -8,14 +8,14 @@ export type Key = string | Uint8Array
 export type Write = { type: 'put'; key: Key; value: Uint8Array } | { type: 'del'; key: Key }
 
 export interface WriteOptions {
-  /** Whether it must survive a power cut; true unless told. */
+  /** Whether the write must survive a power cut. The default is true. */
   sync?: boolean
 }
 
 export interface SublevelOptions {
   /**
-   * The caller checks the values by itself, as with content by its hash: they get no checksum, and a
-   * damaged one is thrown as E_STORAGE_CORRUPT but stops nothing. False unless told.
+   * The caller verifies the values itself, as with content and its hash. They get no checksum, and a damaged one throws
+   * E_STORAGE_CORRUPT without stopping the node. The default is false.
    */
   selfChecked?: boolean
 }
@@ -147,7 +147,9 @@ export class LevelBackedSublevel implements Sublevel {
     return { type: 'put', key: this.#prefixed(key), value }
   }
 
-  /** From Node's pool. The library's sublevel would allocate an ArrayBuffer for each key, which costs more than to read it. */
+  /**
+   * Uses Node's buffer pool. The library's sublevel allocates an ArrayBuffer per key, which costs more than the read.
+   */
   #prefixed(key: Uint8Array): Uint8Array {
     const prefixed = Buffer.allocUnsafe(this.#prefix.byteLength + key.byteLength)
     prefixed.set(this.#prefix)

@@ -59,7 +59,9 @@ export class SyncMark {
     this.#written = this.#synced = sequence
   }
 
-  /** @param sequence - of the last write in the database, which LevelDB has just opened and thereby synced */
+  /**
+   * @param sequence - the number of the last write in the database, which LevelDB has just opened and thereby synced
+   */
   static async open(directory: string, sequence: number): Promise<SyncMark> {
     const flags = constants.O_WRONLY | constants.O_CREAT
     const file = await open(join(directory, MARK_FILE), flags, 0o600).catch(() => undefined)
@@ -68,7 +70,7 @@ export class SyncMark {
     return mark
   }
 
-  /** A batch of so many puts and deletes has been written. */
+  /** Records that a batch with this many puts and deletes was written. */
   wrote(operations: number, isSynced: boolean): void {
     this.#written += operations
     if (!isSynced) return

@@ -13,7 +13,7 @@ const SNAPPY = 1
 /** Each key ends in its type and its sequence number. */
 const KEY_SUFFIX = 8
 const PUT = 1
-/** No block of ours is near this size; a damaged length may be. */
+/** No valid block is near this size, but a damaged length may be. */
 const MAX_BLOCK_BYTES = 67_108_864
 
 interface Block {

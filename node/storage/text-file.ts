@@ -7,8 +7,8 @@ const BYTE_ORDER_MARKS: readonly [mark: readonly [number, number], encoding: str
 ]
 
 /**
- * Text that a person wrote, in whatever editor: UTF-8, or UTF-16 as PowerShell writes it. The line ends of old Macs
- * become those of today: a file that has only them would else be one line.
+ * Decodes text from any editor: UTF-8, or UTF-16 as PowerShell writes it. Old Mac line endings are converted, or the
+ * file would be a single line.
  *
  * @param file - named in the error
  * @throws {CodedError} `code` with the line, for an encoding that does not say what it is, such as Windows-1252
@@ -25,12 +25,14 @@ export function textOf(bytes: Uint8Array, file: string, code = 'E_INVALID_INPUT'
   }
 }
 
-/** As `textOf`, of a file. */
+/** Reads a file and decodes it with `textOf`. */
 export async function readText(file: string, code?: string): Promise<string> {
   return textOf(await readFile(file), file, code)
 }
 
-/** By its mark; without one UTF-16 shows in that every other byte of its first letters is 0. */
+/**
+ * Detects the encoding by its byte order mark. Without one, UTF-16 shows as a 0 in every other one of the first bytes.
+ */
 export function encodingOf(bytes: Uint8Array): string {
   const [first, second] = bytes
   const marked = BYTE_ORDER_MARKS.find(([mark]) => mark[0] === first && mark[1] === second)
@@ -39,7 +41,7 @@ export function encodingOf(bytes: Uint8Array): string {
   return second === 0 ? 'utf-16le' : first === 0 ? 'utf-16be' : 'utf-8'
 }
 
-/** Where the first byte stands that is no UTF-8: all before it decodes, at most a letter is cut there. */
+/** Finds the first byte that is not UTF-8. Everything before it decodes, except perhaps a partial character. */
 function firstBad(bytes: Uint8Array): number {
   let [good, bad] = [0, bytes.length]
   while (bad - good > 1) {
@@ -52,7 +54,7 @@ function firstBad(bytes: Uint8Array): number {
 
 function isUtf8(bytes: Uint8Array): boolean {
   try {
-    // A stream may end within a letter.
+    // A stream may end within a character.
     new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: true })
     return true
   } catch {
