@@ -44,7 +44,7 @@ function witnessText(rows: readonly (WitnessRow | LogRow)[], width: number | und
   return narrowTable(['NODE OR LOG', 'ENTRIES', 'CHECKED', 'STATE', 'PEER'], cells, width, { ids: ['PEER'] })
 }
 
-/** The name of a journal is as long as a line. */
+/** Shortens the origin of a journal, which would fill a whole line. */
 function namesIn(origin: string): [name: string, peerId: string] {
   const [, peerId] = /^kairos\.mesh\/\w+\/(\w+)/.exec(origin) ?? []
   return peerId === undefined ? [origin, '-'] : ['a journal, as a log', peerId]

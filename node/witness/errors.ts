@@ -1,6 +1,6 @@
 import { denied, invalid, refused, type ErrorTable } from '../host/error-kinds.ts'
 
-/** Their statuses are those that C2SP tlog-witness gives them. */
+/** The HTTP statuses are those of C2SP tlog-witness. */
 export const ERRORS: ErrorTable = {
   E_WITNESS_REQUEST: invalid('The body is not a request to sign a log’s checkpoint.'),
   E_WITNESS_LOG: refused('The log is not listed in `witness.logs`.', 404),

@@ -1,7 +1,7 @@
 import { defineFeature } from '../host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** Signs how far the logs of others have grown, once it has seen that they only grow. */
+/** Cosigns the checkpoints of other logs, after checking that the logs have only grown. */
 export const witness = defineFeature({
   name: 'witness',
   roles: ['full', 'witness'],

@@ -16,13 +16,13 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { LogRow } from './schemas.ts'
 
-/** Between two times that a log which grows is told of: some sign a head each second. */
+/** The minimum interval between events about a growing log. Some logs sign a head every second. */
 const TELL_MS = 600_000
 
 export interface LogsInit {
   /** the verifier keys of each log, by its origin */
   keys: ReadonlyMap<string, readonly NoteKey[]>
-  /** what this node signs with, under its name */
+  /** The key and name with which this node signs. */
   own: NoteKey
   sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
   rows: Sublevel
@@ -31,12 +31,12 @@ export interface LogsInit {
 }
 
 interface Known {
-  /** of its name */
+  /** The hash of the log's origin. */
   hash: string
   head: Pick<Checkpoint, 'size' | 'root'>
-  /** as the log signed it; nothing before the first */
+  /** The checkpoint as the log signed it; null before the first one. */
   checkpoint: string | null
-  /** two heads of one size */
+  /** Two different heads of the same size. */
   conflict: string[] | null
   checkedAt: number | null
   /** settles when the head is on the disk */
@@ -46,7 +46,7 @@ interface Known {
 
 type Kept = Pick<Known, 'checkpoint' | 'conflict' | 'checkedAt'>
 
-/** Logs of others, each with the newest head that was signed for it here. */
+/** The witnessed logs, each with the newest head that this node signed for it. */
 export class WitnessedLogs {
   readonly #init: LogsInit
   readonly #known = new Map<string, Known>()
@@ -61,7 +61,7 @@ export class WitnessedLogs {
     return logs
   }
 
-  /** Those that were rewritten first. */
+  /** Lists the logs, rewritten ones first. */
   list(): LogRow[] {
     const rows = [...this.#known].map(([origin, { head, checkpoint, conflict, checkedAt }]): LogRow => ({
       origin,
@@ -76,8 +76,8 @@ export class WitnessedLogs {
   }
 
   /**
-   * @param request - as C2SP tlog-witness has it
-   * @returns a signature line, or how many entries this witness knows of where the request goes on from another number
+   * @param request - a request in the format of C2SP tlog-witness
+   * @returns a signature line, or the size that this witness knows if the request starts from another size
    * @throws {CodedError} E_WITNESS_…
    */
   async add(request: string): Promise<{ signature: string } | { known: number }> {
@@ -90,7 +90,7 @@ export class WitnessedLogs {
     const time = this.#init.now()
     const isLater = secondsOf(time) !== secondsOf(known.checkedAt ?? 0)
     known.checkedAt = time
-    // Whoever comes next meets the new head, though it is not on the disk yet: so two at once cannot both go on from the old.
+    // Update the head before it is on disk, so that two concurrent requests cannot both continue from the old one.
     if (known.checkpoint === null || checkpoint.size > old) {
       Object.assign(known, { head: checkpoint, checkpoint: this.#signed(checkpoint) })
       known.kept = this.#keep(checkpoint.origin, known)
@@ -116,13 +116,13 @@ export class WitnessedLogs {
     return checkpoint + (await this.#sign(parseCheckpoint(checkpoint)!, time))
   }
 
-  /** @param time - one of which it is true that no greater head is known */
+  /** @param time - a time at which no larger head was known */
   async #sign({ note }: Checkpoint, time: number): Promise<string> {
     const { own, sign } = this.#init
     return signatureLine(await signText(note.text, own, sign, secondsOf(time)))
   }
 
-  /** That a log which is known has signed it. */
+  /** Checks that a known log has signed the checkpoint. */
   #check({ old, checkpoint }: AddCheckpoint): Known {
     const { origin, size, note } = checkpoint
     const known = this.#known.get(origin) ?? raise('E_WITNESS_LOG', `no log in witness.logs is called ${origin}`)
@@ -133,7 +133,7 @@ export class WitnessedLogs {
     return known
   }
 
-  /** That the log has only grown. */
+  /** Checks that the log has only grown. */
   #compare(known: Known, { checkpoint, proof }: AddCheckpoint): void {
     const { origin, size, root } = checkpoint
     if (size === known.head.size && Buffer.compare(root, known.head.root) !== 0) {
@@ -161,7 +161,7 @@ export class WitnessedLogs {
     this.#init.tell({ state, origin, size, root: Buffer.from(root).toString('base64') })
   }
 
-  /** Without what others say of it. */
+  /** Returns the checkpoint with only the log's own signatures. */
   #signed({ origin, note: { text, signatures } }: Checkpoint): string {
     const names = this.#init.keys.get(origin)!.map(({ name }) => name)
     return formatNote({ text, signatures: signatures.filter(({ name }) => names.includes(name)) })
@@ -170,7 +170,7 @@ export class WitnessedLogs {
   #keep(origin: string, { checkpoint, conflict, checkedAt }: Known): Promise<void> {
     const kept: Kept = { checkpoint, conflict, checkedAt }
     const written = this.#init.rows.put(origin, Buffer.from(JSON.stringify(kept)))
-    // Nobody may wait for it; a store that fails stops the node by itself.
+    // It is possible that nobody awaits the write. A failing store stops the node by itself.
     written.catch(() => undefined)
     return written
   }

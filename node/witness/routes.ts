@@ -22,8 +22,8 @@ export const showWitnessKey = defineRoute({
 })
 
 /**
- * The server of a log knows no token of ours, and needs none: only what a log in `witness.logs` has signed gets further than
- * a check of that signature.
+ * A log's server has no token and needs none. A request gets past the signature check only if a log in `witness.logs`
+ * has signed it.
  */
 export const addCheckpoint = defineRoute({
   method: 'POST',
@@ -35,7 +35,7 @@ export const addCheckpoint = defineRoute({
   answers: { bytes: ['text/plain; charset=utf-8'] },
 })
 
-/** For those who watch a log: so it cannot show them an older state than others. */
+/** Monitors read this, so that a log cannot show them an older state than it shows to others. */
 export const readHead = defineRoute({
   method: 'GET',
   path: '/witness/logs/*',

@@ -17,7 +17,7 @@ import { WitnessedLogs, type LogsInit } from './logs.ts'
 import * as route from './routes.ts'
 
 const TEXT_TYPE = 'text/plain; charset=utf-8'
-/** Strangers may call: none of them holds a connection for longer. */
+/** Anybody may call, so nobody may hold a connection for longer than this. */
 const MAX_READ_MS = 10_000
 
 export function create(node: NodeContext, config: WitnessConfig): RunningFeature {
@@ -28,7 +28,7 @@ export function create(node: NodeContext, config: WitnessConfig): RunningFeature
   return {
     async start() {
       const sign = (message: Uint8Array) => privateKey.sign(message)
-      // The journal notes it: so what this node signed is signed itself.
+      // The journal records the event, so this node's cosignatures are themselves logged and signed.
       const tell: LogsInit['tell'] = (event) => events.publish('log', event)
       const rows = node.store('witness')
       logs = await WitnessedLogs.open({ keys: keysOf(config), own, sign, rows, now: node.clock.now, tell })
