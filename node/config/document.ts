@@ -50,7 +50,7 @@ export class ConfigDocument {
     return new ConfigDocument(schema, file, yaml, lines)
   }
 
-  /** What the file says, the wrapper taken off; keys without a value are as if absent. */
+  /** Returns the file's values without the wrapper key. A key without a value counts as absent. */
   values(): Record<string, unknown> {
     const { [WRAPPER]: wrapped, ...rest } = (dropEmpty(toPlain(this.#schema.keys, this.#yaml)) ?? {}) as Record<
       string,
@@ -98,7 +98,7 @@ export class ConfigDocument {
     }
     this.#yaml.setIn(path, fromText(info, text))
     try {
-      // The new value stands on no line of the file yet.
+      // The new value is not in the file yet, so it has no line number.
       parseConfig(this.#schema, this.values(), (at) =>
         `${at.join('.')}.`.startsWith(`${key}.`) ? 'not set' : this.place(at),
       )
@@ -108,7 +108,7 @@ export class ConfigDocument {
     }
   }
 
-  /** Replaces the file, through a link to where it points. */
+  /** Replaces the file. If it is a symbolic link, its target is replaced. */
   async write(): Promise<void> {
     await writeFileDurable(await realpath(this.file).catch(() => this.file), this.toString())
   }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { unitOf } from './units.ts'
 
-/** One key that a configuration may have: what the reference in the docs is made of. */
+/** Describes one configuration key. The reference in the docs is generated from these. */
 export interface KeyInfo {
   /** Dotted, `[]` after a list: `sync.mesh.peers[].host`. */
   key: string
@@ -11,7 +11,7 @@ export interface KeyInfo {
   allowed: string
   default: unknown
   description: string
-  /** Nothing reads it. */
+  /** The key is accepted, but nothing reads it. */
   isIdle: boolean
 }
 
@@ -87,7 +87,7 @@ export function valueOfKey(keys: Keys, config: object, key: string): unknown {
   return key.split('.').reduce<unknown>((value, part) => (value as Record<string, unknown> | undefined)?.[part], config)
 }
 
-/** @param place - where it was found, ends the sentence */
+/** @param place - where the key was found; this text ends the message */
 export function unknownKey(keys: Keys, key: string, place = ''): CodedError {
   return new CodedError('E_CONFIG_UNKNOWN_KEY', `${place}unknown key ${key}`, {
     hint: `did you mean ${nearestKey(keys, key)}?`,

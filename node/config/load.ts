@@ -11,13 +11,13 @@ export interface LoadOptions {
   path?: string | undefined
   /** `process.env` unless told. */
   env?: NodeJS.ProcessEnv
-  /** Values by dotted key, as text or as they are; undefined ones are not given. */
+  /** Values by dotted key, as text or already typed. Undefined values are ignored. */
   flags?: Readonly<Record<string, unknown>>
 }
 
 export interface LoadedConfig {
   config: Config
-  /** Where the value of each key that holds one is from. */
+  /** The source of each key's value. */
   sources: Record<string, Source>
 }
 

@@ -16,7 +16,7 @@ type Issue = z.core.$ZodIssue
  * @throws {CodedError} E_CONFIG_UNKNOWN_KEY when any key is unknown, else E_CONFIG_INVALID
  */
 export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place): Config {
-  // Read once: to compile a check for each of its sections takes longer than to check them.
+  // The configuration is read only once, and compiling a check for each section takes longer than checking it.
   const parsed = type.safeParse(inNumbers(keys, raw, scaleOf(keys, raw)), { jitless: true })
   if (parsed.success) return parsed.data
   const { issues } = parsed.error
@@ -31,7 +31,7 @@ export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place):
   throw new CodedError('E_CONFIG_UNKNOWN_KEY', message, { hint: `did you mean ${nearest}?` })
 }
 
-/** Numbers and switches in quotes, and times, sizes and rates with their unit, as the values of their keys. */
+/** Converts quoted numbers and booleans, and times, sizes and rates with units, to the values that their keys take. */
 function inNumbers(keys: Keys, value: unknown, scale: number, path: readonly (string | number)[] = []): unknown {
   if (typeof value === 'string') {
     const type = keyAt(keys, path)?.type
@@ -60,7 +60,7 @@ function unknownPaths(issue: Issue): PropertyKey[][] {
 
 function invalid(keys: Keys, issue: Issue, value: unknown, place: string): string {
   const known = keyAt(keys, issue.path)
-  // "Text" does not tell what is wrong with a text.
+  // "Expected text" would not explain what is wrong with a value that is text.
   const isBadText = known?.allowed === 'text' && typeof value === 'string'
   const usual = isBadText ? `text (${issue.message})` : (known?.allowed ?? issue.message)
   const allowed = issue.code === 'custom' ? issue.message : usual

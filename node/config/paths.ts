@@ -3,7 +3,7 @@ import { homedir } from 'node:os'
 import { isAbsolute, join, resolve } from 'node:path'
 import type { Config } from './schema.ts'
 
-/** Where everything of one node lies. All absolute. */
+/** The absolute paths of a node's files. */
 export interface Paths {
   /** The node's own directory, 0700. */
   root: string
@@ -30,7 +30,7 @@ export interface Paths {
 /**
  * XDG places, or everything under one directory when `--path` or `KAIROS_PATH` names one.
  *
- * @param options.path - the flag; it goes before the variable
+ * @param options.path - the flag; it overrides the variable
  */
 export function resolvePaths(options: { path?: string | undefined; env?: NodeJS.ProcessEnv } = {}): Paths {
   const env = options.env ?? process.env
@@ -52,7 +52,7 @@ export function applyConfiguredPaths(paths: Paths, config: Config): Paths {
   }
 }
 
-/** A relative one is not valid and ignored, as the XDG specification has it; `env-paths` takes it as it is. */
+/** The XDG specification says to ignore a relative path, but `env-paths` would accept it. */
 function xdgDirectory(base: string | undefined, fallback: string, standard: string): string {
   if (base !== undefined && isAbsolute(base)) return join(base, 'kairos')
   return isAbsolute(fallback) ? fallback : join(homedir(), standard, 'kairos')

@@ -19,8 +19,8 @@ const synthetic = z
   .describe('The signal of source synthetic.')
 
 /**
- * What the transducers listen to: the ingest's `SignalConfig`, but for ω (kairos.omega). Which keys
- * a source needs is checked as a whole in `check-config.ts`, since flags and variables may bring some.
+ * The transducers' input: the ingest's `SignalConfig` without ω (kairos.omega). Which keys a source needs is checked as
+ * a whole in `check-config.ts`, since flags and variables may supply some.
  */
 export const signal = z
   .strictObject({

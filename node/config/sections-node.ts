@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import { z } from 'zod'
 import { cellSchema } from '../../protocols/admission/index.ts'
 
-/** The sections of ours. Every key carries the text that the configuration reference is made of. */
+/** The sections that Kairos adds. Every key carries its text for the configuration reference. */
 
 /** Blocks over 2 MiB hang a peer's bitswap; the limit can only be lowered. */
 export const MAX_BLOCK_BYTES = 2_097_152

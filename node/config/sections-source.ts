@@ -18,7 +18,7 @@ const logLevel = z
 
 const flag = (initial: boolean, description: string) => z.boolean().default(initial).describe(description)
 const positive = (initial: number, description: string) => z.number().positive().default(initial).describe(description)
-/** A key that loads, as the source document has it, and that nothing reads: `config set` refuses it. */
+/** Marks a key of the source document that loads but that nothing reads. `config set` refuses it. */
 const idle = <T extends z.ZodType>(schema: T): T => schema.meta({ ...schema.meta(), idle: true })
 const port = z.number().int().min(1).max(65_535)
 

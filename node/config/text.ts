@@ -5,8 +5,8 @@ import { unknownKey, type KeyInfo, type Keys } from './keys.ts'
 const PREFIX = 'KAIROS_'
 
 /**
- * A value as typed on a command line or in a variable: text as it is, lists as `a,b`, `[a, b]` or as `config get` prints
- * them, the rest as YAML. What does not fit the key is left for the schema to refuse.
+ * Parses a value from a command line or a variable. Text stays as it is. A list may be `a,b`, `[a, b]` or the output of
+ * `config get`. Anything else is read as YAML. A value that does not fit the key is left for the schema to refuse.
  */
 export function fromText(info: KeyInfo, text: string): unknown {
   if (info.type === 'text') return text
@@ -36,10 +36,10 @@ export function variableOf(key: string): string {
 }
 
 /**
- * The keys that variables set. The names are looked up whole, since sections and keys have
- * underscores of their own (`KAIROS_SYNC_MESH_ENABLED` is sync.mesh_enabled).
+ * The keys that variables set. The names are looked up whole, since sections and keys have underscores of their own
+ * (`KAIROS_SYNC_MESH_ENABLED` is sync.mesh_enabled).
  *
- * @throws {CodedError} E_CONFIG_UNKNOWN_KEY for a variable that begins like a section and is no key of it
+ * @throws {CodedError} E_CONFIG_UNKNOWN_KEY for a variable that begins like a section but names none of its keys
  */
 export function fromVariables(keys: Keys, env: NodeJS.ProcessEnv): Map<string, unknown> {
   const names = Object.keys(env)

@@ -56,7 +56,7 @@ interface Unit {
 const TIME = 'a time such as 10m'
 const RATE = 'a rate such as 1/h'
 
-/** By how a key ends: a number alone is in the unit that the key names. */
+/** Units by the suffix of a key. A plain number is in the unit that the key names. */
 const UNITS: readonly [ending: RegExp, unit: Unit][] = [
   [/(?<!_per)_s$/, { example: TIME, read: parseDuration }],
   [/_bytes$/, { example: 'a size such as 10GiB', read: parseSize }],
@@ -69,7 +69,7 @@ function scaled(value: number | undefined, factor: number): number | undefined {
   return value === undefined ? undefined : value * factor
 }
 
-/** @returns what the key may have beside a number; undefined when it is none of time, size or rate */
+/** @returns the units that the key accepts; undefined if the key is not a time, a size or a rate */
 export function unitOf(key: string): Unit | undefined {
   return UNITS.find(([ending]) => ending.test(key))?.[1]
 }
