@@ -23,7 +23,7 @@ export async function* askMesh(
     try {
       for await (const data of operations.answersOf(what, params, { signal })) yield { ...self, data }
     } catch (error) {
-      // That this node cannot answer keeps nobody from hearing the others.
+      // A failure of this node must not hide the answers of the others.
       if ('local' in target || signal.aborted) throw error
       yield { ...self, error: errorDocument(error) }
     }

@@ -48,7 +48,7 @@ export const register: Register = (program, io) => {
   )
 }
 
-/** Other nodes need not know our names. */
+/** Resolves names locally, because other nodes may not know them. */
 async function cidMeant(client: Client, text: string): Promise<string> {
   const path = await contentMeant(client, text)
   return isNamed(path) ? (await client.ask(getName, { name: path })).cid : path

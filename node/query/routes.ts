@@ -14,7 +14,7 @@ const queryRow = z
   .meta({ id: 'QueryRow' })
 export type QueryRow = z.output<typeof queryRow>
 
-/** What goes with a topic. */
+/** The parameters of a topic. */
 const topicParams = {
   history: z.number().int().min(1).max(100).exactOptional().describe('For coherence: the number of past points'),
   cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin. For outside: the block'),

@@ -4,12 +4,12 @@ import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../cli/narrow.ts'
 import { printable } from '../cli/text.ts'
 
-/** On a terminal these are cut to how they begin, and those left out, in this order, as far as needed. */
+/** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
 const IDS = ['CID', 'PEER']
 const DROP = ['SINCE', 'PROVEN', 'CELL', 'ROUND']
 const ID_WIDTH = LEAST_OF_ID + 2
 
-/** A document of a peer: every step of the way may be missing or of another type. */
+/** A peer's document, in which any field may be missing or have another type. */
 class Loose implements PeerValue {
   readonly #value: unknown
 
@@ -49,7 +49,7 @@ class Loose implements PeerValue {
 
 const NAME_WIDTH = 12
 
-/** @param terminal - its width; undefined where nothing is to be cut */
+/** @param terminal - the terminal's width; undefined if nothing is to be cut */
 export function queryHeader(what: QueryTopic, terminal?: number): string {
   const titles = columnsOf(what, terminal).map(([title, width]) => title.padEnd(width))
   return `${'NODE'.padEnd(NAME_WIDTH)}${titles.join('')}`.trimEnd()
@@ -69,7 +69,7 @@ function columnsOf(what: QueryTopic, terminal: number | undefined): readonly Que
   return columns
 }
 
-/** One line of what a node answered, or of why it did not; the past below it where it was asked for. */
+/** Formats a node's answer or error as one line, followed by its history if that was requested. */
 export function queryLine(what: QueryTopic, { peerId, name, data, error }: QueryRow, terminal?: number): string {
   const who = `${printable(name === '' ? peerId : name).padEnd(NAME_WIDTH - 1)} `
   if (error !== undefined) return `${who}${printable(error.code)}: ${printable(error.message)}\n`

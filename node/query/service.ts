@@ -5,7 +5,7 @@ import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { queryMesh, type QueryTarget } from './routes.ts'
 
-/** Asks other members for whoever is here, and answers what they ask. */
+/** Sends the queries of local callers to other members, and answers those members' queries. */
 export function create(node: Pick<NodeContext, 'network' | 'operations' | 'log'>): RunningFeature {
   const { operations } = node
   const protocol = createQueryHandler({
