@@ -1,11 +1,11 @@
-/** Deeper than this a field is named, not shown. */
+/** Below this depth, a field is named but its value is not shown. */
 const MAX_DEPTH = 4
 const MAX_ENTRIES = 100
 const MAX_TEXT = 8192
 
 /**
- * What of a value may stand in a log: plain data as it is; bytes by their number, so that no key
- * gets out; objects of a class by their own text (peer ids, CIDs, addresses) or else their name.
+ * Makes a value safe to log. Plain data stays as it is. Bytes become their count, so that no key leaks. Class instances
+ * become their own text (peer ids, CIDs, addresses) or else their class name.
  */
 export function loggable(value: unknown, depth = 0): unknown {
   if (typeof value === 'string') return value.length > MAX_TEXT ? `${value.slice(0, MAX_TEXT)}…` : value

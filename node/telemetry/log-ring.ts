@@ -10,7 +10,7 @@ export interface LogLine {
   [field: string]: unknown
 }
 
-/** Lines kept for whoever asks later, and waiting at most for one slow reader. */
+/** The number of recent lines that are kept, which is also the most that wait for one slow reader. */
 export const RING_LINES = 1000
 
 /** The last lines of the log, and those to come. */
@@ -38,7 +38,7 @@ export class LogRing {
     return [...this.#lines.slice(this.#oldest), ...this.#lines.slice(0, this.#oldest)].map(parse)
   }
 
-  /** @returns a function that ends it */
+  /** @returns a function that unsubscribes */
   subscribe(listener: (line: LogLine) => void): () => void {
     const parsed = (line: string) => listener(parse(line))
     this.#listeners.add(parsed)

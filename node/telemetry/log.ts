@@ -7,7 +7,7 @@ import { formatLibraryLine } from './log-format.ts'
 import { LogRing, type LogLine } from './log-ring.ts'
 import { formatText } from './log-text.ts'
 
-/** The one logger: libp2p's and Helia's, and with constant texts and fields, ours. */
+/** The logger for libp2p, Helia and our own code. Our code logs constant texts with fields. */
 export interface Log extends Logger {
   debug(text: string, fields?: Fields): void
   /** Lifecycle, leader changes, decided heights. */
@@ -20,12 +20,12 @@ export type Fields = Readonly<Record<string, unknown>>
 
 /** The log of a node. */
 export interface NodeLog extends ComponentLogger {
-  /** Names of ours begin with `kairos`, parts divided by `:`. */
+  /** Our component names begin with `kairos`, and `:` separates their parts. */
   forComponent(name: string): Log
   /**
-   * For one component and those below it, or for all that have no level of their own.
+   * Sets the level of a component and its children, or the default level.
    *
-   * @returns all levels, `*` being the rest
+   * @returns all levels, with the default under `*`
    * @throws {CodedError} E_LOG_LEVEL
    */
   setLevel(level: string, component?: string): Record<string, LogLevel>
@@ -37,14 +37,14 @@ export interface NodeLog extends ComponentLogger {
 export interface LogOptions {
   level: LogLevel
   format: 'structured' | 'text'
-  /** Takes whole lines; stderr unless told. */
+  /** Receives whole lines. The default writes to stderr. */
   write?: (line: string) => void
 }
 
 const REST = '*'
 /**
- * Libraries report every refused dial as an error; what matters of it reaches us as a thrown
- * error or an event. Ours is an error when someone must act.
+ * Libraries report every refused dial as an error, and the failures that matter also reach us as exceptions or events.
+ * Our own code logs an error only when someone must act.
  */
 const LIBRARY_ERROR: LogLevel = 'debug'
 const SEVERITY: Readonly<Record<LogLevel, number>> = Object.fromEntries(
@@ -111,7 +111,7 @@ export function createLog(options: LogOptions): NodeLog {
   }
 }
 
-/** Nothing is formatted, and nothing allocated but by the caller, for a line that is not written. */
+/** A line that is not written is not formatted, and the logger allocates nothing for it. */
 function createLogger(component: string, levels: Levels, emit: Emit): Log {
   let generation = -1
   let threshold = 0
@@ -135,7 +135,7 @@ function createLogger(component: string, levels: Levels, emit: Emit): Log {
       emit(level, component, message, rest)
     }
   const isOurs = component === 'kairos' || component.startsWith('kairos:')
-  // Parts of ours that take any logger of libp2p format as its libraries do.
+  // Some of our modules accept any libp2p logger, and so use libp2p's format strings.
   const ownError = (text: string, ...args: unknown[]) =>
     text.includes('%') ? library('error')(text, ...args) : own('error')(text, args[0] as Fields | undefined)
   const log = Object.assign(library('debug'), {
@@ -150,7 +150,10 @@ function createLogger(component: string, levels: Levels, emit: Emit): Log {
   return Object.defineProperty(log, 'enabled', ENABLED) as typeof log & Log
 }
 
-/** One getter for all loggers: libp2p makes several for each stream, and a getter of its own gives each a shape of its own. */
+/**
+ * All loggers share one getter. libp2p makes several loggers per stream, and separate getters would give each its own
+ * V8 shape.
+ */
 const ENABLED = {
   get(this: { isEnabled(level: LogLevel): boolean }): boolean {
     return this.isEnabled('debug')

@@ -25,7 +25,10 @@ export interface HistogramInit<L extends string> {
   buckets: number[]
 }
 
-/** A registry of its own, so that several nodes in one process do not mix; with the `process_` and `nodejs_` metrics. */
+/**
+ * Creates a separate registry, so that nodes in one process do not mix their metrics. It includes the `process_` and
+ * `nodejs_` metrics.
+ */
 export function createMetrics({ isLowPower = false } = {}): Metrics {
   const registry = new Registry()
   const refreshers: (() => void | Promise<void>)[] = []
