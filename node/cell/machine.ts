@@ -85,7 +85,7 @@ export class CellMachine implements StateMachine {
     return root(this.#state.marks.at(-1)!.tree).bytes
   }
 
-  /** The state that the last attestation speaks of; undefined when its entry was not applied by this process. */
+  /** The state that the last attestation refers to; undefined if this process did not apply its entry. */
   get attested(): Mark | undefined {
     return this.#state.attested
   }

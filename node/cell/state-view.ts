@@ -38,7 +38,7 @@ export class StateView implements CellState {
     return this.#init.cell()?.status ?? { term: 0, leader: 0 }
   }
 
-  /** The state that the cell's last attestation speaks of, where it was applied here. */
+  /** The state that the cell's last attestation refers to, if it was applied on this node. */
   get attested(): Mark | undefined {
     return this.#init.machine().attested
   }

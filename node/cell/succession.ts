@@ -2,7 +2,7 @@ import { generationOf, isLeftBehind, memberOf, type Generation, type Tree } from
 import { peerIdFromKey } from '../../protocols/admission/index.ts'
 import type { Successor } from './superseded.ts'
 
-/** Among the heads of a node's status. */
+/** The key under which the generation appears in the `heads` of a node's status. */
 const HEAD = 'generation'
 const ANNOUNCEMENT = /^([1-9]\d{0,8}):(\d{1,15}):([0-9a-f]{32})$/
 

@@ -6,7 +6,7 @@ import { isMissing, storageError } from '../storage/storage-error.ts'
 
 const FILE = 'superseded'
 
-/** A later generation of this node's cell. `source` says who told of it, for people. */
+/** A later generation of this node's cell. `source` tells the user who reported it. */
 export interface Successor {
   readonly number: number
   readonly source: string

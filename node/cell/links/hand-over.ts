@@ -4,7 +4,10 @@ import type { CellService } from '../types.ts'
 import { betterLeader } from './link-map.ts'
 import type { LinkSurvey } from './survey.ts'
 
-/** Another voter must reach more for this long. Members notice at slightly different times that one has gone or come. */
+/**
+ * Another voter must reach more for this long. Members notice at slightly different times that one has left or
+ * returned.
+ */
 const CONFIRM_MS = 6_000
 /** The same for a voter whose report may list connections that broke 30 s ago. */
 const CONFIRM_STALE_MS = 35_000
@@ -25,7 +28,7 @@ export interface HandOverInit {
 /** Makes a leader that cannot reach every member hand over to a voter that reaches more. */
 export class HandOver {
   readonly #init: Required<HandOverInit>
-  /** Since when some voter has reached more than this leader at every look. */
+  /** The time since which some voter has reached more members than this leader at every check. */
   #outreachedAt: number | undefined
   #notBefore = -Infinity
   #handedOverAt = -Infinity
