@@ -11,7 +11,7 @@ import {
   type ErrorTable,
 } from './error-kinds.ts'
 
-/** What every part of the program may say. */
+/** The errors that any part of the program may raise. */
 export const CORE_ERRORS: ErrorTable = {
   // The program, its command line and its API.
   E_INTERNAL: failed('A bug in kairos, or an error without a code.'),

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers'
 import type { Clock } from '../../consensus/raft/index.ts'
 
-/** The machine's own. */
+/** The machine's monotonic clock. */
 export const clock: Clock = {
   now: () => performance.now(),
   after(ms, run) {
