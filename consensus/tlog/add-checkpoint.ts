@@ -4,16 +4,16 @@ import { formatNote, fromBase64, MAX_NOTE_CHARS } from './note.ts'
 
 /** What a log sends to a witness to have a checkpoint signed (C2SP tlog-witness). */
 export interface AddCheckpoint {
-  /** entries of the log when the witness signed last; 0 where it never did */
+  /** The log's size when the witness last signed it; 0 if it never did. */
   readonly old: number
-  /** that the log has only grown since */
+  /** The consistency proof that the log has only grown since then. */
   readonly proof: readonly Uint8Array[]
   readonly checkpoint: Checkpoint
 }
 
-/** Content type of the answer that tells how many entries the witness knows of, where that is not `old`. */
+/** The content type of the answer that gives the size known to the witness, if that is not `old`. */
 export const SIZE_TYPE = 'text/x.tlog.size'
-/** A tree of 2⁶³ entries is as deep. */
+/** The depth of a tree of 2⁶³ entries. */
 const MAX_HASHES = 63
 const HASH_LINE_CHARS = 45
 /** Longest request that is read. */
@@ -24,7 +24,7 @@ export function formatAddCheckpoint({ old, proof, checkpoint }: AddCheckpoint): 
   return `old ${old}\n${hashes.join('')}\n${formatNote(checkpoint.note)}`
 }
 
-/** @returns undefined for what is no such request */
+/** @returns undefined if the text is not such a request */
 export function parseAddCheckpoint(text: string): AddCheckpoint | undefined {
   const end = text.indexOf('\n\n')
   const [first = '', ...lines] = text.slice(0, Math.max(end, 0)).split('\n', MAX_HASHES + 2)

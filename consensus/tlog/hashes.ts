@@ -13,19 +13,19 @@ export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
   return sha256(concat([NODE, left, right]))
 }
 
-/** Of no entries. */
+/** The root of an empty tree. */
 export function emptyHash(): Uint8Array {
   return sha256(new Uint8Array())
 }
 
-/** The largest power of two below a number of at least 2: where its tree is split. */
+/** Returns where a tree of at least 2 entries is split: the largest power of two below `count`. */
 export function splitOf(count: number): number {
   let split = 1
   while (split * 2 < count) split *= 2
   return split
 }
 
-/** @param hashes - of subtrees of one size, and at the end perhaps of a smaller one; at least one */
+/** @param hashes - one or more hashes of subtrees of equal size; the last subtree may be smaller */
 export function foldHashes(hashes: readonly Uint8Array[]): Uint8Array {
   if (hashes.length === 1) return hashes[0]!
   const split = splitOf(hashes.length)

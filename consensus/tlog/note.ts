@@ -6,7 +6,7 @@ import { verifyBytes } from '../../protocols/shared/signature.ts'
 
 /** Text that keys have signed, each under a name (C2SP signed-note). */
 export interface Note {
-  /** with its last newline */
+  /** The text, including its final newline. */
   readonly text: string
   readonly signatures: readonly NoteSignature[]
 }
@@ -29,7 +29,7 @@ export interface NoteKey {
 
 /** The byte before a key that tells its kind. */
 export const NOTE_KINDS: Record<NoteKeyKind, number> = { plain: 1, timed: 4 }
-/** Longest note that is read: one with 16 signatures that withstand quantum computers, each nearly 5 kB, must be. */
+/** The longest note that is read. It must fit 16 post-quantum signatures of nearly 5 kB each. */
 export const MAX_NOTE_CHARS = 98_304
 const MAX_SIGNATURES = 64
 export const NOTE_NAME = /^[^\s+\p{White_Space}]{1,255}$/u
@@ -54,7 +54,7 @@ export function signatureLine({ name, keyId, signature }: NoteSignature): string
   return `— ${name} ${toBase64(concat([id, signature]))}\n`
 }
 
-/** @returns undefined for what is no note */
+/** @returns undefined if the text is not a note */
 export function parseNote(note: string): Note | undefined {
   const end = note.lastIndexOf('\n\n')
   // oxlint-disable-next-line no-control-regex -- a note has none but newlines
@@ -63,7 +63,7 @@ export function parseNote(note: string): Note | undefined {
   return signatures && { text: note.slice(0, end + 1), signatures }
 }
 
-/** @returns undefined where a line is none, or there are none or too many */
+/** @returns undefined if a line is not a signature, or if there are no lines or too many */
 export function parseSignatures(lines: string): NoteSignature[] | undefined {
   if (!lines.endsWith('\n')) return undefined
   const signatures = lines.slice(0, -1).split('\n').map(parseSignature)
@@ -79,7 +79,7 @@ function parseSignature(line: string): NoteSignature | undefined {
   return { name, keyId: viewOf(bytes).getUint32(0), signature: bytes.subarray(4) }
 }
 
-/** @returns undefined for another spelling than the standard's one */
+/** @returns undefined unless the text is canonical base64 */
 export function fromBase64(text: string): Uint8Array | undefined {
   try {
     const bytes = fromString(text, 'base64pad')
@@ -109,10 +109,10 @@ export async function signText(
   return { name: key.name, keyId: keyIdOf(key), signature: concat([...time, signature]) }
 }
 
-/** What a signature line of a key says: nothing where it has none, or `false` where it is not valid. */
+/** The result of checking a key's signature: undefined if the note has none, and `false` if it is invalid. */
 export type Word = { readonly seconds: number | undefined } | false | undefined
 
-/** Looks for the signature of a key. Others, also under its name, say nothing. */
+/** Finds and checks the signature of a key. Other keys' signatures are ignored, even under the same name. */
 export function wordOf({ text, signatures }: Note, key: NoteKey): Word {
   const keyId = keyIdOf(key)
   const found = signatures.find((one) => one.name === key.name && one.keyId === keyId)

@@ -2,9 +2,9 @@ import { parseCheckpoint, type Checkpoint } from './checkpoint.ts'
 import { HASH_BYTES } from './hashes.ts'
 import { formatNote, fromBase64, toBase64 } from './note.ts'
 
-/** That an entry is in a log, for whoever is offline (C2SP tlog-proof). */
+/** An offline proof that an entry is in a log (C2SP tlog-proof). */
 export interface ProofFile {
-  /** what the application adds; nobody has signed it */
+  /** Application data, which is not signed. */
   readonly extra: Uint8Array | undefined
   readonly index: number
   readonly proof: readonly Uint8Array[]
@@ -12,7 +12,7 @@ export interface ProofFile {
 }
 
 const FIRST_LINE = 'c2sp.org/tlog-proof@v1'
-/** A tree of 2⁶³ entries is as deep. */
+/** The depth of a tree of 2⁶³ entries. */
 const MAX_HASHES = 63
 /** Longest file that is read. */
 export const MAX_PROOF_CHARS = 65_536
@@ -29,7 +29,7 @@ export function formatProof({ extra, index, proof, checkpoint }: ProofFile): str
   return lines.join('\n')
 }
 
-/** @returns undefined for what is no such file */
+/** @returns undefined if the text is not a proof file */
 export function parseProof(text: string): ProofFile | undefined {
   const end = text.indexOf('\n\n')
   if (text.length > MAX_PROOF_CHARS || end < 0) return undefined

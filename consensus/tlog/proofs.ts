@@ -2,10 +2,10 @@ import { equals } from 'uint8arrays/equals'
 import { emptyHash, foldHashes, nodeHash, splitOf } from './hashes.ts'
 import { TILE_WIDTH } from './tiles.ts'
 
-/** At least the first `width` hashes of a tile. */
+/** Reads at least the first `width` hashes of a tile. */
 export type ReadTile = (level: number, index: number, width: number) => Promise<readonly Uint8Array[]>
 
-/** Root and proofs of a tree of any size, out of its tiles. */
+/** Computes the root and the proofs of a tree of any size from its tiles. */
 export class TileTree {
   readonly #read: ReadTile
 
@@ -17,7 +17,7 @@ export class TileTree {
     return size === 0 ? emptyHash() : this.#range(0, size)
   }
 
-  /** That the entry is in the tree of this size: siblings from the leaf up (RFC 6962 §2.1.1). */
+  /** Proves that the entry is in the tree of this size: siblings from the leaf up (RFC 6962 §2.1.1). */
   async inclusion(index: number, size: number): Promise<Uint8Array[]> {
     const proof: Uint8Array[] = []
     for (let [from, to] = [0, size]; to - from > 1;) {
@@ -30,7 +30,7 @@ export class TileTree {
     return proof.reverse()
   }
 
-  /** That the tree of this size begins with the older one (RFC 6962 §2.1.2). */
+  /** Proves that the tree of this size begins with the older one (RFC 6962 §2.1.2). */
   async consistency(old: number, size: number): Promise<Uint8Array[]> {
     const proof: Uint8Array[] = []
     if (old === 0) return proof
@@ -46,7 +46,7 @@ export class TileTree {
     return proof.reverse()
   }
 
-  /** Hash over the entries from a multiple of a power of two that is no less than their number. */
+  /** Hashes a range of entries. `from` must be a multiple of a power of two that is at least the range's length. */
   async #range(from: number, to: number): Promise<Uint8Array> {
     const count = to - from
     let [level, unit] = [0, 1]
@@ -87,7 +87,7 @@ export function isConsistent(
   if (older.size === 0) return proof.length === 0
   const path = new Path(older.size - 1, newer.size - 1)
   path.skipRight()
-  // The older tree is a subtree of the newer one where its size is a power of two: then its root begins the proof.
+  // If the older size is a power of two, the older tree is a subtree of the newer one and its root starts the proof.
   const isSubtree = older.size === 1 || splitOf(older.size) * 2 === older.size
   const [first, ...rest] = isSubtree ? [older.root, ...proof] : proof
   if (first === undefined) return false
@@ -100,7 +100,9 @@ export function isConsistent(
   return path.isAtRoot && isEqual(old, older.root) && isEqual(now, newer.root)
 }
 
-/** The way from a leaf to the root, beside that of the last leaf (RFC 9162 §2.1.3.2, §2.1.4.2). Numbers pass 2³². */
+/**
+ * The path from a leaf to the root, beside the last leaf's path (RFC 9162 §2.1.3.2, §2.1.4.2). Indexes may exceed 2³².
+ */
 class Path {
   #at: number
   #last: number

@@ -8,11 +8,13 @@ export interface FullTile {
   readonly hashes: readonly Uint8Array[]
 }
 
-/** The right edge of a growing tree: its tiles that are not full, from the leaves up. With them it grows and has its root. */
+/**
+ * The right edge of a growing tree: its partial tiles, from the leaves up. They suffice to append and to get the root.
+ */
 export class TreeTail {
   #size: number
   readonly #partial: Uint8Array[][]
-  /** Asked for again and again between two appends. */
+  /** The root is cached, because it is read many times between two appends. */
   #root: Uint8Array | undefined
 
   /** @param partial - hashes of the last tile of each level, as many as `partialWidth` says */
@@ -33,7 +35,7 @@ export class TreeTail {
     return new TreeTail(this.#size, this.#partial)
   }
 
-  /** @returns the tiles that are full with these leaves */
+  /** @returns the tiles that these leaves complete */
   append(leaves: readonly Uint8Array[]): FullTile[] {
     this.#root = undefined
     const full: FullTile[] = []

@@ -2,7 +2,7 @@ import { HASH_BYTES } from './hashes.ts'
 
 /** Hashes of a full tile, and entries of a full bundle (C2SP tlog-tiles). */
 export const TILE_WIDTH = 256
-/** Before each entry of a bundle. */
+/** The size of the length prefix of each entry in a bundle. */
 const LENGTH_BYTES = 2
 
 /** What a path under the log's prefix names; entries have no level. */
@@ -23,7 +23,7 @@ export function tilePath({ level, index, width }: TilePath): string {
 
 const PATH = /^(entries|[0-9]|[1-5][0-9]|6[0-3])\/((?:x\d{3}\/){0,4}\d{3})(?:\.p\/([1-9]\d{0,2}))?$/
 
-/** @returns undefined for what is no such path, or another spelling of one */
+/** @returns undefined unless the text is a tile path in its canonical spelling */
 export function parseTilePath(path: string): TilePath | undefined {
   const [, level = '', groups = '', width] = PATH.exec(path) ?? []
   if (groups === '') return undefined
@@ -54,7 +54,7 @@ export function bundleOf(entries: readonly Uint8Array[]): Uint8Array {
   return bundle
 }
 
-/** @returns undefined for bytes that are no bundle, or one of more than 256 entries */
+/** @returns undefined if the bytes are not a bundle, or hold more than 256 entries */
 export function entriesOf(bundle: Uint8Array): Uint8Array[] | undefined {
   const entries: Uint8Array[] = []
   for (let at = 0; at < bundle.byteLength;) {

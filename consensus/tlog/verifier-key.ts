@@ -7,9 +7,9 @@ export function formatVerifierKey(key: NoteKey): string {
   return `${key.name}+${hexOf(keyIdOf(key))}+${bytes.toString('base64')}`
 }
 
-/** @returns undefined for what is no such key, was cut, or is of another kind than ed25519 */
+/** @returns undefined if the text is not a verifier key, is truncated, or is not an ed25519 key */
 export function parseVerifierKey(text: string): NoteKey | undefined {
-  // Base64 has the sign, too.
+  // The base64 key may itself contain a plus sign.
   const [name = '', id, ...rest] = text.split('+')
   const bytes = fromBase64(rest.join('+'))
   const kind = kindOf(bytes?.[0])
