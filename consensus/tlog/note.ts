@@ -23,7 +23,7 @@ export type NoteKeyKind = 'plain' | 'timed'
 export interface NoteKey {
   readonly name: string
   readonly kind: NoteKeyKind
-  /** raw ed25519 */
+  /** The raw ed25519 key. */
   readonly publicKey: Uint8Array
 }
 

@@ -35,7 +35,7 @@ export function kindOf(error: unknown): ErrorKind {
   return ERRORS[ownCode(codeOf(error))] ?? ERRORS['E_INTERNAL']!
 }
 
-/** @param code - of this table, or of the operating system */
+/** @param code - a code from this table, or from the operating system */
 export function exitCodeOf(code: string): ExitCode {
   return (ERRORS[ownCode(code)] ?? ERRORS['E_INTERNAL']!).exit
 }

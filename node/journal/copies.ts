@@ -47,7 +47,7 @@ export interface CopiesInit {
   isWitness: boolean
   sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
   database: Database
-  /** connected members whose journals are followed */
+  /** Returns the connected members whose journals are followed. */
   peers: () => PeerId[]
   nameOf: (peerId: string) => string
   say: (said: Said) => void

@@ -23,14 +23,14 @@ const phase = z.strictObject({
   own: complex.nullable(),
   emissary: complex.nullable(),
   master: complex.nullable(),
-  /** effective samples, in thousandths */
+  /** The effective samples, in thousandths. */
   nEff: z.int().min(0),
   collapsed: z.boolean(),
   /** The height of the last final epoch. */
   height: z.int().min(0),
   mesh: complex,
   meshCollapsed: z.boolean(),
-  /** nodes whose reports were fresh */
+  /** The number of nodes whose reports were fresh. */
   reporting: z.int().min(0),
 })
 

@@ -20,7 +20,7 @@ export interface Summary {
   readonly power: number
   /** The sum of the effective samples, in thousandths; NaN if an older release made the summary. */
   readonly nEff: number
-  /** the sum of the logarithms of each false alarm; NaN likewise */
+  /** The sum of the logarithms of the false alarm probabilities; NaN if an older release made the summary. */
   readonly alarm: number
 }
 

@@ -20,7 +20,7 @@ import type { LogRow } from './schemas.ts'
 const TELL_MS = 600_000
 
 export interface LogsInit {
-  /** the verifier keys of each log, by its origin */
+  /** The verifier keys of each log, by its origin. */
   keys: ReadonlyMap<string, readonly NoteKey[]>
   /** The key and name with which this node signs. */
   own: NoteKey
@@ -39,7 +39,7 @@ interface Known {
   /** Two different heads of the same size. */
   conflict: string[] | null
   checkedAt: number | null
-  /** settles when the head is on the disk */
+  /** Settles when the head is on disk. */
   kept: Promise<void>
   toldAt: number
 }

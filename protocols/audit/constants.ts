@@ -18,11 +18,11 @@ export const MAX_ROWS = 256
 export const MAX_CHALLENGE_BYTES = 16_777_216
 /** The time to dial and negotiate, before a replica learns which blocks are challenged. */
 export const OPEN_TIMEOUT_MS = 10_000
-/** The deadline of an answer (spec.md, "Deadline"): a far round trip and a busy machine, */
+/** The base of an answer's deadline (spec.md, "Deadline"). It allows for a long round trip and a busy machine. */
 export const DEADLINE_BASE_MS = 750
-/** one seek of a slow disk for each block, */
+/** The deadline allows one seek of a slow disk for each block. */
 export const DEADLINE_BLOCK_MS = 12
-/** and how fast that disk reads, bytes per millisecond: 20 MiB/s. */
+/** The read speed that the deadline assumes for a slow disk: 20 MiB/s. */
 export const DEADLINE_BYTES_PER_MS = 20_971
 
 /** The request is one small frame: a peer that takes longer to send it is stalling. */

@@ -15,7 +15,7 @@ interface UnderWay {
 /** Assembles blocks from parts, separately for each peer, so that no peer can corrupt what another sends. */
 export class Assembly {
   readonly #peers = new Map<string, Map<string, UnderWay>>()
-  /** heights by value */
+  /** The height of each completed block, by its value. */
   readonly #completed = new Map<string, number>()
 
   /**

@@ -9,7 +9,7 @@ import { shuffled } from '../shared/shuffled.ts'
  */
 export class BlockSearch {
   readonly #validators: () => readonly PeerId[]
-  /** those not asked yet, by value */
+  /** The validators that were not asked yet, by the block's value. */
   readonly #left = new Map<string, PeerId[]>()
 
   constructor(validators: () => readonly PeerId[]) {

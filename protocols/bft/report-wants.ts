@@ -4,7 +4,7 @@ import { keyOf } from '../shared/key-of.ts'
 
 /** Tracks which reports were requested from which peer. A peer may send only reports that were requested. */
 export class ReportWants {
-  /** epochs by digest, for each peer */
+  /** For each peer, the epoch of each requested digest. */
   readonly #asked = new Map<string, Map<string, number>>()
 
   asked(peer: string, epoch: number, digests: readonly Uint8Array[]): void {

@@ -23,7 +23,7 @@ export class MemberLinks {
   readonly #links = new Map<number, Linked>()
   /** Ids that the state does not name yet. They let a lagging follower answer a leader that is newer than its state. */
   readonly #learned = new Map<number, PeerId>()
-  /** ids without a peer, each reported once */
+  /** Ids that have no peer. Each is reported once. */
   readonly #unknown = new Set<number>()
   #agreed: ReadonlyMap<number, PeerId> = new Map()
   #newest = 0

@@ -73,9 +73,7 @@ function isSame(a: Offer, b: Offer): boolean {
   return a.meta.index === b.meta.index && a.meta.term === b.meta.term && a.from.equals(b.from)
 }
 
-/**
- * Whether an offer has a later term or index, or repeats the snapshot from another member, which is then the leader.
- */
+/** Whether an offer has a later index or term, or is the same snapshot from another member, now the leader. */
 function isNewer({ meta, from }: Offer, than: Offer): boolean {
   if (meta.index !== than.meta.index) return meta.index > than.meta.index
   return meta.term > than.meta.term || (meta.term === than.meta.term && !from.equals(than.from))

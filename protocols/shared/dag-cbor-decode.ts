@@ -4,7 +4,7 @@ import { CID } from 'multiformats/cid'
  * Decodes the dag-cbor that nodes usually write, several times as fast as `@ipld/dag-cbor` and to the same value. It
  * refuses nothing by itself: the library judges what is unusual (a big integer, text that is not ASCII) or malformed.
  *
- * @param maxDepth - of lists, maps and links inside each other
+ * @param maxDepth - the limit on the nesting of lists, maps and links
  * @param asViews - long byte strings are not copied: whoever keeps one keeps all of `encoded`
  * @returns undefined for what is left to the library
  */

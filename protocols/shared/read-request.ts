@@ -4,7 +4,7 @@ import { CodedError } from './errors.ts'
 import { readFrames } from './frames.ts'
 
 export interface RequestOptions {
-  /** a peer that takes longer to send one small frame is stalling */
+  /** A peer that takes longer to send one small frame is stalling. */
   timeoutMs: number
   /** The error code for a stream with no request, or with a second one. */
   faultCode: string

@@ -11,8 +11,8 @@ export interface SyncHead {
 /** A final epoch as it is kept and sent: nothing of it is checked here. */
 export interface SyncEpoch {
   readonly height: number
-  /** the encoded block */
+  /** The encoded block. */
   readonly block: Uint8Array
-  /** the encoded certificate that makes it final */
+  /** The encoded certificate that makes the epoch final. */
   readonly certificate: Uint8Array
 }
