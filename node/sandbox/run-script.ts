@@ -20,6 +20,10 @@ const PRELUDE = `(host, main, given) => {
   const encode = (data, place) => typeof data === 'string' ? new TextEncoder().encode(data)
     : ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
     : data instanceof ArrayBuffer ? new Uint8Array(data) : encode(toJson(data, place, 'output') + '\\n')
+  function write(path, data) {
+    if (data === undefined) throw new TypeError('the data for ' + path + " is undefined; pass '' for an empty file")
+    return Promise.resolve(host.write(String(path), encode(data, 'the data for ' + path)))
+  }
   const read = (path, { offset = 0, length = Infinity } = {}) => host.read(String(path), offset, length)
   const job = {
     ...JSON.parse(given),
@@ -28,7 +32,7 @@ const PRELUDE = `(host, main, given) => {
     size: async (path) => host.size(String(path)),
     list: async (path = '.') => JSON.parse(host.list(String(path))),
     stdin: async () => new TextDecoder().decode(host.stdin()),
-    write: (path, data) => Promise.resolve(host.write(String(path), encode(data, 'the data for ' + path))),
+    write,
   }
   async function start() {
     const { default: run } = await import(main)

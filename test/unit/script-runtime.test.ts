@@ -94,6 +94,7 @@ describe('the runtime of scripts', () => {
     ])
       expect((await step(use.replace('X', 'new Map()'))).message, use).to.include('is an instance of Map')
     expect((await job('await job.write("f", new Set())')).message).to.include('the data for f is an instance of Set')
+    expect((await job('await job.write("f", undefined)')).message).to.include('the data for f is undefined')
     expect((await step('me.after("t", NaN)')).message).to.include('me.after has an invalid delay')
   })
 
