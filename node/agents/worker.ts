@@ -8,8 +8,8 @@ import type { Order, Report, Turn } from './worker-messages.ts'
 
 const MAX_OUTPUT_CHARS = 262_144
 const MAX_LOG_LINES = 100
-/** Discarded instances are collected when they have this much, and a quarter as much as the others. */
-const GARBAGE_BYTES = 8_388_608
+/** Less memory in discarded instances is not worth a collection. */
+const GARBAGE_BYTES = 16_777_216
 
 interface Instance {
   vm: QuickJS
@@ -23,6 +23,8 @@ const scripts = new Map<string, Script>()
 const instances = new Map<number, Instance>()
 let totalBytes = 0
 let garbageBytes = 0
+let peakBytes = 0
+let limitBytes = Infinity
 let turn = { now: 0, deadlineMs: Infinity, isOver: false, logs: [] as string[] }
 
 function cpuMs(): number {
@@ -60,7 +62,16 @@ function discard(id: number): void {
 
 /** An idle thread would never collect, and a job may need the memory. */
 function collect(): void {
-  if (garbageBytes < Math.max(GARBAGE_BYTES, totalBytes / 4)) return
+  if (garbageBytes < Math.max(GARBAGE_BYTES, Math.min(totalBytes / 4, limitBytes - totalBytes))) return
+  garbageBytes = 0
+  globalThis.gc?.()
+}
+
+/** Only a slow collection also shrinks the heap, so it waits until half of the instances' memory has been given up. */
+function shrink(): void {
+  peakBytes = Math.max(peakBytes, totalBytes)
+  if (peakBytes - totalBytes < Math.max(2 * GARBAGE_BYTES, totalBytes)) return
+  peakBytes = totalBytes
   garbageBytes = 0
   globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }
@@ -86,7 +97,8 @@ async function run(order: Turn): Promise<string> {
   const bytes = instance.vm._getMemory().buffer.byteLength
   totalBytes += bytes - instance.bytes
   instance.bytes = bytes
-  if (totalBytes > order.limitBytes && bytes > SMALL_INSTANCE_BYTES) discard(order.instance)
+  limitBytes = order.limitBytes
+  if (totalBytes > limitBytes && bytes > SMALL_INSTANCE_BYTES) discard(order.instance)
   return output
 }
 
@@ -110,4 +122,5 @@ async function handle(order: Order): Promise<void> {
 let queue = Promise.resolve()
 link.onMessage((orders: Order[]) => {
   for (const order of orders) queue = queue.then(() => handle(order)).then(collect)
+  queue = queue.then(shrink)
 })

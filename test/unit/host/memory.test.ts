@@ -1,7 +1,8 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
-import { ProgramMemory } from '../../../node/host/memory.ts'
+import { Engine } from '../../../node/agents/engine.ts'
+import { ProgramMemory, programMemory } from '../../../node/host/memory.ts'
 import { beside, Runner } from '../../../node/sandbox/runner.ts'
 
 const MIB = 2 ** 20
@@ -41,6 +42,27 @@ describe('the memory for programs', () => {
     memory.onReserved(() => seen.push(memory.freeBytes))
     await memory.reserve(1024 * MIB, signal)
     expect(seen).to.deep.equal([0])
+  })
+
+  it('is taken from the agents that were used least recently when a job reserves it', async () => {
+    const engine = new Engine(Date.now)
+    const files = { 'a.js': 'export default { fill() { globalThis.kept = new Uint8Array(10 * 2 ** 20) } }' }
+    const guests = ['old', 'new'].map((name) => ({
+      code: 'code',
+      script: () => ({ main: 'a.js', files }),
+      opening: () => ({ name, index: null, args: {}, state: [] }),
+      call: async () => {},
+      log() {},
+    }))
+    try {
+      for (const guest of guests) await engine.run(guest, { method: 'fill', from: null })
+      expect(engine.awake).to.equal(2)
+      const release = await programMemory().reserve(programMemory().totalBytes, signal)
+      release()
+      expect(guests.map((guest) => engine.isAwake(guest))).to.deep.equal([false, true])
+    } finally {
+      await engine.stop()
+    }
   })
 
   it('is taken from a runner before the node when the kernel runs out', async function () {
