@@ -12,7 +12,10 @@ import * as route from './routes.ts'
 
 const MAX_ITEMS_BYTES = 1_000_000
 
-const sizeText = ({ name, members }: route.CollectiveRow): string => `${name} has ${counted(members, 'member')}`
+const suspensionText = ({ name, suspension }: route.CollectiveRow): string =>
+  suspension === undefined ? '' : `\n${name} is ${suspension}; \`kairos collective update ${name} FILE\` resumes it`
+const sizeText = (row: route.CollectiveRow): string =>
+  `${row.name} has ${counted(row.members, 'member')}${suspensionText(row)}`
 
 export const register: Register = (program, io) => {
   const group = program
@@ -37,7 +40,8 @@ export const register: Register = (program, io) => {
         `${one.count}`,
         one.settings.methods.join(', '),
       ])
-      return rows.length === 0 ? 'no collectives' : table(['NAME', 'MEMBERS', 'WANTED', 'METHODS'], rows)
+      if (rows.length === 0) return 'no collectives'
+      return table(['NAME', 'MEMBERS', 'WANTED', 'METHODS'], rows) + collectives.map(suspensionText).join('')
     },
   })
   routeVerb(group, io, route.scaleCollective, {

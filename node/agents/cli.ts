@@ -76,6 +76,7 @@ function registerMessages(parent: Command, io: Io): void {
   const send = verb('send', 'store a message in the mailbox').action(async (...[name, method, json, { id }]: Given) => {
     const sent = await createClient(io).ask(route.sendToAgent, { name, ...parts.messageFrom(method, json, id) })
     await io.document(sent, () => (sent.isRepeated ? `${name} already has this message` : `sent to ${name}`))
+    if (sent.suspension !== undefined) io.note(`the message waits: ${name} is ${sent.suspension}`)
   })
   examples(send, 'kairos agent send counter add 2 --id order-17')
 }

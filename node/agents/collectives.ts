@@ -7,9 +7,10 @@ import type { ParamsOf } from '../http/route.ts'
 import { serve, type Call, type Handler } from '../http/serve.ts'
 import { agentStop, collectiveScale } from './commands.ts'
 import type { Context } from './context.ts'
+import { suspensionOf } from './grantors.ts'
 import { checkMessage, requireFreeName } from './handlers.ts'
 import { awaitReady, prepare, update } from './program.ts'
-import { collectives, memberName, type CollectiveRecord } from './records.ts'
+import { agentRecords, collectives, memberName, type CollectiveRecord } from './records.ts'
 import { reduce } from './reduce.ts'
 import * as route from './routes.ts'
 import { checkMethod, settingsOf } from './settings.ts'
@@ -18,8 +19,10 @@ const MAX_ANSWERS_BYTES = 16_777_216
 
 type Asking = Call<ParamsOf<typeof route.askCollective>>
 
-function rowOf(name: string, record: CollectiveRecord): route.CollectiveRow {
-  return { name, count: record.count, members: record.size, code: record.code, settings: settingsOf(record) }
+function rowOf({ cell: { tree }, tokens }: Context, name: string, record: CollectiveRecord): route.CollectiveRow {
+  const suspension = suspensionOf(tree, tokens, name, agentRecords.get(tree, memberName(name, 0)) ?? record)
+  const { count, size: members, code } = record
+  return { name, count, members, code, settings: settingsOf(record), ...(suspension && { suspension }) }
 }
 
 async function find({ cell, barrier }: Context, name: string): Promise<CollectiveRecord> {
@@ -41,7 +44,7 @@ async function settled(context: Context, name: string, signal: AbortSignal): Pro
   await context.supervisor.fit(name)
   const record = await find(context, name)
   await awaitReady(context, membersOf(name, record.size), signal)
-  return rowOf(name, record)
+  return rowOf(context, name, record)
 }
 
 /**
@@ -143,7 +146,7 @@ export function collectiveHandlers(context: Context): Handler[] {
     serve(route.listCollectives, async ({ params: { stale }, caller }) => {
       if (stale !== true) await context.barrier()
       const visible = [...collectives.entries(cell.tree)].filter(([name]) => mayAccess(caller, 'agent.read', name))
-      return { collectives: visible.map(([name, record]) => rowOf(name, record)) }
+      return { collectives: visible.map(([name, record]) => rowOf(context, name, record)) }
     }),
     serve(route.askCollective, (call) => askAll(context, call)),
   ]

@@ -4,7 +4,7 @@ import { requestOf, type Tree } from '../../consensus/cell-state/index.ts'
 import type { CellState } from '../cell/index.ts'
 import type { Tokens } from '../tokens/index.ts'
 import { agentGranted } from './commands.ts'
-import { agentRecords, collectives, grantIndexes, type AgentRecord } from './records.ts'
+import { agentRecords, collectives, grantIndexes } from './records.ts'
 import { settingsOf } from './settings.ts'
 
 type Known = Pick<Tokens, 'tokensAt' | 'withdrawalOf'>
@@ -28,7 +28,7 @@ export function tokensInUse(tree: Tree, tokens: Known): string[] {
   return programs.flatMap(([name, program]) => tokensOf(tree, tokens, name, program))
 }
 
-export function suspensionOf(tree: Tree, tokens: Known, name: string, record: AgentRecord): string | undefined {
+export function suspensionOf(tree: Tree, tokens: Known, name: string, record: Program): string | undefined {
   const names = tokensOf(tree, tokens, name, record)
   const withdrawals = names.map((token) => tokens.withdrawalOf(token, settingsOf(record).tokenSigner))
   if (names.length === 0 || withdrawals.includes(undefined)) return undefined

@@ -8,6 +8,7 @@ import type { ParamsOf } from '../http/route.ts'
 import { serve, type Handler } from '../http/serve.ts'
 import { agentMove, agentStart, agentStop } from './commands.ts'
 import { nameOfMember, type Context } from './context.ts'
+import { suspensionOf } from './grantors.ts'
 import { awaitReady, prepare, update } from './program.ts'
 import { agentRecords, collectives, data, heads, padded } from './records.ts'
 import * as route from './routes.ts'
@@ -77,7 +78,9 @@ async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>
   if (typeof verdict !== 'string') throw verdict ?? signal.reason
   const code = CODE_OF[verdict]
   if (code !== undefined) throw new CodedError(code, `${ERRORS[code]!.meaning} The message to ${name} was not stored.`)
-  return { name, isRepeated: verdict === VERDICT.repeated }
+  const record = agentRecords.get(context.cell.tree, name)
+  const suspension = record && suspensionOf(context.cell.tree, context.tokens, name, record)
+  return { name, isRepeated: verdict === VERDICT.repeated, ...(suspension && { suspension }) }
 }
 
 async function move(context: Context, { name, node }: ParamsOf<typeof route.moveAgent>, signal: AbortSignal) {

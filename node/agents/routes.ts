@@ -120,12 +120,14 @@ export const askAgent = defineRoute({
   answers: { document: z.object({ reply: value }) },
 })
 
+const suspension = z.string().exactOptional().describe('Why it is suspended, if it is')
+
 export const sendToAgent = defineRoute({
   ...calling,
   path: '/api/v1/agents/send',
   summary: 'Stores a message in the mailbox of an agent.',
   params: z.strictObject({ name: member, ...message }),
-  answers: { document: z.object({ name: z.string(), isRepeated: z.boolean() }) },
+  answers: { document: z.object({ name: z.string(), isRepeated: z.boolean(), suspension }) },
 })
 
 export const listAgents = defineRoute({
@@ -197,7 +199,7 @@ export const retryFailed = defineRoute({
 
 const size = z.int().min(0).max(MAX_MEMBERS).describe('The number of members')
 const collectiveRow = z
-  .object({ name: z.string(), count, members: count, code: z.string(), settings: shownSettings })
+  .object({ name: z.string(), count, members: count, code: z.string(), settings: shownSettings, suspension })
   .meta({ id: 'CollectiveRow' })
 export type CollectiveRow = z.output<typeof collectiveRow>
 

@@ -182,8 +182,10 @@ async function checkAgents(context: Context): Promise<Finding[]> {
   const failing = rows.filter(({ state }) => state === 'failing' || state === 'unreachable')
   const aside = rows.filter(({ failed }) => failed > 0)
   const findings: Finding[] = []
+  const [first, member] = failing[0]?.name.split('.') ?? []
+  const remedy = `see \`kairos agent ls${member === undefined ? '' : ` --collective ${first}`}\``
   if (failing.length > 0)
-    findings.push(bad('agents', `these agents fail or cannot be reached: ${listed(failing)}`, 'see `kairos agent ls`'))
+    findings.push(bad('agents', `these agents fail or cannot be reached: ${listed(failing)}`, remedy))
   if (aside.length > 0)
     findings.push(warning('agents', `messages of ${listed(aside)} were set aside`, 'see `kairos agent failed NAME`'))
   if (data.use(context.cell.tree).bytes > 0.8 * 2 ** 25)

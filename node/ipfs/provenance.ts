@@ -42,6 +42,10 @@ export async function doubtAbout(
   const patience = AbortSignal.timeout(PATIENCE_MS)
   const params = { start: startOf(cid), ...keys }
   const released: string[] = []
+  const isBuilder = (member?: { cell: string; role: string }): boolean =>
+    member?.cell === membership.self.cell && /^(full|light)$/.test(member.role)
+  const builders = membership.members().filter(isBuilder)
+  const silent = new Map(builders.map(({ peerId, name }) => [peerId, name]))
   let [witness, isInherited]: [string | undefined, boolean] = [undefined, false]
   try {
     for await (const row of operations.query('outside', { all: true }, AbortSignal.any([signal, patience]), params)) {
@@ -49,7 +53,8 @@ export async function doubtAbout(
       if (answer?.isFromOutside === true) witness ??= row.name
       const member = row.peerId === membership.self.peerId ? membership.self : membership.member(row.peerId)
       // Another operator could vouch for a directory that links to this cell's private content.
-      if (member?.cell !== membership.self.cell || !/^(full|light)$/.test(member.role)) continue
+      if (!isBuilder(member)) continue
+      if (answer !== undefined || row.error?.code === 'E_QUERY_UNKNOWN') silent.delete(row.peerId)
       if (answer?.record === 'built') return undefined
       isInherited ||= answer?.record === 'inherited'
       if (answer ? answer.record === undefined : row.error?.code === 'E_QUERY_UNKNOWN') released.push(row.peerId)
@@ -66,5 +71,8 @@ export async function doubtAbout(
   const asking = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
   if (isInherited || (await Promise.all(released.map((peer) => content.isHeldBy(peer, cid, asking)))).includes(true))
     return undefined
-  return `no member of the cell that answered has built ${cid} from bytes`
+  const names = [...silent.values()]
+  const some = `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${names.length - 3} more` : ''}`
+  const away = names.length === 0 ? '' : ` (${some} did not answer)`
+  return `no member of the cell that answered has built ${cid} from bytes${away}`
 }

@@ -30,7 +30,10 @@ export const register: Register = (program, io) => {
       name: plainName(given.name),
       cid: await contentMeant(client, given.cid),
     }),
-    text: (document) => (io.flags.quiet === undefined ? setText(document) : document.cid),
+    text(document) {
+      if (document.heldBack !== undefined) io.note(`the public site keeps its old version: ${document.heldBack}`)
+      return io.flags.quiet === undefined ? setText(document) : document.cid
+    },
   })
   routeVerb(name, io, getName, {
     name: 'get',

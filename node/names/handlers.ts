@@ -4,7 +4,15 @@ import type { NodeContext } from '../host/node-context.ts'
 import type { Caller } from '../http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../http/rights.ts'
 import { serve, type Handler } from '../http/serve.ts'
-import { isWhollyPublic, namesOf, pinCidOf, publishesAll, requirePublishable, timeOf } from '../pins/index.ts'
+import {
+  doubtAbout,
+  isWhollyPublic,
+  namesOf,
+  pinCidOf,
+  publishesAll,
+  requirePublishable,
+  timeOf,
+} from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'
@@ -74,10 +82,12 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkPublishing(cellState!, caller, [[name, cid]])
+      let heldBack: string | undefined
       if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
         // The follower sees only the CID, and not the directory of a stranger that may have led to it.
         const plain = isNamed(path) ? await resolver.path(path, signal) : path
         if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
+        else heldBack = await doubtAbout(node, cid, signal)
       }
       const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was))
       await ipns.onSet(name)
@@ -85,7 +95,8 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
         .get(name)
         ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
       if (before !== cid) events.publish('name', { change: 'set', name, cid, was: before, by })
-      return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf), was: before }
+      const about = { ...ipns.about(name), ...(heldBack && { heldBack }) }
+      return { ...rowOf(name, version), ...about, names: namesOf([version[1]], nameOf), was: before }
     }),
     serve(route.removeName, async ({ params: { name, was } }) => {
       const version = await own().remove(name, was && cidIn(was))

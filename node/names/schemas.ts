@@ -47,7 +47,10 @@ export const nameListDocument = z
 export type NameListDocument = z.output<typeof nameListDocument>
 
 export const nameSetDocument = nameDocument
-  .extend({ was: z.string().nullable().describe('The CID before; null where the name is new') })
+  .extend({
+    was: z.string().nullable().describe('The CID before; null where the name is new'),
+    heldBack: z.string().exactOptional().describe('Why the public pin that follows the name keeps its old version'),
+  })
   .meta({ id: 'NameSetDocument' })
 export type NameSetDocument = z.output<typeof nameSetDocument>
 

@@ -32,7 +32,7 @@ export async function requirePublishable(node: NodeContext, path: string, signal
   const doubt = await doubtAbout(node, path, signal)
   if (doubt === undefined) return
   throw new CodedError('E_INVALID_INPUT', `${doubt}; publishing it could expose private content`, {
-    hint: `check it with \`kairos ls ${path}\`; the owner can then publish it with \`kairos pin add --confirm-public\``,
+    hint: `add the files again, or start the node that added them; or check it with \`kairos ls ${path}\`, and as the owner publish it with \`kairos pin add --confirm-public\``,
   })
 }
 

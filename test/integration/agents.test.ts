@@ -90,6 +90,8 @@ describe('agents in a cell', () => {
     expect((await as('collective', 'stop', 'jury')).code).to.equal(8)
     await did('token', 'revoke', 'press')
     expect(await ask('jury.0', 'verdict')).to.equal('E_AGENT_SUSPENDED')
+    expect(await did('collective', 'ls')).to.match(/jury is suspended.*collective update jury FILE/)
+    expect((await cell.stage.kairos('a', ['agent', 'send', 'jury.0', 'verdict'])).stderr).to.include('is suspended')
   })
 
   it('suspends an agent when its token is revoked, also after the token has expired', async () => {

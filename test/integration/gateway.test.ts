@@ -348,7 +348,8 @@ describe('the gateway of a cell', () => {
     await did('pin', 'add', '@shop', '--follow', '--public')
     const address = await did('name', 'publish', 'shop')
     await expectError(['name', 'set', 'shop', `${uploaded.cid}/secret`], '', 'could expose private content')
-    await did('name', 'set', 'shop', `${uploaded.cid}`)
+    const set = await stage.kairos('two', ['name', 'set', 'shop', `${uploaded.cid}`])
+    expect([set.code, set.stderr.includes('keeps its old version')]).to.deep.equal([0, true])
     await eventually('the leader warns', async () => {
       const said = await Promise.all(['one', 'two'].map((node) => stage.kairos(node, ['doctor'])))
       return said.some(({ stdout }) => /keeps its old version|more names are held back/.test(stdout))
@@ -395,7 +396,7 @@ describe('the gateway of a cell', () => {
     const node = await stage.run('restored', { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_GATEWAY_PORT: String(at) })
     await eventually('the site is served', async () => (await ask(at, `/ipfs/${site}/`)).status === 200)
     const { stderr } = await stage.kairos('restored', ['pin', 'add', `${foreign.cid}`, '--public'])
-    expect(stderr).to.include('--confirm-public')
+    expect(stderr).to.include('--confirm-public').and.include('add the files again')
     await expectHidden(String(secret.cid), at)
     await node.stop()
   })
@@ -437,7 +438,7 @@ describe('the gateway of a cell', () => {
   it('serves the same blocks after a restart, and counts a store without records as built', async () => {
     const old = await directory({ file: await block('odd name') })
     await stage.did('two', ['add', '-Q', '-'], { input: old.bytes })
-    await expectError(['pin', 'add', `${old.cid}`, '--public'], '', 'no member of the cell that answered')
+    await expectError(['pin', 'add', `${old.cid}`, '--public'], '', 'from bytes; publishing')
     await other.stop()
     await rm(stage.path('two', 'blocks', 'recorded'))
     await runOther()
