@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { Option, type Command } from 'commander'
-import { CodedError } from '../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../cli/client.ts'
 import { advise, type Io } from '../cli/io.ts'
 import { countArgument, durationArgument, examples, pairArgument, sizeArgument } from '../cli/program.ts'
@@ -95,7 +95,8 @@ async function ended(client: Client, io: Io, submitted: JobDocument): Promise<Jo
       job = await client.ask(showJob, { id: job.id, waitSeconds: 2 })
     }
   } catch (error) {
-    advise(io, `the job goes on; see \`kairos job status ${job.id}\``)
+    const fate = codeOf(error) === 'E_UNAUTHORIZED' ? 'is cancelled if the token was revoked' : 'goes on'
+    advise(io, `the job ${fate}; see \`kairos job status ${job.id}\``)
     throw error
   }
   return { ...job, isRemembered: submitted.isRemembered === true }
