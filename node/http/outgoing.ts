@@ -1,5 +1,6 @@
 import type { IncomingMessage, RequestOptions } from 'node:http'
 import { codeOf, messageOf } from '../../protocols/shared/errors.ts'
+import { machineTime } from '../host/wall-clock.ts'
 
 /**
  * Without `agent`, a request uses Node's shared connections and its proxy settings, and with `false` it has a direct
@@ -43,13 +44,13 @@ export async function readUpTo(body: AsyncIterable<Uint8Array>, maxBytes: number
 /** Returns the pause that a server asks for in `Retry-After`, or with the status 429 in `RateLimit`. */
 export function retryAfterMs(
   { statusCode, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>,
-  nowMs: number,
+  now = machineTime(),
 ): number | undefined {
   const after = headers['retry-after'] ?? ''
   // A date is compared with the server's own clock, which may differ from ours.
   const askedMs = /^\d+(\.\d+)?$/.test(after)
     ? 1000 * Number(after)
-    : Date.parse(after) - (Date.parse(headers.date ?? '') || nowMs)
+    : Date.parse(after) - (Date.parse(headers.date ?? '') || now)
   // Each quota has the form `"name";r=REMAINING;t=SECONDS`.
   const quotas = statusCode === 429 ? String(headers['ratelimit'] ?? '').split(',') : []
   const resetsMs = quotas

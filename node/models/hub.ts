@@ -126,7 +126,7 @@ export class Hub {
       const answer = await this.#askOnce(ask, signal)
       const { statusCode: status = 0 } = answer.response
       if (status < 300) return answer
-      const askedMs = retryAfterMs(answer.response, Date.now())
+      const askedMs = retryAfterMs(answer.response)
       if (status !== 429 && (status !== 503 || askedMs === undefined)) throw this.#refusal(status, ask.what)
       const waitMs = Math.ceil(askedMs ?? 1000 * 2 ** waits)
       if (waits >= MAX_WAITS || waitMs > MAX_WAIT_MS) throw new RateLimited(this.#endpoint.host, askedMs)

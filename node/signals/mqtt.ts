@@ -71,7 +71,11 @@ function receive(signal: NamedSignal, payload: Buffer, zone: Zone | undefined): 
   if (payload.length > MAX_MESSAGE_BYTES) return signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
   // An empty message only deletes a retained one.
   if (payload.length === 0) return
-  const { problems, lacksField, ...batch } = parsePayload(payload.toString(), { ...signal.settings, zone })
+  const { problems, lacksField, ...batch } = parsePayload(payload.toString(), {
+    ...signal.settings,
+    zone,
+    arrivedMs: signal.meshTimeMs,
+  })
   if (lacksField && batch.values.length === 0) signal.noteSkipped()
   if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
   signal.take(batch)

@@ -88,6 +88,10 @@ export class NamedSignal implements OwnSignal {
     })
   }
 
+  get meshTimeMs(): number {
+    return this.#init.meshTime.now()
+  }
+
   get isStalled(): boolean {
     const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
     const patienceMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)

@@ -6,6 +6,8 @@ import { MAX_READING, type SignalSettings } from './routes.ts'
 interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level'> {
   /** The zone of times that name none. */
   zone?: Zone | undefined
+  /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
+  arrivedMs?: number
 }
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
@@ -48,12 +50,16 @@ function jsonOf(text: string): unknown {
   }
 }
 
-function readItem(item: unknown, { field, timeField, rateHz, zone }: Selection, parsed: ParsedPayload): void {
+function readItem(
+  item: unknown,
+  { field, timeField, rateHz, zone, arrivedMs = 0 }: Selection,
+  parsed: ParsedPayload,
+): void {
   const found = isObject(item) ? valueAt(item, field ?? 'value') : item
   // Devices publish words such as Online beside their JSON.
   const isWord = field !== undefined && typeof item === 'string' && /^\p{L}/u.test(item)
   if (found === undefined || isWord) return void (parsed.lacksField = true)
-  const time = timeField === undefined ? NaN : timeOf(valueAt(item, timeField), zone)
+  const time = timeField === undefined ? NaN : timeOf(valueAt(item, timeField), zone, arrivedMs)
   const samples: unknown[] = Array.isArray(found) ? found : [found]
   if (timeField !== undefined && Number.isNaN(time))
     return void parsed.problems.push(
@@ -92,14 +98,13 @@ function numberOf(sample: unknown): number {
 }
 
 /** @returns Unix seconds. The magnitude of a number tells seconds from milliseconds, microseconds and nanoseconds. */
-function timeOf(stamp: unknown, zone: Zone | undefined): number {
+function timeOf(stamp: unknown, zone: Zone | undefined, arrivedMs: number): number {
   const number = numberOf(stamp)
   if (number >= 1e8) return number / (number < 1e11 ? 1 : number < 1e14 ? 1e3 : number < 1e17 ? 1e6 : 1e9)
   const [, date, clock, fraction = 0, offset] = (typeof stamp === 'string' ? ISO_TIME.exec(stamp) : null) ?? []
   // `Date.parse` would cut the fraction to milliseconds, which are 18° of mains.
   const time = date === undefined ? NaN : Date.parse(`${date}T${clock}${offset ?? 'Z'}`) / 1000 + Number(fraction)
   if (offset !== undefined || Number.isNaN(time)) return time
-  // In the hour that occurs twice, a live reading belongs to the nearer one.
-  const distance = (one: number): number => Math.abs(one - Date.now() / 1000)
+  const distance = (one: number): number => Math.abs(one - arrivedMs / 1000)
   return zone?.timesOf(time).sort((a, b) => distance(a) - distance(b))[0] ?? NaN
 }

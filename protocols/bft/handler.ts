@@ -79,7 +79,7 @@ export class BftHandler {
 
   async #onBytes(peer: PeerId, bytes: Uint8Array): Promise<void> {
     // Check again, because the peer may have been removed since.
-    if (!this.#init.isPeer(peer)) throw new CodedError('E_BFT_STRANGER', 'no full node of the mesh any more')
+    if (!this.#init.isPeer(peer)) throw new CodedError('E_BFT_STRANGER', 'the peer is no longer a full node')
     const verdict = this.#rate.spend(peer.toString(), bytes.byteLength, performance.now())
     if (verdict.kind === 'accept') return this.#init.onFrame(peer, frameCodec.decode(bytes))
     this.#init.refused(peer, verdict.code)

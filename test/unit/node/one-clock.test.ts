@@ -8,11 +8,12 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
   .filter((path) => !/^node\/(cli|library|page\/browser)\/|\/cli(-[\w-]+)?\.ts$/.test(path))
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 
-/** These files run only in verbs, or default to the machine's clock for them. */
+/** These files run only in verbs or in the sandbox, or default to the machine's clock for verbs. */
 const OUTSIDE_A_NODE = [
   'node/cell/start-generation.ts',
   'node/journal/time-argument.ts',
   'node/journal/verify-fixed.ts',
+  'node/sandbox/runtime/console.ts',
   'node/stable/api-source.ts',
   'node/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',

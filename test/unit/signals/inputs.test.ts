@@ -75,6 +75,14 @@ describe('an MQTT message', () => {
     }
   })
 
+  it('takes a local time that occurs twice for the one nearer to its arrival', () => {
+    const message = JSON.stringify({ t: '2026-10-25T02:30:00', value: 1 })
+    for (const arrivedMs of [Date.UTC(2026, 9, 25, 0, 30), Date.UTC(2026, 9, 25, 1, 30)]) {
+      const { times } = parsePayload(message, { timeField: 't', zone: new Zone('Europe/Berlin'), arrivedMs })
+      expect(times).to.deep.equal([arrivedMs / 1000])
+    }
+  })
+
   it('may carry local times if a zone is given', () => {
     const timeOf = (t, zone) =>
       parsePayload(JSON.stringify({ t, value: 1 }), { timeField: 't', zone: new Zone(zone) }).times[0]
