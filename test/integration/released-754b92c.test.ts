@@ -83,14 +83,7 @@ for (const source of ['store', 'backup'])
       })
       await did('journal', 'verify', 'one')
       await did('epoch', 'verify', stage.path('epoch.kairos'), '--checkpoint', contents.epoch)
-      await did(
-        'time',
-        'verify',
-        stage.path('minutes.txt'),
-        stage.path('minutes.stamp'),
-        '--checkpoint',
-        STAMPED_EPOCH,
-      )
+      await did('time', 'verify', stage.path('minutes.txt'), stage.path('minutes.stamp'), '--checkpoint', STAMPED_EPOCH)
     })
 
     it('has every metric that it had, of the same type', async () => {

@@ -1,4 +1,4 @@
-// What `npm test` does once.
+// This file repeats what the shorter tiers do once.
 process.env['BLOCK_KILLS'] ??= '200'
 process.env['BLOCK_POWER_CUTS'] ??= '100'
 await import('../integration/content/block-store.test.ts')

@@ -10,11 +10,24 @@ function lineOf(test) {
 
 /** mocha's own report, and one plain closing line that any reader of logs understands. */
 module.exports = class Reporter extends reporters.Spec {
+  /** The time that the tests and hooks of each file took. */
+  durationsMs = {}
+
+  constructor(runner, options) {
+    super(runner, options)
+    const count = ({ file, duration = 0 }) => {
+      if (!file) return
+      const name = relative('.', file)
+      this.durationsMs[name] = (this.durationsMs[name] ?? 0) + duration
+    }
+    runner.on('test end', count).on('hook end', count)
+  }
+
   epilogue() {
     super.epilogue()
     const { passes, failures, pending } = this.stats
     const { TEST_COUNTS: file } = process.env
-    const counts = { passes, failures, pending, failed: this.failures.map(lineOf) }
+    const counts = { passes, failures, pending, failed: this.failures.map(lineOf), durationsMs: this.durationsMs }
     // One of several runs, whose line comes after the last of them.
     if (file !== undefined) return appendFileSync(file, `${JSON.stringify(counts)}\n`)
     const skipped = pending === 0 ? '' : `, ${pending} skipped`

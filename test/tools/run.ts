@@ -1,18 +1,19 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { bundle } from '../../bootstrap/bundle.js'
+import { filesOf } from './tiers.ts'
 
 /**
- * Runs the tests of the folders below `test/` that it is given: some files at a time, and then, one by one, those that
- * want the machine for themselves. Ends with one line for all of them.
+ * Runs the tiers or the folders of `test/` that its arguments name. Several files run at a time, except those in
+ * `test/alone`. The output ends with the slowest files, the failed tests and one line of counts.
  */
 
-/** Nine processes at once, whose times are part of what they do. */
-const ALONE = 'alone'
+/** These tests start nine processes and depend on their timing, so nothing runs beside them. */
+const ALONE = 'test/alone/'
 /** One more than the cores of a small machine: nodes also wait for each other. */
 const JOBS = '3'
 const MOCHA = createRequire(import.meta.url).resolve('mocha/bin/mocha.js')
@@ -23,6 +24,7 @@ interface Counts {
   pending: number
   /** One line for each failed test. */
   failed: string[]
+  durationsMs: Record<string, number>
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'kairos-tests-'))
@@ -32,13 +34,17 @@ writeFileSync(countsFile, '')
 /** These files take longest. They start first, so that the run does not end with one of them alone. */
 const SLOWEST = ['integration/verbs', 'integration/backup', 'faults/cell', 'integration/recovery-page']
 
-/** @returns whether all was well */
-async function run(folders: string[], options: string[]): Promise<boolean> {
-  if (folders.length === 0) return true
-  const first = SLOWEST.filter((file) => folders.includes(file.split('/')[0]!)).map((file) => `test/${file}.test.ts`)
-  const files = new Set([...first, ...folders.flatMap((folder) => globSync(`test/${folder}/**/*.test.ts`).toSorted())])
+/** @returns whether every test passed */
+async function run(files: string[], options: string[]): Promise<boolean> {
+  if (files.length === 0) return true
+  const first = SLOWEST.map((file) => `test/${file}.test.ts`).filter((file) => files.includes(file))
+  // CI must install what a test needs, so a test that skips itself there is a failure.
+  const strict = process.env.CI === 'true' ? ['--forbid-pending'] : []
   const env = { ...process.env, TEST_COUNTS: countsFile }
-  const child = spawn(process.execPath, [MOCHA, ...options, ...files], { stdio: 'inherit', env })
+  const child = spawn(process.execPath, [MOCHA, ...options, ...strict, ...new Set([...first, ...files])], {
+    stdio: 'inherit',
+    env,
+  })
   const [code] = (await once(child, 'exit')) as [number | null]
   return code === 0
 }
@@ -46,14 +52,14 @@ async function run(folders: string[], options: string[]): Promise<boolean> {
 // Nodes in processes of their own start from it.
 await bundle()
 
-const folders = process.argv.slice(2)
+const files = process.argv.slice(2).flatMap(filesOf)
 const isWell = [
   await run(
-    folders.filter((folder) => folder !== ALONE),
+    files.filter((file) => !file.startsWith(ALONE)),
     ['--parallel', '--jobs', JOBS],
   ),
   await run(
-    folders.filter((folder) => folder === ALONE),
+    files.filter((file) => file.startsWith(ALONE)),
     [],
   ),
 ].every(Boolean)
@@ -63,6 +69,9 @@ rmSync(directory, { recursive: true })
 const all = counts.map((line) => JSON.parse(line) as Counts)
 const sum = (of: 'passes' | 'failures' | 'pending'): number => all.reduce((total, each) => total + each[of], 0)
 const skipped = sum('pending') === 0 ? '' : `, ${sum('pending')} skipped`
+const slowest = all.flatMap(({ durationsMs }) => Object.entries(durationsMs)).toSorted(([, a], [, b]) => b - a)
+console.log('The slowest files:')
+for (const [file, ms] of slowest.slice(0, 10)) console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`)
 for (const line of all.flatMap(({ failed }) => failed)) console.log(line)
 console.log(`${sum('passes')} passed, ${sum('failures')} failed${skipped}`)
 process.exitCode = isWell ? 0 : 1
