@@ -215,7 +215,6 @@ export class EpochContent implements Service {
 
   async #listed(): Promise<SegmentPin[]> {
     const segments = await this.#pins.list()
-    // A segment that is still leased counts as leased.
     const isLeased = ({ root }: SegmentPin): boolean => this.#unpinned.some((one) => root.equals(one.root))
     this.#pinnedBytes = bytesOf(segments.filter((pin) => !isLeased(pin)))
     return segments
@@ -230,7 +229,7 @@ export class EpochContent implements Service {
     this.#segment = undefined
   }
 
-  /** Deletes the blocks of a segment, except those that a pin holds. */
+  /** Set once the cell has agreed on the pin. If the pin is removed later, it is not made again. */
   #drop({ lease, root, headers }: Segment): void {
     lease.release()
     this.#inBackground(() => this.#init.content.local.discard(root === undefined ? headers : [root]))

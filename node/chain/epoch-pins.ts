@@ -42,7 +42,9 @@ export interface SegmentPin {
   readonly bytes: number | undefined
 }
 
-/** The pins that a cell makes of its epochs by itself. One that a person pins too loses its mark, and is left alone. */
+/**
+ * The pins that a cell creates for its epochs. If a user also pins one of them, it loses its mark and is left alone.
+ */
 export class EpochPins {
   readonly #init: EpochPinsInit
 

@@ -91,7 +91,7 @@ export class EpochRecord {
     return this.application.state
   }
 
-  /** Those that this node has followed, oldest first. */
+  /** The recoveries that this node has followed, oldest first. */
   get recoveries(): readonly Recovery[] {
     return this.#recoveries
   }

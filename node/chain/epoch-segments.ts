@@ -4,7 +4,7 @@ import { cidOf, LISTS, partsCodec } from '../../consensus/chain/index.ts'
 import { defineCodec } from '../../protocols/shared/codec.ts'
 import { encode } from '../../protocols/shared/dag-cbor.ts'
 
-/** Epochs that are pinned together. */
+/** The number of epochs that are pinned together. */
 export const SEGMENT_EPOCHS = 256
 
 const rootCodec = defineCodec(
@@ -30,14 +30,14 @@ export function segmentOf(height: number): { from: number; to: number } {
   return { from, to: from + SEGMENT_EPOCHS - 1 }
 }
 
-/** @returns the header of an encoded epoch and the lists that it links to, header first; a list that comes twice once */
+/** @returns the header of an encoded epoch, followed by the distinct lists that it links to */
 export function blocksOf(epoch: Uint8Array): [header: Block, ...lists: Block[]] {
   const parts = partsCodec.decode(epoch)
   const lists = new Map(LISTS.map((name) => blockOf(parts[name])).map((block) => [block.cid.toString(), block]))
   return [blockOf(parts.header), ...lists.values()]
 }
 
-/** The root of a segment: who pins it pins its epochs. The same bytes on every node. */
+/** Builds the root of a segment, which is identical on every node. Pinning the root pins the segment's epochs. */
 export function rootOf(mesh: Uint8Array, { from, to }: { from: number; to: number }, headers: readonly CID[]): Block {
   return blockOf(encode({ v: 1, mesh, from, to, epochs: headers }))
 }

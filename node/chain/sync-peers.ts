@@ -113,7 +113,7 @@ export class FollowPeers {
   readonly #init: Pick<FollowInit, 'client' | 'peers' | 'judge' | 'log'>
   readonly #options: FollowOptions
   readonly #pauses = new Map<string, Pause>()
-  /** heights that peers said they have */
+  /** The heights that peers claim to have. */
   readonly #heard = new Map<string, number>()
 
   constructor(init: Pick<FollowInit, 'client' | 'peers' | 'judge' | 'log'>, options: FollowOptions) {

@@ -258,7 +258,7 @@ export function withNamedReports(
   application: Application & { readonly reports: Reports },
   wal: Pick<MeshWal, 'read' | 'append'>,
 ): { application: Application; wal: Wal } {
-  /** Not written yet: the reports of one vote, or of two when the disk is slow. */
+  /** The reports that are not written yet. They belong to one vote, or to two when the disk is slow. */
   let named: readonly Uint8Array[] = []
   return {
     application: {

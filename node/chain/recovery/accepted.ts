@@ -4,9 +4,12 @@ import type { Io } from '../../cli/io.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../config/paths.ts'
 import { readMemory } from './memory-file.ts'
 
-/** The recoveries that the node in this directory follows. A verifier needs no node, so one that cannot be read has none. */
+/**
+ * The recoveries that the node in this directory follows. A verifier needs no node, so an unreadable directory yields
+ * none.
+ */
 export async function acceptedRecoveries({ flags, env }: Io): Promise<readonly Checkpoint[]> {
-  // Loaded here because it loads the table of features, which the index of a feature must not.
+  // Loaded here because it loads the table of features, which a feature's index must not import.
   const { loadConfig } = await import('../../configuration.ts')
   try {
     const paths = resolvePaths({ path: flags.path, env })

@@ -32,7 +32,7 @@ export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membershi
   signal: AbortSignal
 }
 
-/** What people ask about a halted chain, and what they tell the node to do about it. */
+/** Reports on a halted chain, and carries out the user's recovery commands. */
 export class RecoveryOperations {
   readonly #init: RecoveryOperationsInit
   readonly #cell: string

@@ -14,7 +14,7 @@ export function isUnrecorded(cell: string, tree: Tree, state: MeshState): boolea
   return operator !== undefined && (generationOf(tree)?.number ?? 0) > (operator.generation ?? 0)
 }
 
-/** What this node's cell is to be in a chain that is recovered without some operators. */
+/** Returns the entry of this node's cell in a chain that is recovered without some operators. */
 export function entryOf(cell: string, tree: Tree, state: MeshState, without: readonly string[]): CellEntry | undefined {
   const known = operatorOf(cell, state)
   if (known === undefined) return undefined

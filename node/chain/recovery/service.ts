@@ -122,8 +122,8 @@ export class ChainRecovery {
     if (told.length === 0) return all
     const { height } = this.#init.record.state
     const across = new Set(told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
-    // A node that is about to follow a recovery takes no epochs from those who may have continued the old chain.
-    // A member of an operator does take them, or one stolen node of its cell could starve it until it follows.
+    // A node that is about to follow a recovery takes no epochs from peers that may have continued the old chain. A
+    // member of an operator does take them, or one stolen node of its cell could starve it until it follows.
     const isOpen = accepted.length === 0 || this.recoverer.isRecordedMember
     const allowed = isOpen ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
     return all.filter((peer) => !across.has(peer.toString()) && allowed?.has(peer.toString()) !== false)
@@ -150,7 +150,7 @@ export class ChainRecovery {
       .finally(() => (this.#running = undefined))
   }
 
-  /** Hears the other nodes once, and does what follows from that. */
+  /** Runs one round: asks the other nodes for their state, and acts on the answers. */
   async round(): Promise<void> {
     const { libp2p, membership } = this.#init
     const { without } = this.recoverer
