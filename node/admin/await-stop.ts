@@ -7,7 +7,7 @@ import type { Io } from '../cli/io.ts'
 const POLL_MS = 50
 const LONGEST_STOP_S = 30
 
-/** Waits until a node that was told to stop has. @throws {CodedError} E_TIMEOUT */
+/** Waits until a node that was told to stop has stopped. @throws {CodedError} E_TIMEOUT */
 export async function awaitStop(io: Io, client: Client): Promise<void> {
   const late = AbortSignal.timeout(LONGEST_STOP_S * 1000)
   while (await isRunning(io, client)) {
@@ -17,7 +17,7 @@ export async function awaitStop(io: Io, client: Client): Promise<void> {
   }
 }
 
-/** The API is the first part to go, the lock the last; the lock can be seen only on this machine. */
+/** The API closes first and the lock is released last, but the lock is visible only on this machine. */
 async function isRunning({ flags, env }: Io, client: Client): Promise<boolean> {
   if (flags.api === undefined) {
     const { resolvePaths } = await import('../config/paths.ts')

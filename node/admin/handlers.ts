@@ -19,7 +19,7 @@ export function create({ operations, config }: NodeContext): RunningFeature {
       }),
       serve(route.setLogLevel, ({ params: { level, component } }) => log.level(level, component)),
       serve(route.showLog, () => ({ lines: log.recent() })),
-      // At once, without waiting for a first line.
+      // Answer at once, without waiting for a first line.
       serve(route.tailLog, (call) => ndjson(call, log.tail(call.signal), { live: true })),
     ],
   }
