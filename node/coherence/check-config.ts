@@ -8,12 +8,12 @@ import { checkPower } from '../config/power.ts'
 import type { Config } from '../config/schema.ts'
 
 /**
- * What no single key shows. The node does not start on a configuration that fails here.
+ * Checks the rules that involve several keys. The node does not start on a configuration that fails here.
  *
  * @throws {CodedError} E_API_EXPOSED: the API on a public address without TLS
  * @throws {CodedError} E_SIGNAL_CONFIG: keys of `signal` that do not go together
  * @throws {CodedError} E_WINDOW_UNDER_CYCLE, E_WINDOW_TOO_SHORT: a window that this signal cannot fill
- * (docs/coherence.md §6, §8)
+ *   (docs/coherence.md §6, §8)
  */
 export function checkConfig(config: Config): void {
   checkApi(config.api)
@@ -30,7 +30,7 @@ export function checkConfig(config: Config): void {
   }
 }
 
-/** Says whose window it is: two transducers share the signal. */
+/** Names the transducer in the error, because two transducers share the signal. */
 function checkWindow(signal: SignalConfig, { name, window }: TransducerConfig): void {
   try {
     checkSignal(signal, 'tauMax' in window ? window.tauMax : undefined)

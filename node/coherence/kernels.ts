@@ -28,8 +28,8 @@ export class UnitPhasors {
   }
 
   /**
-   * @param angleOf - rad, of the k-th; 0 where it is not finite
-   * @returns cosines and sines, until the next call
+   * @param angleOf - returns the k-th angle in rad; 0 where it is not finite
+   * @returns cosines and sines, valid until the next call
    */
   of(count: number, angleOf: (k: number) => number): { re: Float64Array; im: Float64Array } {
     if (count > this.#angles.length) this.#grow(count)

@@ -15,15 +15,15 @@ import { keyedReference } from './keyed.ts'
 import { engineInit, signalConfig } from './settings.ts'
 import type { Sample } from './transducer.ts'
 
-/** Bad samples of one stream that are told one by one; the rest is counted. */
+/** This many bad samples of a stream are reported individually. Later ones are only counted. */
 const MAX_TOLD_BAD_SAMPLES = 10
-/** What is told of the input of one stream. */
+/** The limit on messages about the input of one stream. */
 const MAX_TOLD_TEXTS = 10
 
 export interface CoherenceService extends Service {
   readonly engine: Engine
   readonly signal: SignalDocument
-  /** Whether samples still come: a T that nothing feeds any more is neither reported nor shown. */
+  /** Whether samples still arrive. Without them, T is neither reported nor shown. */
   readonly isLive: boolean
   /** The source is open, but its samples are overdue. */
   readonly isStalled: boolean
@@ -32,11 +32,11 @@ export interface CoherenceService extends Service {
   mute(isMuted: boolean): void
   /** Calls `listener` with each batch of samples that the transducers get. */
   onSamples(listener: (samples: readonly Sample[]) => void): void
-  /** What the transducers say now; null where the role runs none or the signal is silent. */
+  /** The transducers' current values; null if the role runs no such transducer or the signal is silent. */
   document(): ReturnType<Engine['document']>
 }
 
-/** What watchers of the node are told of its signal. */
+/** The events that this node publishes about its signal. */
 export type SignalEvent =
   | Extract<IngestEvent, { type: 'loop' | 'end' }>
   | { type: 'bad-sample'; line: number; error: ErrorDocument }
@@ -55,8 +55,8 @@ export interface CoherenceInit {
 }
 
 /**
- * Runs the ingest into the transducers. A signal that ends or fails ends alone: the node keeps running,
- * says so, and stops reporting.
+ * Runs the ingest into the transducers. If the signal ends or fails, the node says so and stops reporting, but keeps
+ * running.
  *
  * @throws {CodedError} E_WINDOW_TOO_SHORT, E_WINDOW_UNDER_CYCLE, E_SIGNAL_CONFIG for a configuration that cannot work
  */
@@ -139,7 +139,7 @@ function kernelsOf({ log, onKernelFault }: CoherenceInit): ReturnType<typeof ker
   })
 }
 
-/** A recording that starts over says the same each time. */
+/** Logs each text only once, because a looping recording repeats its messages. */
 function noteText(log: Log, told: Set<string>, { type, text }: Extract<IngestEvent, { text: string }>): void {
   if (told.has(text) || told.size >= MAX_TOLD_TEXTS) return
   told.add(text)
@@ -154,7 +154,7 @@ function noteFailure(init: CoherenceInit, signal: SignalDocument, error: unknown
   init.onEvent({ type: 'failed', error: signal.error })
 }
 
-/** A stream of nothing but garbage may fill neither the log nor the events. */
+/** Limits the reports of bad samples, so that a stream of garbage cannot flood the log or the events. */
 function noteBadSample(init: CoherenceInit, signal: SignalDocument, bad: { line: number; error: unknown }): void {
   if (++signal.badSamples > MAX_TOLD_BAD_SAMPLES) return
   const { error } = errorBody(bad.error)
@@ -168,7 +168,9 @@ function buildEngine({ config, role, peerId }: CoherenceInit, source: SignalConf
   return createEngine(engineInit(config, role, signalStep(source), reference))
 }
 
-/** Missing samples of a slow signal are no silence, nor is a short pause of a fast one. */
+/**
+ * Returns the pause after which a signal counts as silent. It tolerates gaps in a slow signal and pauses in a fast one.
+ */
 function silenceAfterMs({ phase }: Config, source: SignalConfig): number {
   const speed = source.source === 'stdin' ? 1 : (source.speed ?? 1)
   const stepMs = speed === 'max' ? 0 : ((signalStep(source) ?? 0) * 1000) / speed

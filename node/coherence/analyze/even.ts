@@ -3,18 +3,18 @@ import { bytes } from '../ingest/sources.ts'
 import { TableReader } from '../ingest/table.ts'
 import type { AnalyzeOptions } from './options.ts'
 
-/** So much of an input shows whether its times are equally far apart. */
+/** This many bytes of an input are read to see whether its times are evenly spaced. */
 const HEAD_BYTES = 2 ** 20
 const LEAST_TIMES = 8
 /** Times are written with few digits: at 3 Hz 0.33, 0.67, 1.00. */
 const TOLERANCE = 0.05
-/** With more holes than this, times are not even but happen to be whole numbers. */
+/** If a smaller share of the slots is filled, the times are not evenly spaced but merely happen to be whole numbers. */
 const LEAST_FILLED = 0.75
 
 /** An input whose beginning has been read. */
 export interface Head {
   readonly chunks: readonly Uint8Array[]
-  /** nothing follows */
+  /** Whether the head is the whole input. */
   readonly isAll: boolean
 }
 
@@ -41,10 +41,10 @@ export async function readHead(source: AsyncIterator<Uint8Array>): Promise<Head>
 }
 
 /**
- * Samples a second of a recording whose times are equally far apart, but for gaps: then each sample counts as under a
- * rate.
+ * Returns the samples per second of a recording whose times are evenly spaced apart from gaps. Each sample then counts
+ * as if that rate had been given.
  *
- * @returns undefined for other recordings, and for those that cannot be read, which say so when they are
+ * @returns undefined for other recordings, and for unreadable ones, whose error is reported when they are read
  */
 export async function evenRate({ chunks, isAll }: Head, options: AnalyzeOptions): Promise<number | undefined> {
   const times: number[] = []

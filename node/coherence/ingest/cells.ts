@@ -4,19 +4,19 @@ import { CR, LF } from './lines.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
 import { fieldsOf, type Separator } from './quotes.ts'
 
-/** The cells of one row after the other. */
+/** Gives access to the cells of one row at a time. */
 export interface Cells {
   /** @throws CodedError E_INPUT_SYNTAX, without line number */
   open(row: string): void
   /**
-   * The same of a row that nearly all files have: no quotes, and no more fields than columns. It stays where it is.
+   * Opens a plain row in place. A plain row has no quotes and no more fields than columns, like nearly all rows.
    *
-   * @returns where its line ends; -1 when it is to be opened as a text
+   * @returns the end of its line; -1 if the row must be opened as text
    */
   openPlain(bytes: Buffer, from: number): number
   /** @returns '' where there is none */
   text(column: number): string
-  /** Asked of every row, so it makes no text. */
+  /** This is called for every row, so it creates no string. */
   isEmpty(column: number): boolean
   /** @returns NaN for a missing value. @throws CodedError E_INPUT_NUMBER, without line number */
   number(column: number): number
@@ -33,7 +33,7 @@ export class CsvCells implements Cells {
   readonly #code: number
   readonly #names: readonly string[]
   readonly #numbers: NumberReader
-  /** of a row that was opened as a text */
+  /** The fields of a row that was opened as text. */
   #fields: readonly string[] | undefined
   #bytes: Buffer = Buffer.alloc(0)
   /** where each field of a plain row begins, and one after the last */
@@ -108,7 +108,7 @@ export class CsvCells implements Cells {
     return this.#numbers.read(this.text(column), this.#names[column]!)
   }
 
-  /** Spreadsheets leave separators behind the last column; a value there says that the columns are not what they seem. */
+  /** Spreadsheets leave empty fields after the last column. A value there means that the columns were misread. */
   #checkWidth(row: string, fields: readonly string[]): void {
     const width = this.#names.length
     if (fields.slice(width).every((field) => field.trim() === '')) return
@@ -139,7 +139,7 @@ export class JsonCells implements Cells {
       this.#bytes = bytes
       this.#text = decoded(bytes).text
     }
-    // Of ASCII, places in the text are those in the bytes.
+    // Offsets in the text equal offsets in the bytes only for ASCII.
     if (this.#text.length !== bytes.length) return -1
     const to = this.#text.indexOf('\n', from)
     const row = objectIn(this.#text.slice(from, to))

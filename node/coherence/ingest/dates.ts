@@ -5,7 +5,7 @@ const MONTHS = 'January February March April May June July August September Octo
 const WEEKDAY = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*[., ]+/i
 const YEAR_FIRST = /^(\d{4})(?:[-/.](\d{1,2})[-/.](\d{1,2})|(\d\d)(\d\d))$/
 const YEAR_LAST = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{2})$/
-/** The forms in which no part can be taken for another. */
+/** The date forms that are unambiguous. */
 const CLEAR = [
   /^(?<day>\d{1,2})[-/. ]+(?<month>[a-z]{3,})[-/., ]+(?<year>\d{4}|\d\d)$/i,
   /^(?<month>[a-z]{3,})[-/. ]+(?<day>\d{1,2})[-/, ]+(?<year>\d{4})$/i,
@@ -24,9 +24,9 @@ export class DateReader {
   #forms = CLEAR
 
   /**
-   * Finds out by dates that are still to be read whether the day or the month comes first.
+   * Looks ahead at dates to find out whether the day or the month comes first.
    *
-   * @param isAll - nothing follows: then times of one day are the same either way
+   * @param isAll - whether the input ends here; the order then does not matter for times within one day
    * @returns whether it is known, or makes no difference
    */
   learn(cells: readonly string[], isAll: boolean): boolean {
@@ -47,8 +47,8 @@ export class DateReader {
   }
 
   /**
-   * @returns the Unix time at which the day, month or quarter begins in UTC; undefined if the text is none
-   * @throws CodedError E_INPUT_TIME if the day and the month can be each other
+   * @returns the Unix time at which the day, month or quarter begins in UTC; undefined if the text is not a date
+   * @throws CodedError E_INPUT_TIME if the day and the month cannot be told apart
    */
   read(cell: string): number | undefined {
     const text = cell.replace(WEEKDAY, '')

@@ -7,15 +7,15 @@ import { completed, dateAndTime, findTimeColumns, isDated, type Sample, type Tim
 
 /** Which columns to read, by name or by number from 1. */
 export interface Wanted {
-  /** default every column whose first row holds a number, but the times */
+  /** Defaults to every column whose first row holds a number, except the time columns. */
   readonly values: readonly string[] | undefined
   /** one column, or those of the date and of the time of day with a comma between them */
   readonly time: string | undefined
   /** Without `time`, the times are looked for. */
   readonly findsTime?: boolean
-  /** characters to read ahead until it is clear how times are written; default none, for a stream that may be slow */
+  /** How many characters to read ahead to detect the time format. The default is 0, because a stream may be slow. */
   readonly ahead?: number
-  /** default by what the input looks like */
+  /** Detected from the input by default. */
   readonly format?: 'csv' | 'ndjson' | undefined
   /** how many rows may be above the header; default 50 */
   readonly headerRows?: number | undefined
@@ -24,14 +24,14 @@ export interface Wanted {
 /** How a recording is written. */
 export interface Format {
   readonly cells: Cells
-  /** of all columns */
+  /** The names of all columns. */
   readonly names: readonly string[]
   /** the columns to read */
   readonly values: readonly number[]
   readonly time: TimeColumns | undefined
   /** the first row that holds data */
   readonly from: number
-  /** for people */
+  /** A description of the format for users. */
   readonly text: string
 }
 
@@ -42,7 +42,7 @@ interface Filled {
 
 const SEPARATORS: readonly Separator[] = [',', ';', '\t', '|', ' ']
 const SEPARATOR_NAMES = { ',': 'commas', ';': 'semicolons', '\t': 'tabs', '|': 'bars', ' ': 'spaces' }
-/** A header further down is none. */
+/** The header must be within this many rows. */
 const HEADER_ROWS = 50
 const SCORED_ROWS = 50
 const UNIT_ROWS = 2
@@ -52,9 +52,9 @@ const COUNTER = /^(?:table|entry_id|record|id|index|no\.?|#)$/i
 /**
  * Finds out how a recording is written, by its first rows.
  *
- * @param isAll - nothing more comes
- * @returns undefined when these rows do not tell yet
- * @throws CodedError E_INPUT_COLUMN when a column is missing or there twice, with the line and the columns that there are
+ * @param isAll - whether the input ends with these rows
+ * @returns undefined if more rows are needed
+ * @throws CodedError E_INPUT_COLUMN when a column is missing or duplicated, with the line and the available columns
  */
 export function findFormat(
   rows: readonly Row[],
@@ -87,7 +87,7 @@ export function isFilled(text: string): boolean {
   return !isComment(text) && !isMarker(text) && isPart(text)
 }
 
-/** The same, but a remark may be the header. */
+/** Like `isFilled`, but accepts a comment, because it may be the header. */
 export function isPart(text: string): boolean {
   return /[^\s,;|\p{Cc}]/u.test(text) && !text.startsWith('```')
 }
@@ -118,7 +118,7 @@ interface Header {
   readonly names: readonly string[]
   readonly values: readonly number[]
   readonly times: readonly number[]
-  /** in the lines */
+  /** An index into the lines. */
   readonly from: number
   /** number of its line; undefined for a file without one */
   readonly line: number | undefined
@@ -128,7 +128,7 @@ interface Header {
 function bestHeader(search: Search, top: readonly Filled[]): Header | undefined {
   const asked = askedOf(search.wanted).filter((name) => !isNumbered(name))
   for (const [at, { text }] of top.entries()) {
-    // Most rows are no header, which shows without cutting them up.
+    // Most rows can be ruled out as the header without splitting them.
     if (!asked.every((name) => plainName(text.replaceAll('""', '"')).includes(plainName(name)))) continue
     const headers = search.separators.flatMap((separator) => headerAt(search, at, separator) ?? [])
     const scores = headers.map((header) => score(search, header))
@@ -163,7 +163,9 @@ function headerAt({ lines, wanted }: Search, at: number, separator: Separator): 
   }
 }
 
-/** A 2 in a row of samples is no column called "2". In `time,1,2` and in `0,1,2` it is. */
+/**
+ * Whether these fields can be column names. A 2 in a row of samples is not a name, but it is in `time,1,2` and `0,1,2`.
+ */
 function mayBeHeader(names: readonly string[]): boolean {
   const numbers = names.filter(isNumeric)
   const isCounted = numbers.every((name, k) => Number(name) === Number(numbers[0]) + k)
@@ -186,7 +188,7 @@ function beginsTable([first, ...rest]: readonly Filled[], names: readonly string
   return isHeader && !isComment(rest[0]!.text) && isAboveData(rest, separator, names)
 }
 
-/** As numpy, MATLAB and many devices write comments. #N/A and #REF! are what spreadsheets write in cells. */
+/** Recognises the comments of numpy, MATLAB and many devices. #N/A and #REF! are not comments but spreadsheet cells. */
 function isComment(text: string): boolean {
   // A row may begin with a semicolon too, so a comment of that kind must have words and no second semicolon.
   return /^\s*(?:#(?![\w/]+[!?/])|%|\/\/|!\s*\p{L}|;+\s*\p{L}[^;\s=:]*[\s=:]+[^;\s][^;]*$)/u.test(text)
@@ -228,7 +230,7 @@ function score({ lines, wanted }: Search, { separator, names, values, from }: He
     const cells = wanted.values === undefined ? fields : values.map((at) => fields[at] ?? '')
     return fields.slice(names.length).every((field) => field.trim() === '') && cells.some(isNumeric)
   })
-  // More columns are better where nothing else tells.
+  // The number of columns breaks ties.
   return fitting.length + (wanted.values === undefined ? Math.min(names.length, 1000) / 1001 : 0)
 }
 
@@ -248,7 +250,7 @@ function sameName(name: string, asked: string): boolean {
   return plainName(name) === plainName(asked)
 }
 
-/** `temp` of `temp (°C)` */
+/** Strips the unit from a name: `temp (°C)` becomes `temp`. */
 function withoutUnit(name: string): string {
   return name.replace(/\s*[([][^)\]]*[)\]]$/, '')
 }

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** What people and programs write where there is no value. */
+/** The common markers for a missing value. */
 const MISSING = [
   '|na|n/a|n.a.|nan|null|nil|none|nodata|no data|missing|unavailable|unknown',
   '-|--|---|----|–|—|?|.|..|...|*|**|***',
@@ -9,22 +9,22 @@ const MISSING = [
 const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i
 const SPACED = /^([+-]?\d{1,3})((?:[ ']\d{3})+)(?=[.,]|$)/
 const GROUPED = { '.': /^[+-]?\d{1,3}(?:,\d{3})+(?:\.\d*)?$/, ',': /^[+-]?\d{1,3}(?:\.\d{3})+(?:,\d*)?$/ }
-/** 1,234 can be both; 0,123 and 12,34 cannot. */
+/** Matches ambiguous numbers: the comma in 1,234 may be a decimal or a thousands mark, unlike in 0,123 and 12,34. */
 const UNCLEAR = /^[+-]?[1-9]\d{0,2}[,.]\d{3}$/
 const POWERS = Array.from({ length: 16 }, (_, power) => 10 ** power)
 const [ZERO, MINUS, POINT, SPACE] = [48, 45, 46, 32]
 
 export type Decimal = '.' | ','
 
-/** Reads numbers as one file writes them: the first that tells decides between decimal point and comma. */
+/** Reads the numbers of one file. The first unambiguous number decides between decimal point and decimal comma. */
 export class NumberReader {
-  /** undefined as long as no number told */
+  /** Undefined until an unambiguous number has been seen. */
   decimal: Decimal | undefined
   readonly #texts: ReadonlySet<string>
   readonly #values: ReadonlySet<number>
   readonly #hasValues: boolean
 
-  /** @param missing - what stands for no value besides the common marks */
+  /** @param missing - additional markers for a missing value */
   constructor(missing: readonly (string | number)[] = []) {
     const marks = missing.map((mark) => `${mark}`.trim().toLowerCase())
     this.#texts = new Set([...MISSING, ...marks])
@@ -41,8 +41,8 @@ export class NumberReader {
   }
 
   /**
-   * The same of nearly all numbers, where they stand: up to 15 digits and a point, whose quotient is exact to the last
-   * bit. Spaces around it do not matter.
+   * Parses a plain number in place. It has up to 15 digits and a point, so the division is exact to the last bit.
+   * Spaces around it are ignored.
    *
    * @returns NaN for all others, which {@link read} reads
    */
@@ -70,7 +70,7 @@ export class NumberReader {
     return this.#unlessMissing(isNegative ? -size : size)
   }
 
-  /** The same of a number of JSON. */
+  /** Like {@link read}, for a number that was parsed from JSON. */
   known(value: number, name: string): number {
     if (Number.isFinite(value)) return this.#unlessMissing(value)
     throw new CodedError('E_INPUT_NUMBER', `${name} is not a finite number: ${value}`)
@@ -85,7 +85,7 @@ export class NumberReader {
     return this.#texts.has(cell.trim().toLowerCase())
   }
 
-  /** Decides by numbers that are still to be read. */
+  /** Looks ahead at numbers to choose the decimal mark. */
   learn(cells: Iterable<string>): void {
     for (const cell of cells) this.decimal ??= toldDecimal(compact(cell))
   }
@@ -117,7 +117,7 @@ export class NumberReader {
   }
 }
 
-/** Without the many ways to write a minus, a digit, and a space between thousands. */
+/** Normalises the many ways to write a minus, a digit, and a space between thousands. */
 function compact(cell: string): string {
   const text = cell.normalize('NFKC').replaceAll('\u2212', '-').trim()
   return text.replace(SPACED, (_, first: string, groups: string) => first + groups.replaceAll(/[ ']/g, ''))

@@ -13,15 +13,14 @@ export interface ReadingsOptions {
   readonly clock: Clock
   /** seconds added to every time: a recording that starts over goes on from here */
   readonly offset?: number
-  /** characters, as of {@link TableOptions} */
+  /** See {@link TableOptions}. */
   readonly ahead?: number | undefined
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   readonly drops?: TableOptions['drops']
 }
 
 /**
- * Turns lines into readings, one batch per block of lines. It says how it reads them, when it has the first and when it
- * has all.
+ * Turns lines into readings, one batch per block of lines. It reports the format at the first reading and at the end.
  *
  * @returns a transform for it-pipe, which throws as {@link TableReader}
  */
@@ -68,7 +67,7 @@ function tableOptions({ config, clock, ahead = 0, onElapsed, drops }: ReadingsOp
     zone: config.zone,
     where: config.where,
     format: config.format,
-    // Whoever waits for a slow stream is soon told that its column is not there.
+    // A user who waits for a slow stream should learn early that a column is missing.
     headerRows: ahead > 0 ? undefined : LIVE_HEADER_ROWS,
     rateHz,
     arrival: rateHz === undefined ? arrival : undefined,

@@ -5,9 +5,9 @@ import { WallClock } from './wall-clock.ts'
 import { offsetOf, Zone } from './zone.ts'
 
 const [DAY_S, HOUR_S] = [86_400, 3600]
-/** In days of a spreadsheet. */
+/** The years 1970 and 2100 as spreadsheet day numbers. */
 const [SERIAL_1970, SERIAL_2100] = [25_569, 73_051]
-/** So many numbers are no whole seconds by accident. */
+/** This many numbers are unlikely to be whole seconds by chance. */
 const SERIAL_ROWS = 8
 /** So many rows show whether the newest comes first. */
 const ORDER_ROWS = 200
@@ -25,9 +25,9 @@ const DIGIT_DATES = [
   { name: /date|month|period/i, form: /^(0[1-9]|1[0-2])\.([12]\d{3})$/, text: '$2-$1' },
   { name: /date|year|period/i, form: /^([12]\d{3})$/, text: '$1-01' },
 ]
-/** 202601311200 and 20260131120000, which are no milliseconds of our time. */
+/** 202601311200 and 20260131120000, which are not plausible as Unix milliseconds. */
 const ALL_DIGITS = /^((?:19|20)\d{2})(0[1-9]|1[0-2])([0-2]\d|3[01])T?([01]\d|2[0-3])([0-5]\d)([0-5]\d)?(?=Z?$)/
-/** Unix times of our time are told apart by their length: seconds, milliseconds, microseconds, nanoseconds. */
+/** Present-day Unix times are told apart by their length: seconds, milliseconds, microseconds, nanoseconds. */
 const UNITS = [
   { from: 1e17, scale: 1e9, name: 'Unix nanoseconds' },
   { from: 1e14, scale: 1e6, name: 'Unix microseconds' },
@@ -67,9 +67,9 @@ export class TimeReader {
   }
 
   /**
-   * Finds out by times that are still to be read how they are written. It must be called before `read`.
+   * Looks ahead at times to detect their format. It must be called before `read`.
    *
-   * @param isAll - nothing follows
+   * @param isAll - whether the input ends with these cells
    * @returns whether it is known if the day or the month comes first, or makes no difference
    */
   learn(cells: readonly string[], name: string, isAll: boolean): boolean {
@@ -135,7 +135,7 @@ export class TimeReader {
     return date
   }
 
-  /** What the numbers of this file are divided by to be seconds; undefined when it writes dates. */
+  /** The divisor that converts this file's numbers to seconds; undefined if the file has dates. */
   get scale(): number | undefined {
     return this.#scale
   }
@@ -198,7 +198,7 @@ export class TimeReader {
   }
 }
 
-/** Whether numbers are dates of a spreadsheet: days of our time, in whose many decimals whole seconds hide. */
+/** Whether the numbers are spreadsheet dates: present-day day numbers whose fractions amount to whole seconds. */
 function isSerial(cells: readonly string[]): boolean {
   const days = cells.slice(0, SERIAL_ROWS).map((cell) => Number(cell.replace(',', '.')))
   const isWhole = (day: number) => Math.abs(day * DAY_S - Math.round(day * DAY_S)) < 0.05
