@@ -17,7 +17,7 @@ interface Block {
   bytes: Uint8Array
 }
 
-/** @throws {CodedError} E_GLYPH_INVALID: tells it without fetching anything */
+/** Checks the CID's codec, so nothing is fetched. @throws {CodedError} E_GLYPH_INVALID */
 export function checkIsGlyph({ code }: CID): void {
   if (code !== dagCbor.code) throw invalid('it is a file or a directory')
 }
@@ -25,13 +25,13 @@ export function checkIsGlyph({ code }: CID): void {
 /** @throws {CodedError} E_GLYPH_INVALID */
 export async function blockOf(glyph: Glyph): Promise<Block> {
   const bytes = encode(glyph)
-  // What is stored can be read again.
+  // Make sure that the stored block can be read again.
   glyphIn(bytes)
   return { cid: CID.createV1(dagCbor.code, await sha256.digest(bytes)), bytes }
 }
 
 /**
- * The glyph in a block, whoever made it.
+ * Decodes and verifies the glyph in a block from any source.
  *
  * @throws {CodedError} E_GLYPH_INVALID, E_GLYPH_SIGNATURE
  */
@@ -41,14 +41,17 @@ export function glyphIn(bytes: Uint8Array): Glyph {
     const [issue] = parsed.error.issues
     throw invalid([issue?.path.join('.'), issue?.message].filter(Boolean).join(' '))
   }
-  // Only one spelling, so that whoever signs and whoever checks have the same bytes.
+  // Only the canonical encoding is accepted, so that signer and verifier work on the same bytes.
   if (!equals(encode(parsed.data), bytes)) throw invalid('its fields are not encoded as the schema has them')
   const { author } = parsed.data
   if (isSigned(parsed.data)) return parsed.data
   throw new CodedError('E_GLYPH_SIGNATURE', `the glyph is not what its author ${author} has signed`)
 }
 
-/** Of a block that nobody shows, for a search: its signature is not checked. @throws {CodedError} E_GLYPH_INVALID */
+/**
+ * Reads the guidance for a search. It is not shown, so the signature is not checked.
+ * @throws {CodedError} E_GLYPH_INVALID
+ */
 export function guidanceIn(bytes: Uint8Array): string {
   const { guidance } = decoded(bytes)
   return typeof guidance === 'string' ? guidance : ''
@@ -86,7 +89,7 @@ function keyOf(author: string | undefined): Uint8Array | undefined {
   }
 }
 
-/** Links and bytes of fields that are not known here are written as DAG-JSON has them. */
+/** Links and bytes in unknown fields are written in their DAG-JSON form. */
 function encode({ signature, media, ...fields }: GlyphDraft | Omit<Glyph, 'signature'>): Uint8Array {
   try {
     return dagCbor.encode({

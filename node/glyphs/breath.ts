@@ -3,7 +3,7 @@ import type { Glyph } from './schema.ts'
 type Breath = NonNullable<Glyph['breath']>
 
 const NUMBER = String.raw`\d+(?:\.\d+)?`
-/** Editors make dashes of hyphens. */
+/** Dashes are accepted because editors turn hyphens into them. */
 const RHYTHM = new RegExp(`^${NUMBER}(?: *[-–—:/] *${NUMBER}){1,3}$`)
 
 /** @returns for example `5-5`, `4-7-8`, `4-4-4-4` */

@@ -5,17 +5,17 @@ import { parseRate } from '../config/units.ts'
 import { breathText, parseBreath } from './breath.ts'
 import { controlAt, glyphDraft, KNOWN, tidied, unknownIn, type Glyph, type GlyphDraft } from './schema.ts'
 
-/** Media are named before they are added, so that they have no CID yet. */
+/** A placeholder for media that are named in the file but have not been added yet. */
 export const NO_CID = 'bafkqaaa'
 
 const FENCE = /^---[ \t]*$/
 const END = /^(---|\.\.\.)[ \t]*$/
 const HINT = 'a glyph is a file with its fields between two lines `---`, then its guidance in Markdown'
 const YAML_HINT = 'a field is a line such as `name: Box`; text with a colon or a sign in it needs quotes'
-/** As it comes from web pages. */
+/** Text that is copied from web pages contains no-break spaces. */
 const HARD_SPACE = /^([ \u00a0-]*\w+:)\u00a0/gm
 
-/** Behind a value YAML takes it for a comment, and a person may mean `Box #2`. */
+/** YAML reads a `#` after a value as a comment, but the author may mean `Box #2`. */
 const NO_COMMENT = /^\w+:[^"'#]*[ \t]#(?:\S|$)/
 
 interface Parts {
@@ -29,12 +29,12 @@ interface Parts {
 
 interface Fields {
   values: Record<string, unknown>
-  /** The line of each in the file. */
+  /** The line number of each field in the file. */
   lines: ReadonlyMap<string, number>
 }
 
 /**
- * A glyph as a person writes it: its fields in YAML or JSON, then its guidance.
+ * Parses a glyph's file, which has the fields in YAML or JSON, followed by the guidance.
  *
  * @param file - named in errors
  * @throws {CodedError} E_GLYPH_FILE, a line for each fault: `FILE:LINE: …`
@@ -93,7 +93,7 @@ function partsOf(lines: readonly string[], file: string): Parts {
   }
 }
 
-/** Behind the bracket that closes the first one. */
+/** Returns the position after the bracket that closes the first one. */
 function endOfJson(text: string): number | undefined {
   let depth = 0
   for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}]/gs)) {
@@ -136,12 +136,14 @@ function fieldsOf({ fields, above }: Parts, file: string): Fields {
   return { values: Object.fromEntries(values), lines }
 }
 
-/** As in a form that is filled in: it is as if the field were not there. `~` may be a symbol. */
+/** An empty field counts as absent, as in a form. `~` is not empty, because it may be a symbol. */
 function isEmpty(value: Node): boolean {
   return isScalar(value) && value.type === 'PLAIN' && /^(null)?$/i.test(value.source ?? '')
 }
 
-/** Where they can be read another way than as text. What cannot be read stays, so that the schema refuses it. */
+/**
+ * Readers for the fields that are not plain text. An unreadable value is left as it is, so that the schema refuses it.
+ */
 const READERS: Readonly<Record<string, (value: Node) => unknown>> = {
   frequency: (value) => numberOf(value) ?? parseRate(textOf(value) ?? ''),
   coherence: numberOf,
@@ -175,7 +177,7 @@ function numberOf(value: Node): number | undefined {
 
 const QUOTES = /^[“„”«](.*)[”“»]$|^[‘‚](.*)[’‘]$/s
 
-/** As it was typed: 478, `no` and 2026-01-01 are names like others. Quotes of a word processor are quotes. */
+/** Returns the text as typed, because 478, `no` and 2026-01-01 are valid names. Typographic quotes count as quotes. */
 function textOf(value: unknown): string | undefined {
   if (!isScalar(value)) return undefined
   const text = value.source ?? String(value.value)
@@ -191,7 +193,7 @@ function complaint(name: string, value: unknown, message: string | undefined): s
   return `${name} cannot be ${JSON.stringify(value)?.slice(0, 60)}; allowed: ${allowed}`
 }
 
-/** The same glyph as a file, which `parseGlyph` reads back to the letter. */
+/** Writes a glyph as a file that `parseGlyph` reads back exactly. */
 export function formatGlyph({ guidance, schema, version, previous, author, signature, ...fields }: Glyph): string {
   const rhythm = fields.breath && { breath: breathText(fields.breath) }
   const signed = { version, ...(previous !== undefined && { previous }), author, signature }
@@ -200,7 +202,7 @@ export function formatGlyph({ guidance, schema, version, previous, author, signa
   return `---\n${yaml}---\n\n${guidance}\n`
 }
 
-/** A line for each fault; no other line break gets in, whatever the file says. */
+/** Builds an error with one line per fault. Line breaks from the file cannot get into it. */
 function invalid(faults: string | readonly string[], hint = HINT): CodedError {
   return new CodedError('E_GLYPH_FILE', [faults].flat().map(printable).join('\n'), { hint })
 }

@@ -12,8 +12,8 @@ const MARKDOWN = /\.(md|markdown)$/i
 const MAX_DEPTH = 8
 
 /**
- * The files of glyphs at a path: the file itself; of a folder its GLYPH_FILE, or where there is none each Markdown file in
- * it and below, but no README.
+ * Lists the glyph files at a path. A file yields itself. A folder yields its GLYPH_FILE or, if it has none, all
+ * Markdown files in and below it except READMEs.
  *
  * @throws {CodedError} E_GLYPH_FILE where there is none
  */
@@ -41,7 +41,7 @@ async function filesIn(folder: string, depth: number): Promise<string[]> {
 type AddFile = (name: string, content: AsyncIterable<Uint8Array>) => Promise<string>
 
 /**
- * A glyph with its media, which are added.
+ * Reads a glyph's file and adds its media to the node.
  *
  * @throws {CodedError} E_GLYPH_FILE
  */
@@ -67,13 +67,13 @@ export async function readGlyph(file: string, add: AddFile): Promise<GlyphDraft>
 }
 
 /**
- * Only a file beside the glyph, and no link: a folder from somebody else must not publish what lies elsewhere.
+ * Accepts only a file beside the glyph, and no link, so that a stranger's folder cannot publish other files.
  *
  * @returns undefined where the content has a CID and no file is there
  */
 async function placeOf(file: string, name: string, hasCid: boolean): Promise<string | undefined> {
   const folder = dirname(file)
-  // Some systems write the accents of names apart.
+  // Some file systems store accents as separate characters.
   const stored = (await readdir(folder)).find((other) => other.normalize() === name.normalize()) ?? name
   const place = join(folder, stored)
   try {

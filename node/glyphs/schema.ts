@@ -2,9 +2,9 @@ import { z } from 'zod'
 import { parseCid } from '../../protocols/shared/content-path.ts'
 import { lineOfText } from '../http/shapes.ts'
 
-/** Of what this release writes. A newer one may have more fields; these are kept. */
+/** The schema version that this release writes. A newer one may have more fields, which are preserved. */
 export const SCHEMA = 1
-/** Of the one block that a glyph is, without its media. */
+/** The size limit of a glyph's block, which does not include its media. */
 export const MAX_GLYPH_BYTES = 262_144
 /** The file of a glyph in its folder. */
 export const GLYPH_FILE = 'glyph.md'
@@ -15,7 +15,7 @@ const MAX_MEDIA = 64
 // oxlint-disable-next-line no-control-regex
 const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/
 
-/** Text of several lines as a glyph has it: without blank lines around it, with the line ends of Unix. */
+/** Normalises text of several lines: it removes surrounding blank lines and uses Unix line ends. */
 export function tidied(text: string): string {
   return text
     .replaceAll('\r\n', '\n')
@@ -28,7 +28,7 @@ export function controlAt(text: string): number {
   return text.search(CONTROL)
 }
 
-/** A name in a folder, on every system and in every page: neither a path nor a part of one. */
+/** Whether this is a plain file name on every system and in every page, and not a path or a part of one. */
 function isPlainName(name: string): boolean {
   return !/^\.{0,2}$|[/\\]/.test(name) && name.toLowerCase() !== GLYPH_FILE
 }
@@ -47,7 +47,7 @@ const seconds = z.number().min(0).max(120)
 const cid = z.string().refine(isStoredCid, 'is no CID as `kairos add` prints it')
 const media = z.looseObject({ name: lineOfText(200).refine(isPlainName, 'is no plain file name'), cid })
 
-/** What a person writes of a glyph. The descriptions are those of the API and of errors. */
+/** The fields that the author writes. Their descriptions appear in the API and in errors. */
 const written = {
   name: oneLine(100),
   symbol: oneLine(32).exactOptional(),
@@ -78,7 +78,7 @@ const written = {
     .describe('names of files beside this one'),
 }
 
-/** What the author's node adds. */
+/** The fields that the author's node adds. */
 const signed = {
   schema: z.int().min(1).describe('version of this schema'),
   version: z.int().min(1).describe('1, and one more with each update'),
@@ -95,7 +95,7 @@ interface Fields {
   [name: string]: unknown
 }
 
-/** A word that is mistyped must not pass for a field of the future. */
+/** A mistyped field must not be accepted as a field of a later release. */
 const noUnknown = [
   (glyph: Fields) => (glyph.schema ?? SCHEMA) > SCHEMA || unknownIn(glyph).length === 0,
   { error: ({ input }: { input?: unknown }) => `has no field ${unknownIn(input as Fields).join(', ')}` },
@@ -113,7 +113,7 @@ export const glyph = z
   .meta({ id: 'Glyph' })
 export type Glyph = z.output<typeof glyph>
 
-/** One that is to be signed, or comes signed. */
+/** A glyph that is either still to be signed or already signed. */
 export const glyphDraft = z
   .looseObject({
     ...written,

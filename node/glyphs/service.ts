@@ -11,10 +11,10 @@ import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } fro
 import { unknownIn, type Glyph, type GlyphDraft } from './schema.ts'
 import { folded, harmonyKey, wordsOf } from './words.ts'
 
-/** Of a pin, so that a list of glyphs need not read them: the pinset is indexed by it. */
+/** Marks a pin as a glyph. The pinset is indexed by this, so listing glyphs does not need to read them. */
 const TYPE = { type: 'glyph' }
 const PAGE = 1000
-/** Of glyphs that are read together. */
+/** The number of glyphs that are read together. */
 const READ_PAGE = 100
 /** A search does not wait long for a glyph that nobody has. */
 const READ_TIMEOUT_MS = 5000
@@ -69,7 +69,7 @@ class Glyphs {
     return this.#keep(glyph, (cid) => this.#pin(cid, glyph, {}, signal))
   }
 
-  /** The new one is pinned as the old one was, before that is unpinned: where this ends early, it can be done again. */
+  /** Pins the new glyph like the old one before it unpins that, so an interrupted update can be repeated. */
   async update(path: string, draft: GlyphDraft, signal: AbortSignal): Promise<GlyphDocument> {
     const { pins } = this.#node.operations
     const before = await pins.get(path, signal)
@@ -105,7 +105,7 @@ class Glyphs {
     } while (after !== undefined)
   }
 
-  /** @returns undefined where a word is not in it */
+  /** @returns undefined if the glyph lacks one of the words */
   async #rowWith(words: readonly string[], pin: PinDocument, signal: AbortSignal): Promise<GlyphRow | undefined> {
     const { symbol = '', harmony = '', breath = '', version = '' } = pin.metadata
     const row = { cid: pin.cid, name: pin.name, symbol, harmony, breath, version }
@@ -124,7 +124,7 @@ class Glyphs {
     return signed(draft, this.#node.privateKey, { version, ...(previous !== undefined && { previous }) })
   }
 
-  /** Its block is held until it is pinned, and its media, which may have been added just now. */
+  /** Protects the glyph's block and its media, which may have just been added, until the glyph is pinned. */
   async #keep(glyph: Glyph, pin: (cid: string) => Promise<unknown>): Promise<GlyphDocument> {
     const { content } = this.#node
     const { cid, bytes } = await blockOf(glyph)

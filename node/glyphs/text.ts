@@ -41,7 +41,7 @@ export function glyphText({ cid, glyph, authorName, unknown }: GlyphDocument, wi
   return `${title}\n\n${list(known, width)}\n${linesOf(guidance)}`
 }
 
-/** As it is written: Markdown is made to be read so. */
+/** Markdown is readable as plain text, so it is not rendered. */
 function linesOf(text: string): string {
   const lines = text.replaceAll('\t', '    ').split('\n')
   return lines.map((line) => `${printable(line)}\n`).join('')

@@ -12,7 +12,7 @@ export function wordsOf(text: string): string[] {
     .filter((word) => word !== '')
 }
 
-/** By which the pinset is indexed, and which lists show: so accents stay. */
+/** The key by which the pinset is indexed. Lists show it, so it keeps its accents. */
 export function harmonyKey(text: string): string {
   return text.normalize('NFC').toLowerCase()
 }
