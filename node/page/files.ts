@@ -6,7 +6,7 @@ import { isAccepted } from '../http/media-type.ts'
 import { noRoute } from '../http/router.ts'
 import { Reply } from '../http/reply.ts'
 
-/** `npm install` makes them there, in a checkout as in the package, whose code lies in `dist` too. */
+/** `npm install` builds the page's files into this folder. In the package, the code is in `dist` too. */
 const FOLDER = new URL(import.meta.url.endsWith('.ts') ? '../../dist/page/' : '../../page/', import.meta.url)
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -18,10 +18,10 @@ const TYPES: Readonly<Record<string, string>> = {
   '.webmanifest': 'application/manifest+json',
 }
 
-/** The light node of a browser reaches members by WebSockets, wherever they are; the page itself does not. */
+/** The light node may open WebSockets to members at any address. The page itself may not. */
 const LIGHT = 'light.js'
 
-/** The page runs its own files and asks its own node; nothing else, and nothing written into it runs. */
+/** The page may run only its own files and contact only its own node. Inline scripts do not run. */
 const headersOf = (name: string) => ({
   'cache-control': 'no-cache',
   'content-security-policy': [
@@ -46,7 +46,7 @@ const headersOf = (name: string) => ({
   vary: 'accept-encoding',
 })
 
-/** Lies in `/page/`, and serves the page itself, one level up, when there is no node. */
+/** The service worker is in `/page/`, but serves the page one level up when the node is down. */
 const WORKER = 'service-worker.js'
 const FOR_ALL = { 'service-worker-allowed': '../' }
 

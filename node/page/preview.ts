@@ -7,7 +7,7 @@ import type { Call } from '../http/serve.ts'
 /** Enough to tell a kind of file by how it begins. */
 const HEAD_BYTES = 1024
 
-/** How files begin that a browser can show; `.` stands for any byte. */
+/** The signatures of files that a browser can show; `.` stands for any byte. */
 const BEGINNINGS: readonly [type: string, begins: RegExp][] = [
   ['image/png', /^\x89PNG/s],
   ['image/jpeg', /^\xff\xd8\xff/s],
@@ -21,11 +21,11 @@ const BEGINNINGS: readonly [type: string, begins: RegExp][] = [
   ['audio/flac', /^fLaC/s],
   ['audio/wav', /^RIFF....WAVE/s],
   ['audio/mpeg', /^(ID3|\xff[\xfb\xf3\xf2])/s],
-  // A comment ends at the first `-->`: were it free to go on, a file of many would take for ever.
+  // A comment ends at the first `-->`. Otherwise a file with many comments would take very long to match.
   ['image/svg+xml', /^\s*(<\?xml[^>]*>\s*)?(<!--((?!-->).)*-->\s*)*<svg[\s>]/s],
 ]
 
-/** As a page of its own it can do nothing; a picture may still have its own style. */
+/** A file that is opened as a page can run nothing, but a picture may still have its own styles. */
 const HEADERS = {
   'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'; sandbox; frame-ancestors 'none'",
   'cross-origin-resource-policy': 'same-origin',
@@ -38,7 +38,7 @@ export async function preview(
   call: Call<{ path: string }>,
 ): Promise<Reply> {
   const { params, signal } = call
-  // Read by its CID: a name may move on meanwhile, to a file of another length.
+  // The file is read by its CID, because a name may meanwhile move to a file of another length.
   const { cid, size } = await content.stat(params.path, signal)
   const type = typeOf(await headOf(content.cat(cid, { length: HEAD_BYTES }, signal)))
   const etag = `"${cid}"`
@@ -64,7 +64,7 @@ export function typeOf(head: Uint8Array): string {
   return /[\u0000-\u0008\u000e-\u001a\ufffd]/.test(text) ? 'application/octet-stream' : 'text/plain; charset=utf-8'
 }
 
-/** @returns undefined where the whole is meant: also for what is no single range, as the standard has it */
+/** @returns undefined if the whole file is meant, which by the standard includes anything but a single range */
 export function rangeOf(header: string | undefined, size: number) {
   const [, first = '', last = ''] = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header ?? '') ?? []
   if (first === '' && last === '') return undefined

@@ -31,7 +31,7 @@ export function create({ clock, membership, config, store, admit, operations }: 
       }),
       serve(route.signIn, ({ caller, header }) => {
         const right = rightOf(caller)
-        // Behind a proxy that ends TLS, only the page's origin tells of it.
+        // Behind a proxy that terminates TLS, only the page's origin shows that TLS is used.
         const isOverTls = isSecure || header('origin')?.startsWith('https:') === true
         const { headers, body } = json({ right })
         return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isOverTls) }, body)

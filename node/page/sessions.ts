@@ -4,7 +4,7 @@ import { machineTime } from '../host/wall-clock.ts'
 import type { Caller, Credentials } from '../http/caller.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 
-/** A browser that was signed in stays so, also over restarts of the node. */
+/** A browser stays signed in for this long, even across restarts of the node. */
 const SESSION_MS = 30 * 86_400_000
 /** The oldest codes go first. */
 const MAX_CODES = 64
@@ -13,14 +13,14 @@ const KEY = 'key'
 export type Right = 'read' | 'admin'
 
 /**
- * Browsers that are signed in. A cookie says what its owner may do and until when, under a secret of this node: nothing
- * is kept for it, and a new secret ends them all.
+ * Tracks signed-in browsers. A cookie states its rights and expiry under a secret of this node, so nothing is stored
+ * per session, and a new secret ends all sessions.
  */
 export class Sessions {
   readonly #store: Pick<Sublevel, 'get' | 'put'>
   readonly #codes = new Map<string, { right: Right; until: number }>()
   readonly #cookie: string
-  /** Of browsers that are signed in: they watch events for as long as they like. */
+  /** The connections of signed-in browsers, which can watch events indefinitely. */
   readonly #connections = new Set<Socket>()
   readonly #now: () => number
   #key: Uint8Array = randomBytes(32)
@@ -38,7 +38,7 @@ export class Sessions {
     else this.#key = kept
   }
 
-  /** @param asking - the connection of who asks for it, who is to hear that it is done */
+  /** @param asking - the caller's connection, which stays open so that it receives the answer */
   async endAll(asking?: Socket | null): Promise<void> {
     const key = randomBytes(32)
     await this.#store.put(KEY, key)
@@ -47,7 +47,7 @@ export class Sessions {
     for (const connection of this.#connections) if (connection !== asking) connection.destroy()
   }
 
-  /** @returns a code for one browser, once */
+  /** @returns a single-use code for one browser */
   code(right: Right, until: number): string {
     const [oldest] = this.#codes.keys()
     if (this.#codes.size >= MAX_CODES && oldest !== undefined) this.#codes.delete(oldest)
@@ -56,7 +56,7 @@ export class Sessions {
     return code
   }
 
-  /** @returns what it was good for, the first time that it is given */
+  /** @returns the right that the code grants, on its first use only */
   redeem(code: string): Right | undefined {
     const found = this.#codes.get(code)
     this.#codes.delete(code)

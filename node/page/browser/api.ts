@@ -3,7 +3,7 @@ import { FrameReader, FRAMES_HEADER } from '../../http/frames.ts'
 import { addressOf } from './address.ts'
 import { t } from './words.ts'
 
-/** What the node refused or could not do: what is wrong, and what to do. */
+/** An error from the node, with its message and a remedy. */
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly code: string
@@ -15,13 +15,13 @@ export class ApiError extends Error {
     this.hint = hint
   }
 
-  /** A message is no property that JSON would tell of. */
+  /** `JSON.stringify` would omit an error's message. */
   toJSON(): object {
     return { code: this.code, message: this.message, hint: this.hint }
   }
 }
 
-/** What code of the node that runs here has refused. */
+/** Converts an error thrown by node code that runs in this browser. */
 export function refusalOf(error: unknown): ApiError {
   const { code = 'E_INTERNAL', message, hint } = error as { code?: string; message: string; hint?: string }
   return new ApiError(code, message, hint)
@@ -29,7 +29,7 @@ export function refusalOf(error: unknown): ApiError {
 
 const UNREACHABLE = 'E_NODE_UNREACHABLE'
 
-/** Whether nobody answered at all. */
+/** Whether the node did not answer at all. */
 export function isAway(error: unknown): boolean {
   return error instanceof ApiError && error.code === UNREACHABLE
 }

@@ -8,7 +8,7 @@ import { t } from './words.ts'
 
 const DAY_MS = 86_400_000
 
-/** Under the menu: that the node does not answer, what waits for it, and that it came back with another page. */
+/** A notice under the menu. It says that the node does not answer, what is queued, or that the node has a new page. */
 class AwayNotice extends LitElement {
   static override properties = { isOld: { state: true } }
   declare isOld: boolean
@@ -34,7 +34,7 @@ class AwayNotice extends LitElement {
     this.isOld = !index.includes(build)
   }
 
-  /** Always there, so that screen readers hear of a change. */
+  /** The element is always rendered, so that screen readers announce changes. */
   override render(): TemplateResult {
     const { shownSince: since } = events
     const when = since === undefined ? '' : Date.now() - since < DAY_MS ? clock(since) : date(since)

@@ -1,7 +1,7 @@
 import { html, LitElement, type TemplateResult } from 'lit'
 import { t } from './words.ts'
 
-/** Something to fill in or to decide, over the room; Escape closes it, and the focus goes back to where it was. */
+/** A form or question above the room. Escape closes it, and the focus returns to where it was. */
 export abstract class Dialog extends LitElement {
   abstract heading(): string
   abstract content(): TemplateResult

@@ -6,7 +6,7 @@ export type EventType = (typeof TYPES)[number]
 type Listener = (event: NodeEvent) => void
 
 const AGAIN_MS = 2000
-/** A machine that is gone does not even refuse. */
+/** A timeout is needed, because a machine that is down does not even refuse the connection. */
 const PATIENCE_MS = 6000
 const TYPES = [
   'peer.connected',
@@ -30,31 +30,30 @@ const TYPES = [
 ] as const
 
 /**
- * What happens on the node, as it happens, over one connection for the whole page. After a break it goes on behind the
- * last event that was seen.
+ * The node's live events, over one connection for the whole page. After a break it resumes after the last event seen.
  */
 class Events extends EventTarget {
   readonly #listeners = new Set<{ types: readonly EventType[]; listener: Listener }>()
   #source: EventSource | undefined
   #cursor: number | undefined
   #isStarted = false
-  /** When the node stopped answering; undefined while it does. */
+  /** When the node stopped answering; undefined while it answers. */
   lostSince: number | undefined
-  /** Of what is seen from an earlier visit, the oldest. */
+  /** The time of the oldest data that is shown from an earlier visit. */
   #oldest: number | undefined
 
-  /** When it was as the page shows it; undefined while that is now. */
+  /** The time of the state that the page shows; undefined while the page is current. */
   get shownSince(): number | undefined {
     return this.lostSince === undefined ? undefined : Math.min(this.lostSince, this.#oldest ?? Infinity)
   }
 
-  /** @param at - when something was so that is now shown; undefined when nothing such is shown any more */
+  /** @param at - the time of the old data that is now shown; undefined when no old data is shown any more */
   show(at: number | undefined): void {
     this.#oldest = at === undefined ? undefined : Math.min(at, this.#oldest ?? Infinity)
     if (this.lostSince !== undefined) this.dispatchEvent(new Event('change'))
   }
 
-  /** Once the page knows who is signed in. */
+  /** Must be called once the page knows who is signed in. */
   start(): void {
     if (this.#isStarted) return
     this.#isStarted = true
@@ -65,7 +64,7 @@ class Events extends EventTarget {
     )
   }
 
-  /** @returns what ends it */
+  /** @returns a function that unsubscribes */
   on(types: readonly EventType[], listener: Listener): () => void {
     const entry = { types, listener }
     this.#listeners.add(entry)

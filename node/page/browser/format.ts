@@ -13,13 +13,13 @@ export function shortTime(seconds: number, step: number): string {
   return at.toLocaleTimeString(locale, step < 60 ? { timeStyle: 'medium' } : { timeStyle: 'short' })
 }
 
-/** @param digits - behind the point */
+/** @param digits - the number of decimal places */
 export function decimal(value: number, digits: number): string {
   return value.toLocaleString(locale, { minimumFractionDigits: digits, maximumFractionDigits: digits })
 }
 
 export const count = (value: number): string => whole.format(value)
-/** To be told from others by, at a glance. */
+/** Shortens a CID, but keeps enough to tell it from others at a glance. */
 export const shortCid = (cid: string): string => `${cid.slice(0, 8)}…${cid.slice(-6)}`
 export const milliseconds = (ms: number): string => t('{0} ms', ms < 1 ? '< 1' : count(Math.round(ms)))
 export const clock = (ms: number): string => time.format(ms)
@@ -31,7 +31,7 @@ export function list(parts: readonly string[]): string {
   return parts.length < 2 ? (parts[0] ?? '') : t('{0} and {1}', parts.slice(0, -1).join(', '), parts.at(-1))
 }
 
-/** How likely noise alone looks so. */
+/** Formats the probability that noise alone gives this value. */
 export function chance(probability: number): string {
   if (probability >= 0.01) return `${Math.round(probability * 100)} %`
   const odds = 1 / probability

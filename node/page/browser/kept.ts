@@ -22,7 +22,7 @@ export function keep(name: string, value: unknown): void {
   unwritten.add(name)
 }
 
-/** @returns undefined where this browser has heard nothing of that name */
+/** @returns undefined if nothing is stored under this name */
 export function recall<T>(name: string): { at: number; value: T } | undefined {
   const written = heard.has(name) ? null : localStorage.getItem(PREFIX + name)
   const kept = written === null ? heard.get(name) : (JSON.parse(written) as Kept)
@@ -35,7 +35,7 @@ export function forgetAll(): void {
   for (const name of Object.keys(localStorage)) if (name.startsWith(PREFIX)) localStorage.removeItem(name)
 }
 
-/** Seldom, and when the page may go: what changes each second need not be written each second. */
+/** Writes only occasionally, and when the page may be closed, because some values change every second. */
 export function startKeeping(): void {
   setInterval(write, WRITE_MS)
   document.addEventListener('visibilitychange', () => document.visibilityState === 'hidden' && write())
@@ -47,7 +47,7 @@ function write(): void {
     try {
       localStorage.setItem(PREFIX + name, JSON.stringify(heard.get(name)))
     } catch {
-      // The browser has no room for it: what it had before is older, and stays.
+      // The browser's storage is full, so the older value stays.
     }
   }
   unwritten.clear()

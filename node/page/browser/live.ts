@@ -4,19 +4,19 @@ import { events, type EventType } from './events.ts'
 import { keep, recall } from './kept.ts'
 
 interface LiveOptions {
-  /** Events after which the document may be another. */
+  /** The events after which the document may have changed. */
   on?: readonly EventType[]
-  /** Between two questions at least; many events may come at once. */
+  /** The minimum time between requests, because many events may arrive at once. */
   restMs?: number
-  /** For what changes without an event. */
+  /** The polling interval, for data that changes without an event. */
   everyMs?: number
-  /** Name by which the browser keeps it, for a page that is opened without its node; where it has one now. */
+  /** The name under which the browser stores the document for use without the node. A function may return no name. */
   kept?: string | (() => string | undefined)
 }
 
 /**
- * A document of the node, kept as new as the events say, for as long as its element is on the page. What was known stays
- * when asking fails; `error` then says why it is not newer.
+ * A document of the node that is refreshed on events while its element is on the page. If a request fails, the last
+ * value stays and `error` says why.
  */
 export class Live<T> implements ReactiveController {
   value: T | undefined
@@ -77,7 +77,7 @@ export class Live<T> implements ReactiveController {
       } catch (error) {
         if (signal.aborted) return
         if (isAway(error)) this.#recall()
-        // Of a node that does not answer the whole page tells.
+        // The page's frame already reports a node that does not answer.
         const isTold = isAway(error) && this.value !== undefined
         this.error = isTold ? undefined : error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
       }
@@ -92,7 +92,7 @@ export class Live<T> implements ReactiveController {
     return typeof kept === 'function' ? kept() : kept
   }
 
-  /** Without waiting for an answer that may never come. */
+  /** Shows the stored value without waiting for an answer that may never come. */
   #recall(): void {
     const name = this.#name
     if (name === undefined || name === this.#keptAs) return
@@ -105,7 +105,7 @@ export class Live<T> implements ReactiveController {
   }
 }
 
-/** Something that a person asked for: under way, done, or refused with the reason. */
+/** An action that the user has started. It is under way, done, or refused with a reason. */
 export class Action implements ReactiveController {
   isBusy = false
   error: ApiError | undefined

@@ -11,10 +11,10 @@ import { ROOMS } from './rooms.ts'
 import { locale, t } from './words.ts'
 
 const AGAIN_MS = 2000
-/** Of an address that signs a browser in. */
+/** The start of the fragment in an address that signs a browser in. */
 const CODE = '#code='
 
-/** The frame around the rooms: who is signed in, where one is, and whether the node answers. */
+/** The frame around the rooms. It shows who is signed in, the current room, and whether the node answers. */
 class KairosPage extends LitElement {
   static override properties = { session: { state: true }, error: { state: true }, room: { state: true } }
   declare session: PageSession | undefined
@@ -32,18 +32,18 @@ class KairosPage extends LitElement {
     window.addEventListener('hashchange', () => void this.#enter())
     // The node is gone, or has signed this browser out.
     events.addEventListener('change', () => events.lostSince !== undefined && void this.#open())
-    // Comes while the node says who is signed in.
+    // The room loads while the session is being requested.
     here()
       .load()
       .catch(() => undefined)
     void this.#open()
   }
 
-  /** Until the node has said who is signed in; without it the page goes on with what it knows. */
+  /** Waits until the node says who is signed in. Without the node, the page continues with stored data. */
   async #open(): Promise<void> {
     if (this.#isAsking) return
     this.#isAsking = true
-    // Seldom has anything changed since the last visit: the first room need not wait for the answer.
+    // The session has rarely changed since the last visit, so the first room need not wait for the answer.
     const before = location.hash.startsWith(CODE) ? undefined : recall<PageSession>('session')
     if (before !== undefined) void this.#begin(before.value)
     try {
@@ -65,7 +65,7 @@ class KairosPage extends LitElement {
     if (this.room !== undefined) this.room.canChange = session.right === 'admin'
   }
 
-  /** Who is signed out sees nothing more, also nothing that was there before. */
+  /** After signing out, the user sees nothing, not even data that was loaded before. */
   #leave(error: unknown): void {
     this.error = error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
     if (this.error.code === 'E_UNAUTHORIZED') forgetAll()
@@ -82,7 +82,7 @@ class KairosPage extends LitElement {
     this.requestUpdate()
     document.title = `${entry.title} · Kairos`
     try {
-      // A browser gives up what it loads when the network of its machine changes.
+      // A browser aborts its downloads when the machine's network changes, so this retries once.
       const { default: Room } = await entry.load().catch(() => entry.load())
       if (this.#path !== entry.path) return
       const isFirst = this.room === undefined
@@ -158,7 +158,7 @@ function here(): (typeof ROOMS)[number] {
   return ROOMS.find((room) => room.path === path) ?? ROOMS[0]!
 }
 
-/** As in icon.svg; here it needs no request of its own. */
+/** The image of icon.svg, inlined to save a request. */
 const mark = html`<svg class="mark" viewBox="0 0 32 32" aria-hidden="true">
   <rect width="32" height="32" rx="7" fill="#0b5cad" />
   <path d="M16 16 21 9" stroke="#fff" stroke-width="2.6" stroke-linecap="round" />
@@ -166,7 +166,7 @@ const mark = html`<svg class="mark" viewBox="0 0 32 32" aria-hidden="true">
 </svg>`
 let hadCode = false
 
-/** @returns what the code in the address is good for; undefined where there is none, or an old one */
+/** @returns the session that the code in the address grants; undefined if there is no code or it has expired */
 async function signedIn(): Promise<PageSession | undefined> {
   const [, code] = /^#code=([\w-]+)$/.exec(location.hash) ?? []
   if (code === undefined) return undefined
@@ -183,7 +183,7 @@ async function signedIn(): Promise<PageSession | undefined> {
   }
 }
 
-/** Only over TLS and from this machine do browsers keep a page. */
+/** Browsers cache a page for offline use only if it came over TLS or from this machine. */
 function keepPage(): void {
   const { trustedTypes } = globalThis as { trustedTypes?: Policies }
   const address = addressOf('/page/service-worker.js')
@@ -192,7 +192,7 @@ function keepPage(): void {
   void navigator.serviceWorker?.register(trusted, { scope: addressOf('/') }).catch(() => undefined)
 }
 
-/** As far as it is used here: TypeScript does not know them. */
+/** The part of the Trusted Types API that is used here. TypeScript does not declare it. */
 interface Policies {
   createPolicy(name: string, rules: { createScriptURL(): string }): { createScriptURL(text: string): string }
 }

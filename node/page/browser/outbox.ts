@@ -3,8 +3,8 @@ import { ApiError, isAway } from './api.ts'
 import { t } from './words.ts'
 
 /**
- * Things of a person's own that were made while the node did not answer. Each is sent when it does: content that is sent
- * twice is there once, so nothing goes wrong where an answer was lost.
+ * Content that the user created while the node did not answer. It is sent when the node is back. Sending it twice
+ * stores it once, so a lost answer does no harm.
  */
 const SENDERS = {
   file: async (body: Response, name: string) => (await import('./rooms/content/upload.ts')).sendKept(body, name),
@@ -15,7 +15,7 @@ const CACHE = storedAs('outbox')
 const NAME = 'x-name'
 
 interface Waiting {
-  /** Where the browser has it. */
+  /** Its path in the browser's cache. */
   path: string
   name: string
   /** Why the node did not take it. */
@@ -40,10 +40,10 @@ class Outbox extends EventTarget {
     this.#tell([...this.waiting, { path, name, error: undefined }])
   }
 
-  /** Sends what waits, the oldest first; also what an earlier page has left. */
+  /** Sends the queued items oldest first, including those that an earlier page left. */
   async send(): Promise<void> {
     if (!('caches' in globalThis)) return
-    // Of several open pages one sends.
+    // If several pages are open, only one sends.
     await navigator.locks.request(CACHE, { ifAvailable: true }, async (lock) => {
       if (lock !== null) await this.#sendAll(await caches.open(CACHE))
     })

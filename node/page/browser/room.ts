@@ -2,10 +2,10 @@ import { html, LitElement, nothing, type TemplateResult } from 'lit'
 import { isAway, type ApiError } from './api.ts'
 import { t } from './words.ts'
 
-/** One view of the page. Its element is there while somebody looks at it, and no longer. */
+/** One view of the page. Its element exists only while it is shown. */
 export abstract class Room extends LitElement {
   static override properties = { canChange: { attribute: false } }
-  /** Whether who is signed in may press what changes things. */
+  /** Whether the signed-in user may change things. */
   declare canChange: boolean
 
   /** One style sheet serves the whole page. */
@@ -14,7 +14,7 @@ export abstract class Room extends LitElement {
   }
 }
 
-/** In place of what is not known yet: why, or that it is being asked for. */
+/** A placeholder for data that is not known yet. It shows the error, or that the data is loading. */
 export function missing(error: ApiError | undefined): TemplateResult | typeof nothing {
   return error === undefined ? html`<p class="asking">${t('Asking the node…')}</p>` : problem(error)
 }
@@ -43,11 +43,11 @@ export function withCommands(text: string): (string | TemplateResult)[] {
   return text.split('`').map((part, index) => (index % 2 === 1 ? html`<code>${part}</code>` : part))
 }
 
-/** Messages of the node are for the ends of lines. */
+/** Turns a message of the node into a sentence. The node words its messages to end a line. */
 export function sentence(text: string): string {
   const first = text.charAt(0)
   return ended(`${/^\S*[.:/_]\S/.test(text) ? first : first.toUpperCase()}${text.slice(1)}`)
 }
 
-/** Of a text that may begin with a name, which stays as it is. */
+/** Adds a full stop without capitalising, because the text may begin with a name. */
 export const ended = (text: string): string => `${text}${/[.!?:`]$/.test(text) ? '' : '.'}`

@@ -2,7 +2,7 @@ import type { Room } from './room.ts'
 import { t } from './words.ts'
 
 interface RoomEntry {
-  /** Behind `#/` in the address. */
+  /** The part of the address after `#/`. */
   path: string
   title: string
   load(): Promise<{ default: new () => Room }>

@@ -2,7 +2,7 @@
 declare const FILES: readonly string[]
 declare const BUILD: string
 
-/** TypeScript knows either pages or service workers. */
+/** TypeScript cannot load the types of pages and of service workers together. */
 interface Worker extends EventTarget {
   skipWaiting(): Promise<void>
   clients: { claim(): Promise<void> }
@@ -18,7 +18,7 @@ const worker = globalThis as unknown as Worker
 const BASE = new URL('..', location.href).pathname
 const PATHS = FILES.map((file) => BASE + file)
 const PAGES = BASE === '/' ? 'page-' : `${BASE} page-`
-/** A machine that is gone does not even refuse. It is waited for once, and not for each file of the page. */
+/** A machine that is down does not even refuse connections. The timeout is waited for once, and not for each file. */
 const [PATIENCE_MS, SILENT_MS] = [3000, 10_000]
 let silentUntil = 0
 
@@ -33,7 +33,7 @@ on('fetch', (event) => {
     event.respondWith(answer(event.request, path))
 })
 
-/** The whole page, also the rooms that nobody has opened yet. */
+/** Caches the whole page, including rooms that have not been opened yet. */
 async function install(): Promise<void> {
   const cache = await caches.open(PAGES + BUILD)
   const headers = { accept: 'text/html' }
@@ -49,7 +49,7 @@ async function activate(): Promise<void> {
   await worker.clients.claim()
 }
 
-/** While the node answers, all comes from it: so a new version is there at once. */
+/** While the node answers, every file comes from it, so a new version appears at once. */
 async function answer(request: Request, path: string): Promise<Response> {
   const cache = await caches.open(PAGES + BUILD)
   const kept = await cache.match(path, { ignoreVary: true })
@@ -62,7 +62,7 @@ async function answer(request: Request, path: string): Promise<Response> {
   }, PATIENCE_MS)
   const first = await Promise.race([fromNode.catch(() => undefined), late])
   clearTimeout(timer)
-  // What few browsers need, such as the light node, is kept once it was needed.
+  // Files that few browsers need, such as the light node, are cached on first use.
   if (first?.ok && !PATHS.includes(path)) await cache.put(path, first.clone())
   // A proxy answers in place of a node that is away.
   if (kept !== undefined && first !== undefined && first.status >= 502) return kept

@@ -17,20 +17,23 @@ const Q30_ONE = 2 ** 30
 export interface VerifiedEpoch {
   height: number
   cid: string
-  /** Of the mesh */
+  /** The id of the mesh. */
   mesh: string
   /** Part of the power that has signed it, 0 to 1. */
   signed: number
-  /** The epoch that the node named and that was believed, and when, in Unix ms; null: all is verified from the genesis on. */
+  /**
+   * The epoch that was trusted on the node's word, and when, in Unix ms. It is null if all is verified from the
+   * genesis.
+   */
   since: { height: number; at: number } | null
   /** The last break of the chain. */
   recovery?: Break | undefined
 }
 
 /**
- * The newest epoch, its certificate checked in this page: the first time from the genesis on, then from the epoch that was
- * checked before, also when the page is loaded again. The node is believed which mesh it is in and, where the genesis is
- * too old to prove anything, one epoch.
+ * Verifies the newest epoch's certificate in this page: first from the genesis, and later from the last verified epoch,
+ * even after a reload. The node is trusted for the mesh's id and, if the genesis is too old to prove anything, for one
+ * epoch.
  */
 export async function verifyNewest(): Promise<VerifiedEpoch> {
   const mesh = await meshOf()
@@ -50,7 +53,10 @@ async function orElse(way: Promise<VerifiedEpoch>, next: () => Promise<VerifiedE
   }
 }
 
-/** The genesis, or what was verified last, is no beginning any more: too old, not kept, or before a recovery. */
+/**
+ * Whether verification cannot start from the genesis or the last verified epoch: it is too old, pruned, or before a
+ * recovery.
+ */
 function hasNoWay(error: unknown): boolean {
   const { code = '' } = error as { code?: string }
   return ['E_LIGHT_TRUST_EXPIRED', 'E_LIGHT_OVERLAP', 'E_LIGHT_NOT_KEPT', 'E_LIGHT_RECOVERY'].includes(code)
@@ -88,18 +94,18 @@ function told(verified: VerifiedExport, since: VerifiedEpoch['since']): Verified
   }
 }
 
-/** An exported epoch that somebody has, and what it says. */
+/** The contents of an exported epoch that the user has supplied. */
 export interface CheckedFile {
   height: number
   /** Part of the power that has signed it, 0 to 1. */
   signed: number
-  /** Its name */
+  /** The name of the mesh. */
   mesh: string
   /** Unix ms */
   time: number
   collapsed: boolean
   magnitudeSquared: number
-  /** The genesis is too old to prove it: what counts is that the node has the same epoch. */
+  /** Whether the genesis is too old to prove the epoch, which is then trusted because the node has the same one. */
   byNode: boolean
   /** The last break of the chain before it. */
   recovery: Break | undefined
@@ -136,7 +142,7 @@ async function verifyFile(content: Uint8Array, mesh: string): Promise<VerifiedEx
   }
 }
 
-/** @returns undefined where it has no epoch of that height any more, or does not answer */
+/** @returns undefined if the node no longer has an epoch of that height, or does not answer */
 async function ofNode(height: number): Promise<Checkpoint | undefined> {
   const epoch = await get<typeof showEpoch>('/api/v1/epochs/show', { height }).catch(() => undefined)
   return epoch && { height, cid: parseCid(epoch.cid)! }
@@ -146,7 +152,7 @@ function signedPartOf({ signedPower, totalPower }: VerifiedExport): number {
   return Number(signedPower) / Number(totalPower)
 }
 
-/** Also without the node, where it has said so before. */
+/** This also works without the node, if its answer was stored earlier. */
 async function meshOf(): Promise<string> {
   try {
     const { meshId } = await get<typeof showId>('/api/v1/id', {})

@@ -1,8 +1,8 @@
 import type { de } from './words/de.ts'
 
 /**
- * The page speaks the first language of the browser that it knows. English stands in the code, and is the key of each
- * text in the tables of the others: what a table lacks is an error of types.
+ * The page uses the browser's first language that it supports. The English texts are in the code, and are the keys of
+ * the other languages' tables, so a missing translation is a type error.
  */
 export type Text = keyof typeof de
 type Table = Readonly<Record<Text, string>>

@@ -9,17 +9,17 @@ import { shuffled } from '../../../../protocols/shared/shuffled.ts'
 import { askProof } from '../../../../protocols/sync/index.ts'
 import type { LightEpoch, LightError } from './messages.ts'
 
-/** An epoch may be a megabyte: not every one is asked for where they come fast. */
+/** An epoch can be a megabyte, so a fast chain is only sampled. */
 const EVERY_MS = 5000
 /** An epoch that is this old shows that the chain has halted here. */
 const HALTED_MS = 60_000
-/** For a browser that was away for too long, or was put out. */
+/** The remedy for a browser that was offline for too long, or was removed from the mesh. */
 export const AGAIN = 'leave the mesh here, and join again'
 const HINTS: Readonly<Record<string, string>> = {
   E_LIGHT_TRUST_EXPIRED: AGAIN,
   E_LIGHT_RECOVERY: 'this browser follows the recovery as soon as a full node of its own cell does',
 }
-/** What only a peer can have done that made something up. */
+/** Codes that only a lying peer can cause. */
 const LIES = /^E_(FRAME_.*|SYNC_PROTOCOL|LIGHT_(FILE|MESH|CHAIN|CERTIFICATE|OVERLAP|CHECKPOINT))$/
 
 export interface EpochsInit {
@@ -37,10 +37,10 @@ export interface EpochsInit {
   onLie(peer: PeerId, code: string): void
 }
 
-/** Verifies the newest epoch again and again: first from the genesis on, then from the one that was verified before. */
+/** Verifies the newest epoch repeatedly: first from the genesis, and then from the last verified epoch. */
 export class Epochs {
   last: LightEpoch | undefined
-  /** Why there is none that is newer; undefined when there is */
+  /** Why no newer epoch could be verified; undefined if there is no problem. */
   problem: LightError | undefined
   readonly #init: EpochsInit
   readonly #mesh: Uint8Array | undefined

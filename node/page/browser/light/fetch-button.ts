@@ -10,7 +10,7 @@ class LightFetch extends LitElement {
   static override properties = { path: {}, name: {} }
   /** `CID[/path/in/it]` */
   declare path: string
-  /** What it is saved as; else the end of its path. */
+  /** The name to save the file under. The default is the end of its path. */
   declare name: string | undefined
   readonly #doing = new Action(this)
 

@@ -10,9 +10,9 @@ import { createRouter, routedProviders } from '../../../content/routing.ts'
 import { searchBlock } from '../../../content/search.ts'
 import { resolvePath } from '../../../content/tree.ts'
 
-/** It is held in memory until it is saved. */
+/** A file is held in memory until it is saved. */
 const MAX_FILE_BYTES = 134_217_728
-/** For one block, which every connected member is asked for. */
+/** The timeout for one block, which is requested from every connected member. */
 const BLOCK_MS = 30_000
 
 /**

@@ -3,7 +3,7 @@ import { ApiError } from '../api.ts'
 import { CHANNEL, tell, type LightMessage, type LightRequest, type LightState } from './messages.ts'
 import { t } from '../words.ts'
 
-/** In the storage of this browser while it is a node: then each page starts it again. */
+/** This key is in the browser's storage while the browser is a node, so that each page restarts the node. */
 const JOINED = 'kairos-light'
 const SCRIPT = addressOf('/page/light.js')
 
@@ -22,7 +22,7 @@ class Light extends EventTarget {
     if (this.isPossible && localStorage.getItem(JOINED) !== null) this.#start()
   }
 
-  /** Whether a browser lets this page be a node: its keys need one that came by TLS, or from this machine. */
+  /** Whether the browser lets this page be a node. Its keys need a page that came over TLS or from this machine. */
   get isPossible(): boolean {
     return window.isSecureContext && 'locks' in navigator
   }
@@ -44,7 +44,7 @@ class Light extends EventTarget {
     this.#worker.addEventListener('error', () => this.#fail())
   }
 
-  /** The node that serves the page may be away while it is loaded; then it is tried again when something is asked. */
+  /** The serving node may be down while the worker loads. Loading is then retried at the next request. */
   #fail(): void {
     const error = new ApiError('E_INTERNAL', t('The light node could not be loaded.'), t('Reload the page'))
     this.#ready.promise.catch(() => undefined)
@@ -72,7 +72,7 @@ class Light extends EventTarget {
 
 let policy: Policy | undefined
 
-/** The content security policy lets this one script in by this name, where a browser knows such policies. */
+/** Where the browser supports Trusted Types, the content security policy allows only this script, under this name. */
 function scriptUrl(): string {
   const { trustedTypes } = window as { trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } }
   policy ??= trustedTypes?.createPolicy(CHANNEL, { createScriptURL: () => SCRIPT })

@@ -1,17 +1,17 @@
 /** What the light node of this browser and the pages say to each other. All pages of one node share it. */
 export const CHANNEL = 'kairos-light'
 
-/** How it is now. */
+/** The current state of the light node. */
 export interface LightState {
   /** null: this browser has not joined */
   name: string | null
   peerId: string | null
   /** Names of the members that it is connected to. */
   connected: string[]
-  /** Signals that it hears itself, and |T|² of the mesh by them. */
+  /** The number of signals that the light node hears itself, and the mesh's |T|² computed from them. */
   signals: number
   magnitudeSquared: number
-  /** The newest one that it has verified itself. */
+  /** The newest epoch that the light node has verified itself. */
   epoch: LightEpoch | null
   /** What is wrong; null when all is well */
   problem: LightError | null
@@ -25,7 +25,7 @@ export interface LightEpoch {
   time: number
   /** Part of the power that has signed it, 0 to 1. */
   signed: number
-  /** What the first verified epoch was believed by. */
+  /** The root of trust of the first verified epoch. */
   trust: 'genesis' | 'checkpoint'
   /** The last break of the chain: the recovery epoch, and the last final epoch before it. */
   recovery?: { height: number; after: number } | undefined
@@ -35,7 +35,7 @@ export interface LightJoin {
   ticket: string
   /** Where the inviting node listens for browsers. */
   at: string[]
-  /** Of others that do, too. */
+  /** The addresses of other nodes that listen for browsers. */
   addresses: string[]
   /** HEIGHT:CID of the newest epoch, as the inviting node has it. */
   checkpoint: string
@@ -44,7 +44,7 @@ export interface LightJoin {
 export type LightRequest =
   | { do: 'leave' }
   | ({ do: 'join' } & LightJoin)
-  /** Where the others are now. */
+  /** Gives the current addresses of the other nodes. */
   | { do: 'meet'; addresses: string[] }
   /** Answered with a Blob. */
   | { do: 'fetch'; path: string }

@@ -21,11 +21,11 @@ import { RECOVERY_PROTOCOL } from '../../../../protocols/recovery/constants.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { readEpoch, values, writeEpoch, type Place } from './store.ts'
 
-/** Of the members that a browser needs; the rest it reaches when it has to. */
+/** The limit on connections. A browser needs only some members, and dials others on demand. */
 const MAX_CONNECTIONS = 64
 const REPORT_PERIOD_S = 1
 const STALE_PERIODS = 3
-/** Of 80 that are a ban. */
+/** The penalty for a lie. A peer is banned at 80 points. */
 const LIE_POINTS = 20
 const MEET_MS = 10_000
 
@@ -39,11 +39,11 @@ export class LightNode {
   readonly #log = defaultLogger()
   #network!: Network
   #epochs!: Epochs
-  /** With which the last one that it met turned it away. */
+  /** The error with which the last peer turned this node away. */
   #refusal: LightError | undefined
-  /** As the newest verified epoch has it. */
+  /** The mesh's state according to the newest verified epoch. */
   #mesh: MeshState | undefined
-  /** Full nodes that it names: a browser cannot reach each to see its certificate. */
+  /** The full nodes that this state names. A browser cannot reach each of them to see its certificate. */
   #named = new Map<string, Member>()
 
   private constructor(place: Place, revocations: MeshRevocations) {
@@ -90,7 +90,10 @@ export class LightNode {
     return fetchFile(this.#network.libp2p, this.#log, path)
   }
 
-  /** When those that it knew have moved. @throws {AggregateError} when nobody answers at these addresses */
+  /**
+   * Dials new addresses after the known peers have moved.
+   * @throws {AggregateError} when nobody answers at these addresses
+   */
   async meet(addresses: readonly string[]): Promise<void> {
     const signal = AbortSignal.timeout(MEET_MS)
     await Promise.any(addresses.map((address) => this.#network.connect(address, signal)))
@@ -121,7 +124,7 @@ export class LightNode {
     })
   }
 
-  /** Hears the reports of others. It listens to no signal of its own, and so says nothing. */
+  /** Receives the reports of other nodes. A browser has no signal of its own, so it sends none. */
   #reports(): ReportPublisher {
     return new ReportPublisher({
       privateKey: this.#key,

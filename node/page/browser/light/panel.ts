@@ -48,7 +48,7 @@ class LightPanel extends LitElement {
     </section>`
   }
 
-  /** They may listen elsewhere since they were started again; the node that serves this page knows where. */
+  /** Other nodes may have new addresses after a restart. The node that serves this page knows them. */
   async #lookForOthers(): Promise<void> {
     if (performance.now() - this.#lookedMs < LOOK_MS) return
     this.#lookedMs = performance.now()

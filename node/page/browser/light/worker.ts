@@ -28,7 +28,10 @@ const NOT_JOINED: LightState = {
   problem: null,
 }
 
-/** The light node of this browser: each page starts one, and the first of them runs it for all, until it is closed. */
+/**
+ * The light node of this browser. Each page starts a worker, and the first one runs the node for all until it is
+ * closed.
+ */
 class LightWorker {
   readonly #channel = new BroadcastChannel(CHANNEL)
   #node: LightNode | undefined
@@ -94,7 +97,7 @@ class LightWorker {
     await writePlace({ ...place, bootstrap: addresses })
   }
 
-  /** One after the other: each has the bitswap protocol for itself. */
+  /** Fetches run one at a time, because each needs the bitswap protocol for itself. */
   #fetch(path: string): Promise<Blob> {
     const node = this.#node
     if (node === undefined) throw new CodedError('E_MEMBERSHIP_MISSING', 'this browser is no node of the mesh')
@@ -136,7 +139,7 @@ function told(error: unknown): LightError {
   return { code: codeOf(error), message: messageOf(error), hint }
 }
 
-/** Of the software; put in when the page is built. */
+/** The version of the software, inserted by the build. */
 declare const VERSION: string
 
 void navigator.locks.request(CHANNEL, async () => {

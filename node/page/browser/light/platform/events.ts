@@ -1,6 +1,6 @@
 type Listener = (...details: unknown[]) => void
 
-/** As much of Node's as the network uses. */
+/** The part of Node's EventEmitter that the network code uses. */
 export class EventEmitter {
   readonly #listeners = new Map<string, Set<Listener>>()
 

@@ -1,4 +1,7 @@
 import { config } from 'zod'
 
-/** Before any schema is made: zod would try to compile them, which the content security policy refuses. */
+/**
+ * This must run before any schema is created, or zod would try to compile it, which the content security policy
+ * forbids.
+ */
 config({ jitless: true })

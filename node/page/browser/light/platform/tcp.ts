@@ -1,6 +1,6 @@
 import { transportSymbol, type Transport } from '@libp2p/interface'
 
-/** A browser has none: this one can dial no address, and listens on none. */
+/** A browser has no TCP, so this transport neither dials nor listens. */
 export function tcp(): () => Transport {
   const none = () => {
     throw new Error('a browser has no TCP')

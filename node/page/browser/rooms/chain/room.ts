@@ -15,7 +15,7 @@ type Motion = DocumentOf<typeof listMotions>['motions'][number]
 const PAGE = 20
 const MOST = 1000
 
-/** What operators agreed on without trusting each other: who they are, what they vote on, each epoch with its proof. */
+/** Shows the chain: its operators, their motions, and each epoch with its proof. */
 export default class ChainRoom extends Room {
   #limit = PAGE
   #checked: CheckedFile | undefined

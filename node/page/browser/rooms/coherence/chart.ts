@@ -9,7 +9,9 @@ import { t } from '../../words.ts'
 const scheme = matchMedia('(prefers-color-scheme: dark)')
 const HEIGHT = 0.42
 
-/** |T|² of several nodes over time; behind it, as bands, when each was steady; and in words what one moment says. */
+/**
+ * Plots |T|² of several nodes over time, with bands where each was steady, and describes the selected moment in words.
+ */
 class CoherenceChart extends LitElement {
   static override properties = {
     pasts: { attribute: false },
@@ -21,9 +23,9 @@ class CoherenceChart extends LitElement {
   declare pasts: readonly Past[]
   declare range: Range
   declare epochs: readonly EpochMark[]
-  /** That of the first node's line. The chart then reaches beyond its range, by at most a third. */
+  /** The forecast for the first node's line. It extends the chart beyond its range by at most a third. */
   declare forecast: Forecast | undefined
-  /** Of the column of times, which one somebody looks at. */
+  /** The index of the time that the user is pointing at. */
   declare at: number | undefined
   #plot: uPlot | undefined
   #stretches: Stretch[][] = []
@@ -90,7 +92,7 @@ class CoherenceChart extends LitElement {
     if (!changed.has('pasts') && !changed.has('epochs') && !changed.has('range')) return
     const names = (pasts: readonly Past[] = []) => pasts.map(({ name }) => name).join('\n')
     const isOther = changed.has('pasts') && names(changed.get('pasts')) !== names(this.pasts)
-    // A new plot would forget where somebody points.
+    // Creating a new plot would lose the cursor's position.
     if (this.#plot === undefined || isOther) this.#draw()
     else this.#plot.setData(this.#data)
   }
@@ -113,7 +115,7 @@ class CoherenceChart extends LitElement {
     if (target === null || this.clientWidth === 0) return
     this.#plot?.destroy()
     const plot = new uPlot({ ...this.#size(), ...this.#options() }, this.#data, target)
-    // It follows the mouse by itself, and of a finger only where it taps.
+    // The plot follows a mouse by itself, but follows a finger only when it taps.
     plot.over.addEventListener('pointermove', ({ pointerType, offsetX }) => {
       if (pointerType === 'touch') plot.setCursor({ left: offsetX, top: 0 })
     })
@@ -200,7 +202,7 @@ class CoherenceChart extends LitElement {
   }
 }
 
-/** One column of times for all, since their stretches begin at different ones. */
+/** Builds one column of times for all nodes, because their stretches begin at different times. */
 function dataOf(all: readonly Stretch[][]): AlignedData {
   if (all.length === 0) return [[]]
   const tables = all.map((stretches): AlignedData => {
@@ -209,7 +211,7 @@ function dataOf(all: readonly Stretch[][]): AlignedData {
   return tables.length === 1 ? tables[0]! : uPlot.join(tables)
 }
 
-/** No coherence without the chance that noise alone shows it (docs/coherence.md P5). */
+/** A coherence is always shown with its false-alarm rate (docs/coherence.md P5). */
 function valueAt(stretches: readonly Stretch[], time: number): string {
   const row = stretches.findLast(({ from }) => from <= time)?.row
   if (row === undefined) return t('no data')
@@ -233,7 +235,7 @@ function summary(rows: Past['rows']): string {
   )
 }
 
-/** A canvas knows no style sheet: the colour is that of the node's box in the list. */
+/** Style sheets do not apply to a canvas, so the colour is read from the node's box in the list. */
 function colourOf(chart: HTMLElement, index: number): string {
   const swatch = chart.querySelectorAll('.swatch')[index]
   return swatch == null ? 'gray' : getComputedStyle(swatch).color

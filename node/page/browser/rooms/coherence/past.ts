@@ -3,7 +3,7 @@ import type { journalHistory } from '../../../../journal/routes.ts'
 import type { HistoryRow } from '../../../../journal/schemas.ts'
 import { ApiError, isAway, list } from '../../api.ts'
 
-/** Of one node over a range, or why it is not known here. */
+/** The history of one node over a range, or the reason why it is not available. */
 export interface Past {
   name: string
   rows: HistoryRow[]
@@ -16,7 +16,7 @@ export interface Range {
   to: number
 }
 
-/** Stretches that a range is asked for in: about one for each second pixel. */
+/** The number of points requested for a range, about one for every two pixels. */
 const POINTS = 500
 const MAX_EPOCHS = 300
 
@@ -37,7 +37,7 @@ export interface EpochMark {
   time: number
 }
 
-/** @returns undefined where the range has more than can be told apart, or lies too far back */
+/** @returns undefined if the range has too many epochs to tell apart, or lies too far back */
 export async function epochsIn({ from, to }: Range, signal: AbortSignal): Promise<EpochMark[] | undefined> {
   const rows = await list<typeof listEpochs>('/api/v1/epochs', { limit: MAX_EPOCHS }, signal).catch(() => [])
   const marks = rows.map(({ height, time }) => ({ height, time: Date.parse(time) }))
@@ -53,10 +53,10 @@ export interface Stretch {
   row: HistoryRow | undefined
 }
 
-/** A pause so many times as long as a usual step is one in which the node did not run. */
+/** A pause of this many usual steps means that the node was not running. */
 const PAUSE = 8
 
-/** Each goes on until the next begins; where the node did not run there is a gap, and no line across it. */
+/** Each stretch lasts until the next begins. Where the node was not running, there is a gap that no line crosses. */
 export function stretchesOf({ rows }: Past): Stretch[] {
   const steps = rows.slice(1).map(({ from }, k) => Date.parse(from) - Date.parse(rows[k]!.from))
   const usual = steps.toSorted((a, b) => a - b)[Math.floor(steps.length / 2)] ?? 0
@@ -70,7 +70,7 @@ export function stretchesOf({ rows }: Past): Stretch[] {
   })
 }
 
-/** What is seen, for a spreadsheet. */
+/** Exports the visible data for a spreadsheet. */
 export function csvOf(pasts: readonly Past[]): string {
   const head = 'node,from,to,values,mean_t_squared,min_t_squared,max_t_squared,collapsed_share,n_eff,false_alarm'
   const lines = pasts.flatMap(({ name, rows }) =>
@@ -81,7 +81,7 @@ export function csvOf(pasts: readonly Past[]): string {
   return `${[head, ...lines].join('\r\n')}\r\n`
 }
 
-/** A name that begins like a formula would be run as one. */
+/** A spreadsheet would execute a name that begins like a formula. */
 function cell(text: string): string {
   const safe = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe

@@ -23,7 +23,7 @@ const SPANS = [
   [t('1 week'), 604_800_000],
   [t('1 year'), 31_536_000_000],
 ] as const
-/** Colours that can be told apart. */
+/** Only this many colours can be told apart. */
 const MAX_NODES = 6
 
 interface Shown {
@@ -34,7 +34,7 @@ interface Shown {
 
 /** How steady the signals were, over any range that a journal here knows. */
 export default class CoherenceRoom extends Room {
-  /** Up to now, so long; or a range that was chosen. */
+  /** The length of a range that ends now; undefined if the user has chosen a fixed range. */
   #span: number | undefined = SPANS[0][1]
   #range: Range = { from: 0, to: 0 }
   #nodes: string[] = []

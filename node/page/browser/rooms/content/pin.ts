@@ -10,7 +10,7 @@ import '../../light/fetch-button.ts'
 import './view.ts'
 import { t } from '../../words.ts'
 
-/** One pin: what it is, who holds it, and why somebody does not. */
+/** Shows one pin: its content, its holders, and why a copy is missing. */
 class PinDialog extends Dialog {
   static override properties = { pin: { attribute: false }, canChange: { attribute: false } }
   declare pin: PinStatusDocument | undefined
@@ -95,7 +95,7 @@ const WORDS: Partial<Record<PinCopy['status'], string>> = {
 }
 
 export function copiesOf({ copies }: PinStatusDocument): TemplateResult[] {
-  // Reasons speak of peer ids.
+  // Reasons contain peer ids, which are replaced with names.
   const named = (text: string) => copies.reduce((told, { peerId, name }) => told.replaceAll(peerId, name), text)
   return copies.map((copy) => copyOf(copy, named))
 }

@@ -23,7 +23,7 @@ interface Found {
   isAll: boolean
 }
 
-/** What the cell keeps, and who has it; files that are dropped here are kept too. */
+/** Shows the cell's pins and their holders. Files that are dropped here are added and pinned. */
 export default class ContentRoom extends Room {
   #search = ''
   #limit = PAGE
@@ -140,7 +140,7 @@ export default class ContentRoom extends Room {
     void this.updateComplete.then(() => this.querySelector<PinDialog>('pin-dialog')!.open())
   }
 
-  /** A film that nobody sees any more falls silent. */
+  /** A video stops playing when it is no longer shown. */
   #choosePin(cid: string | undefined): void {
     this.#chosen = cid
     this.requestUpdate()

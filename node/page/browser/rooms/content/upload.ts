@@ -10,16 +10,16 @@ import { t } from '../../words.ts'
 /** Something that is dropped in: one file, or a folder with all that it holds. */
 export interface Dropped {
   name: string
-  /** By its path below the folder; a file alone has its own name. */
+  /** The files by their paths within the folder. A single file has its own name. */
   files: [path: string, file: File][]
   isFolder: boolean
 }
 
-/** One that is on its way, as far as it has come. */
+/** An upload and its progress. */
 export interface Upload extends Dropped {
   size: number
   sent: number
-  /** Once the cell has agreed on the pin. */
+  /** Set once the cell has agreed on the pin. */
   cid: string | undefined
   /** Its copies, as they were seen last. */
   status: PinStatusDocument | undefined
@@ -28,7 +28,7 @@ export interface Upload extends Dropped {
   waits: boolean
 }
 
-/** What was dropped: browsers give folders only this way, a hundred entries at a time. */
+/** Lists the dropped items. Browsers expose folders only this way, a hundred entries at a time. */
 export async function droppedIn({ items }: DataTransfer): Promise<Dropped[]> {
   const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? [])
   return Promise.all(
@@ -54,7 +54,7 @@ async function filesIn(entry: FileSystemEntry, path: string): Promise<[string, F
   }
 }
 
-/** Chosen by a dialog: of a folder each file knows its path, which begins with the folder. */
+/** Groups the files from a file dialog. A file in a folder has a path that begins with that folder. */
 export function chosenIn(files: readonly File[]): Dropped[] {
   const folder = files[0]?.webkitRelativePath.split('/')[0]
   if (!folder) return files.map((file) => ({ name: file.name, files: [[file.name, file]], isFolder: false }))
@@ -63,14 +63,14 @@ export function chosenIn(files: readonly File[]): Dropped[] {
 }
 
 /**
- * Sends it and has the cell pin it. Copies are made after that.
+ * Uploads the content and has the cell pin it. Copies are made after that.
  *
- * @param changed - told after each change of `upload`
+ * @param changed - called after each change of `upload`
  */
 export function send(upload: Upload, changed: () => void): Promise<void> {
   const { name, files, isFolder } = upload
   const { promise, resolve } = Promise.withResolvers<void>()
-  // `fetch` does not tell how much is sent.
+  // `fetch` does not report upload progress.
   const request = new XMLHttpRequest()
   const read = () => {
     try {
@@ -130,7 +130,7 @@ const broken = (): ApiError =>
 
 const pathOf = (name: string): string => `/api/v1/add${queryOf({ name, pin: true, pinName: name })}`
 
-/** What was dropped while the node did not answer. */
+/** Sends content that was dropped while the node did not answer. */
 export async function sendKept(kept: Response, name: string): Promise<void> {
   const headers = { 'content-type': kept.headers.get('content-type')! }
   const answer = await ask(pathOf(name), { method: 'POST', headers, body: await kept.blob() })

@@ -8,18 +8,18 @@ import { copiesOf } from './pin.ts'
 import { send, type Dropped, type Upload } from './upload.ts'
 import { t } from '../../words.ts'
 
-/** Sent at the same time. */
+/** The number of concurrent uploads. */
 const AT_ONCE = 2
-/** Of more, those that are done are one line. */
+/** If more uploads than this are finished, they are summarised in one line. */
 const MAX_DONE = 3
 const MAX_SHOWN = 20
-/** Whose copies are asked for at a time. */
+/** The number of uploads whose copies are polled at a time. */
 const MAX_ASKED = 10
 
-/** What was dropped in, as far as it has come. */
+/** Shows the progress of the uploads. */
 class ContentUploads extends LitElement {
   #uploads: Upload[] = []
-  /** Whose turn it is: a copy that cannot be made keeps no other waiting. */
+  /** Uploads are polled in turn, so that a copy that cannot be made does not block the others. */
   #turn = 0
 
   constructor() {
@@ -102,7 +102,7 @@ class ContentUploads extends LitElement {
     const statuses = asked.map(async (upload) => {
       upload.status = await get<typeof showPinStatus>('/api/v1/pins/status', { path: upload.cid! }, signal)
     })
-    // One that somebody has unpinned meanwhile has none.
+    // An upload that was unpinned meanwhile has no status.
     await Promise.allSettled(statuses)
   }
 }

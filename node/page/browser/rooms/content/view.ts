@@ -7,7 +7,7 @@ import { bytes } from '../../format.ts'
 import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
 
-/** Of a text that is shown. */
+/** The size limit of a text preview. */
 const MAX_TEXT = 65_536
 
 type Seen =
@@ -24,7 +24,7 @@ class ContentView extends LitElement {
     error: { state: true },
   }
   declare cid: string
-  /** Below the CID. */
+  /** The path below the CID. */
   declare path: readonly string[]
   declare seen: Seen | undefined
   declare error: ApiError | undefined

@@ -16,7 +16,7 @@ interface Proof extends Proven {
   fixed: DocumentOf<typeof fixedBy>
 }
 
-/** One entry as it is, and what proves that it was not changed since: checked here, and not by the node. */
+/** Shows one entry and the proof that it is unchanged. The page checks the proof itself and does not trust the node. */
 class EntryDialog extends Dialog {
   static override properties = { named: { attribute: false } }
   /** Puts names in the place of peer ids. */

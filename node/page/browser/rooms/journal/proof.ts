@@ -7,18 +7,18 @@ import { ApiError, refusalOf } from '../../api.ts'
 import { textOf } from '../../text.ts'
 import { t } from '../../words.ts'
 
-/** Twice what a proof may have, for who saved it as UTF-16. */
+/** Twice the size limit of a proof, in case it was saved as UTF-16. */
 export const MAX_BYTES = 131_072
 const MAX_ITEMS = 4096
 
 /** What a proof proves; checked in this page, without asking anybody. */
 export interface Proven {
   row: JournalRow
-  /** Entries of the journal when it signed this. */
+  /** The number of entries in the journal when it was signed. */
   size: number
   peerId: string
   meshId: string
-  /** Peer ids of who checked the journal up to there. */
+  /** The peer ids of the witnesses that checked the journal up to that size. */
   witnesses: readonly string[]
 }
 
@@ -34,7 +34,7 @@ export function proven(bytes: Uint8Array, name: string): Proven {
   }
 }
 
-/** Its node may have written what this release does not know. */
+/** The entry may have a form that this release does not know. */
 function rowIn(index: number, entry: Uint8Array): JournalRow {
   const said = plain(decode(entry, MAX_ITEMS))
   try {

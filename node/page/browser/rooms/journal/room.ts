@@ -20,10 +20,10 @@ const KINDS = [
 ] as const
 const PAGE = 50
 
-/** What this node noted of itself, newest first, and who has checked that. */
+/** Shows this node's journal, newest entry first, and its witnesses. */
 export default class JournalRoom extends Room {
   #kind: string = KINDS[0][0]
-  /** Unix ms: no later entries; now unless somebody looks back. */
+  /** The time of the latest entry to show, in Unix ms. It is the present unless the user has chosen an earlier time. */
   #to: number | undefined
   #proven: Proven | undefined
   readonly #checking = new Action(this)

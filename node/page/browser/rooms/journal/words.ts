@@ -7,7 +7,7 @@ type Data = JournalRow['data']
 const pinned = ({ name, cid }: Data): string => (name ? `${name} (${short(cid)})` : short(cid))
 const short = (cid: unknown): string => shortCid(String(cid))
 
-/** Of events that tell of several changes, by the type and the change. */
+/** Texts for events that can report several kinds of change, by type and change. */
 const CHANGES: Readonly<Record<string, (data: Data) => string>> = {
   'pin agreed': (data) => t('{0} was added to the pinset', pinned(data)),
   'pin removed': (data) => t('{0} was removed from the pinset', pinned(data)),
@@ -26,7 +26,7 @@ const CHANGES: Readonly<Record<string, (data: Data) => string>> = {
   'name unpublished': ({ name }) => t('The name {0} is no longer published', name),
 }
 
-/** What happened, where there are better words for it than the entry's own. */
+/** Texts that describe an event better than the entry's own words. */
 const WORDS: Readonly<Record<string, (data: Data) => string>> = {
   'peer.connected': ({ peerId }) => t('{0} connected', peerId),
   'peer.disconnected': ({ peerId }) => t('{0} went', peerId),

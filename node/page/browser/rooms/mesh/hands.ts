@@ -1,15 +1,15 @@
 import type { Place } from './layout.ts'
 
-/** All hands turn at this common pace: who points where the others do is in phase with them. */
+/** All hands turn at this common pace, so a node is in phase with others if its hand points the same way. */
 const TURN_MS = 12_000
-/** Part of the way to its new phase that a hand goes in a frame. */
+/** The fraction of the way to its new phase that a hand moves in one frame. */
 const EASE = 0.08
 /** In radii of a node. */
 const WIDTH = 0.16
 
 const stillness = matchMedia('(prefers-reduced-motion: reduce)')
 
-/** The signal of one node: in its middle, as long as |T|. */
+/** The signal of one node, drawn from the node's centre with the length |T|. */
 export interface Hand extends Place {
   peerId: string
   /** rad, clockwise from the top */
@@ -18,16 +18,16 @@ export interface Hand extends Place {
   colour: string
 }
 
-/** Hands that turn, over a picture that stays: to paint that anew for each frame would take too long. */
+/** Draws the turning hands over a static picture, because repainting the picture for each frame would be too slow. */
 export class Hands {
-  /** As they are drawn now, without the common turn. */
+  /** The current angles, without the common rotation. */
   readonly #angles = new Map<string, number>()
 
   /** @param box - what the picture shows, in the units of the hands; it stands in the middle of the canvas */
   draw(canvas: HTMLCanvasElement, hands: readonly Hand[], box: Place & { width: number; height: number }): void {
     const ctx = canvas.getContext('2d')!
     const [width, height] = [canvas.clientWidth, canvas.clientHeight].map((size) => size * devicePixelRatio)
-    // A canvas that gets its size is empty.
+    // Setting the size of a canvas clears it.
     Object.assign(canvas, { width, height })
     const scale = Math.min(canvas.width / box.width, canvas.height / box.height)
     ctx.translate(canvas.width / 2, canvas.height / 2)

@@ -13,7 +13,7 @@ export interface Group<T> extends Place {
 
 export interface Layout<T> {
   groups: Group<T>[]
-  /** Of all that is drawn. */
+  /** The bounding box of the drawing. */
   box: { x: number; y: number; width: number; height: number }
 }
 
@@ -21,7 +21,7 @@ export interface Layout<T> {
 const STEP = 3.1
 const MARGIN = 1.9
 const GAP = 0.7
-/** Of the picture, so that one node does not fill it. */
+/** The minimum size of the picture, so that a single node does not fill it. */
 const LEAST_SIZE = 12
 
 export function layoutOf<T extends { cell: string }>(nodes: readonly T[]): Layout<T> {
@@ -37,7 +37,7 @@ export function layoutOf<T extends { cell: string }>(nodes: readonly T[]): Layou
   return { groups, box: { x: (left + right - width) / 2, y: (top + bottom - height) / 2, width, height } }
 }
 
-/** One in the middle, or rings. */
+/** Places a single member in the middle, and several members in rings. */
 function groupOf<T>(cell: string, members: readonly T[]): Group<T> {
   const places: Place[] = []
   const isOneRing = members.length < 7
@@ -51,7 +51,7 @@ function groupOf<T>(cell: string, members: readonly T[]): Group<T> {
   return { cell, x: 0, y: 0, radius, nodes: members.map((node, k) => ({ node, ...places[k]! })) }
 }
 
-/** As near to each other as they fit. */
+/** Places the groups as close together as they fit. */
 function placeAround(groups: Group<unknown>[]): void {
   if (groups.length < 2) return
   const whole = groups.reduce((sum, { radius }) => sum + radius + GAP, 0)

@@ -17,7 +17,7 @@ class NodeDialog extends Dialog {
     canChange: { attribute: false },
   }
   declare node: MeshNode | undefined
-  /** As its cell has it; undefined where it is in another one. */
+  /** The node's entry in the cell; undefined if it belongs to another cell. */
   declare member: CellMemberRow | undefined
   declare canChange: boolean
   readonly #doing = new Action(this)

@@ -8,16 +8,16 @@ import { count, date, list, plural } from '../../format.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
 
-/** What the node says of itself and of the others; what it does not have, or not yet, is undefined. */
+/** What the node reports about itself and its peers. A field is undefined if it is unavailable or not loaded yet. */
 export interface Known {
   status: StatusDocument
   coherence: CoherenceDocument | undefined
   peers: readonly PeerRow[] | undefined
   validators: ValidatorsDocument | undefined
-  /** Pins with a copy that is not there. */
+  /** Pins that lack a copy. */
   lacking: readonly PinStatusDocument[] | undefined
   firing: readonly Alert[]
-  /** From where on this page has verified the epochs, where that is not the genesis. */
+  /** The epoch from which this page has verified the chain, unless that is the genesis. */
   believed: VerifiedEpoch['since']
   recovery?: VerifiedEpoch['recovery']
 }
@@ -130,14 +130,14 @@ function reachNotes({ status: { network } }: Known): Note[] {
   ]
 }
 
-/** Light nodes come and go. */
+/** Light nodes come and go, so their absence is normal. */
 function absencesOf(nodes: readonly MeshNode[]): Note[] {
   const away = nodes.filter(({ isConnected, role }) => !isConnected && role !== 'light').map(({ name }) => name)
   if (away.length === 0) return []
   return [{ tone: 'watch', text: t('Not connected: {0}', list(away)) }]
 }
 
-/** One that is on its way is no news. */
+/** A copy that is still being made is not reported. */
 function pinNotes({ lacking = [] }: Known): Note[] {
   const failed = lacking.filter(({ copies }) => copies.some(({ status }) => status.endsWith('_error')))
   const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)

@@ -5,9 +5,9 @@ import { Hands, type Hand } from './hands.ts'
 import { layoutOf, type Group, type Place } from './layout.ts'
 import type { MeshNode } from './overview.ts'
 
-/** With more nodes operators are drawn as one. */
+/** With more nodes than this, each operator is drawn as one node. */
 const MAX_NODES = 150
-/** Of a hand whose signal is steady; in radii of a node. */
+/** The length of the hand of a steady signal, in node radii. */
 const LONGEST_HAND = 0.82
 
 const scheme = matchMedia('(prefers-color-scheme: dark)')
@@ -17,7 +17,7 @@ class MeshPicture extends LitElement {
   static override properties = { nodes: { attribute: false } }
   declare nodes: readonly MeshNode[]
   #frame = 0
-  /** Those that are shown, and what part of the picture they lie in. */
+  /** The signals that are shown, with their places in the picture. */
   #signals: Signal[] = []
   #box = { x: 0, y: 0, width: 1, height: 1 }
   #drawn: Hand[] = []
@@ -49,7 +49,7 @@ class MeshPicture extends LitElement {
     this.#colour()
   }
 
-  /** A canvas knows no style sheet: the colours are those of lines that are never drawn. */
+  /** Style sheets do not apply to a canvas, so the colours are read from lines that are never drawn. */
   readonly #colour = (): void => {
     const colours = STATES.map((state) => getComputedStyle(this.querySelector(`.hand.${state}`)!).stroke)
     this.#drawn = this.#signals.map(({ state, ...hand }) => ({ ...hand, colour: colours[STATES.indexOf(state)]! }))
@@ -110,7 +110,7 @@ function signalOf({ x, y, node }: Place & { node: MeshNode }): Signal[] {
 
 const short = (name: string): string => (name.length > 12 ? `${name.slice(0, 11)}…` : name)
 
-/** One for each operator, with the mean of what is heard of its nodes. */
+/** Merges each operator's nodes into one, with the mean of their signals. */
 function operatorsOf(nodes: readonly MeshNode[]): MeshNode[] {
   return [...Map.groupBy(nodes, ({ cell }) => cell)].map(([cell, members]) => {
     const heard = members.flatMap(({ t }) => (t === null ? [] : [t]))

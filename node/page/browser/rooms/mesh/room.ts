@@ -25,12 +25,12 @@ import { t } from '../../words.ts'
 const PEERS = ['peer.connected', 'peer.disconnected', 'peer.revoked'] as const
 const LACKING: PinStatus[] = ['pinning', 'pin_queued', 'pin_error', 'cluster_error', 'unexpectedly_unpinned']
 const MAX_LACKING = 100
-/** Of the table; more are found by a search. */
+/** The limit on rows in the table. Other nodes can be found by a search. */
 const MAX_ROWS = 50
 /** Part of the weight that must agree for the mesh to be in phase. */
 const NEEDED = 2 / 3
 
-/** The first glance: is all well, who is there, are they in phase, is everything held. */
+/** The overview: whether all is well, which nodes are present and in phase, and whether all pins are held. */
 export default class MeshRoom extends Room {
   readonly #status = new Live(this, (signal) => get<typeof showStatus>('/api/v1/status', {}, signal), {
     kept: 'status',

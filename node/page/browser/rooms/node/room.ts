@@ -15,7 +15,7 @@ type Key = RowOf<typeof explainConfig>
 type LogLine = Record<string, unknown>
 
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const
-/** Of the log, the newest first. */
+/** The number of log lines that are shown, newest first. */
 const MAX_LINES = 200
 
 /** The node itself: what is wrong with it and what to do, how it is configured, and what it logs. */

@@ -6,14 +6,14 @@
 export function stayAwake(): () => void {
   const ended = new AbortController()
   const ask = async () => {
-    // Over plain HTTP from another machine there is none, whatever the types say.
+    // Despite the types, there is no wake lock over plain HTTP from another machine.
     if (document.visibilityState !== 'visible' || !('wakeLock' in navigator)) return
     const lock = await navigator.wakeLock.request('screen').catch(() => undefined)
     if (ended.signal.aborted) void lock?.release()
     else ended.signal.addEventListener('abort', () => void lock?.release())
   }
   void ask()
-  // A page that was out of sight has lost it.
+  // A page loses the lock when it is hidden.
   document.addEventListener('visibilitychange', () => void ask(), { signal: ended.signal })
   return () => ended.abort()
 }

@@ -1,12 +1,14 @@
 /** What a strap tells at a time. */
 export interface Measurement {
-  /** Between beats, in ms; none where there was no beat since the last time, or the strap does not tell them. */
+  /**
+   * The intervals between beats in ms. It is empty if there was no new beat, or if the strap does not report intervals.
+   */
   intervals: number[]
-  /** Whether it says that it feels no skin. */
+  /** Whether the strap reports that it has no skin contact. */
   isLoose: boolean
 }
 
-/** Of the characteristic Heart Rate Measurement (0x2A37), whose first byte says which fields come first. */
+/** Parses the characteristic Heart Rate Measurement (0x2A37), whose first byte says which fields come first. */
 export function measurementIn(value: DataView): Measurement {
   const flags = value.byteLength === 0 ? 0 : value.getUint8(0)
   const intervals: number[] = []
@@ -16,12 +18,12 @@ export function measurementIn(value: DataView): Measurement {
   return { intervals, isLoose: (flags & 0x06) === 0x04 }
 }
 
-/** A strap tells of its beats late and several at once. */
+/** A strap reports its beats late, and several at once. */
 const MAX_LATE_MS = 3000
 
 /**
- * When beats were, from the intervals between them; when a message came says only roughly when. Where some were lost the
- * sum of the intervals falls behind, and the clock is set anew.
+ * Derives the times of beats from their intervals, because a message's arrival time is only approximate. If beats were
+ * lost, the sum of the intervals falls behind and the clock is reset.
  */
 export class BeatClock {
   #last = -Infinity

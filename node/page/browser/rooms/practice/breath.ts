@@ -2,9 +2,9 @@ import { t } from '../../words.ts'
 /** Seconds in, held, out and at rest, as a glyph has them. */
 export type Breath = readonly [inward: number, held: number, out: number, rest: number]
 
-/** Of a glyph that names none: six breaths a minute. */
+/** The rhythm for a glyph that names none: six breaths a minute. */
 export const USUAL_BREATH: Breath = [5, 0, 5, 0]
-/** A glyph comes from a stranger: nobody breathes faster, and nothing on the page may flicker. */
+/** Glyphs are untrusted. Nobody breathes faster than this, and the page must not flicker. */
 const LEAST_CYCLE_S = 3
 
 const WORDS = [t('Breathe in'), t('Hold'), t('Breathe out'), t('Rest')] as const
@@ -35,7 +35,7 @@ export function momentOf(breath: Breath, seconds: number): Moment {
   let part = 0
   while (part < 3 && at >= breath[part]!) at -= breath[part++]!
   const length = breath[part]!
-  // Rounding may leave a moment behind the last part that has a length.
+  // Rounding may put a moment after the last part that has a length.
   const done = length === 0 ? 1 : Math.min(1, at / length)
   const swell = (1 - Math.cos(Math.PI * done)) / 2
   const fill = [swell, 1, 1 - swell, 0][part]!

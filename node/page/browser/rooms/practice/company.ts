@@ -8,9 +8,9 @@ import { t } from '../../words.ts'
 import { LEAST_BREATHS, type Listening } from './listening.ts'
 
 const EVERY_MS = 3000
-/** Of one whose node answers no more. */
+/** A person is dropped when their node has not answered for this long. */
 const GONE_MS = 8000
-/** So many are named; a mesh may have more. */
+/** The limit on names that are shown. */
 const MAX_SHOWN = 30
 
 interface Seen extends Person {
@@ -20,14 +20,16 @@ interface Seen extends Person {
   at: number
 }
 
-/** Others of the mesh who practise now. Whoever is to see them is seen by them: this element is there only with consent. */
+/**
+ * Shows who else in the mesh is practising. Seeing others means being seen, so this element exists only with consent.
+ */
 class PracticeCompany extends LitElement {
   static override properties = {
     name: { attribute: false },
     glyph: { attribute: false },
     listening: { attribute: false },
   }
-  /** As the person wants to be called. */
+  /** The name that the person has chosen. */
   declare name: string
   declare glyph: string
   declare listening: Listening | undefined
@@ -53,7 +55,7 @@ class PracticeCompany extends LitElement {
     void post<typeof hidePractice>('/api/v1/practice/hide', { id: this.#id }).catch(() => undefined)
   }
 
-  /** What fails is tried again in a moment; that the node is away is told elsewhere. */
+  /** A failure is retried shortly. An absent node is reported elsewhere. */
   async #meet(): Promise<void> {
     const heard = this.listening?.heard.length ?? 0
     const coherence = this.listening === undefined ? null : this.listening.coherence
@@ -64,7 +66,7 @@ class PracticeCompany extends LitElement {
     this.requestUpdate()
   }
 
-  /** Row by row: one node that is slow keeps nobody from being seen. */
+  /** Handles rows as they arrive, so that one slow node does not hide the others. */
   async #ask(): Promise<void> {
     const path: (typeof queryMesh)['path'] = '/api/v1/query'
     const signal = AbortSignal.timeout(EVERY_MS)
@@ -106,7 +108,7 @@ class PracticeCompany extends LitElement {
   }
 }
 
-/** What another node says may be anything. */
+/** Data from another node is untrusted. */
 function personIn(data: unknown): Person | undefined {
   const { id, name, glyph, coherence, breaths } = (data ?? {}) as Partial<Record<keyof Person, unknown>>
   if (typeof id !== 'string' || typeof name !== 'string' || typeof glyph !== 'string') return undefined

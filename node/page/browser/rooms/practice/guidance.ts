@@ -3,7 +3,10 @@ import MarkdownIt, { type Token } from 'markdown-it'
 const markdown = new MarkdownIt('commonmark', { html: false })
 const PLAIN = new Set(['p', 'em', 'strong', 'code', 'pre', 'ul', 'ol', 'li', 'blockquote', 'hr', 'br'])
 
-/** Markdown of strangers as plain elements: markup in it stays text, pictures are their words, links lead to `https:`. */
+/**
+ * Renders untrusted Markdown as plain elements. HTML stays text, images become their alt text, and links lead to
+ * `https:`.
+ */
 export function guidanceOf(text: string): HTMLElement {
   const root = document.createElement('div')
   root.className = 'guidance'

@@ -14,11 +14,11 @@ import {
 /** With fewer breaths a coherence could be chance (docs/coherence.md §6). */
 export const LEAST_BREATHS = MIN_EFFECTIVE_SAMPLES
 
-/** Of the pulse, as one reading each. */
+/** The number of pulse readings per breath. */
 const READINGS_A_BREATH = 32
-/** Between two beats that count; a longer gap is left open. One missed beat of a slow pulse makes such a gap. */
+/** The longest gap between two valid beats that is bridged. One missed beat of a slow pulse makes such a gap. */
 const MAX_GAP_S = 4.5
-/** Ends of what hearts do, in milliseconds. */
+/** The range of plausible intervals between heart beats, in milliseconds. */
 const [LEAST_BEAT_MS, MAX_BEAT_MS] = [300, 2000]
 /** An interval may always differ by this share from those before it. */
 const USUAL_CHANGE = 0.25
@@ -61,7 +61,7 @@ export class Listening {
   #transducer: TransducerState
   #intervals: number[] = []
   #reading = -1
-  /** Intervals that were left out since the last one that counted. */
+  /** The number of intervals that were dropped since the last valid one. */
   #dropped = 0
 
   /** @param cycle - seconds of one breath of the pacer */
@@ -81,7 +81,7 @@ export class Listening {
     return magnitudeSquared(this.#transducer.t)
   }
 
-  /** How likely noise alone looks so. */
+  /** The probability that noise alone gives this value. */
   get falseAlarm(): number {
     return falseAlarm(this.#transducer.nEff, this.coherence)
   }
@@ -122,7 +122,7 @@ export class Listening {
     return time
   }
 
-  /** A breath that begins. A second one in the same half of a breath is a slip of the finger. */
+  /** Records the start of a breath. A second tap in the same half of a breath is ignored as a slip. */
   tap(time: number): void {
     if (time - this.#transducer.time >= this.#cycle / 2) this.#take({ time, re: 1, im: 0, valid: true })
   }

@@ -24,7 +24,7 @@ export interface Practice {
 
 const TYPE = { type: 'practice' }
 const NAME = 'practice.json'
-/** Of a document that is read; a session of a day has less. */
+/** The size limit of a document that is read. Even a session of a whole day is smaller. */
 const MAX_BYTES = 1_000_000
 
 /** @returns the mean coherence since enough breaths were heard; undefined where they never were */
@@ -33,7 +33,7 @@ export function meanOf(heard: readonly Heard[]): number | undefined {
   return known.length === 0 ? undefined : known.reduce((sum, { coherence }) => sum + coherence, 0) / known.length
 }
 
-/** On this node alone: what a heart does is nobody else's business. */
+/** Stores the session on this node only, because heart data is private. */
 export async function keep(practice: Practice): Promise<void> {
   const { started, seconds, glyph, source, coherence } = practice
   const { peerId, role } = await get<typeof showId>('/api/v1/id', {})
@@ -61,7 +61,7 @@ export async function sendKept(body: Response): Promise<void> {
   await keep((await body.json()) as Practice)
 }
 
-/** Those that this node keeps, the newest first. */
+/** Lists the sessions that this node stores, newest first. */
 export async function kept(signal: AbortSignal): Promise<PinDocument[]> {
   const all: PinDocument[] = []
   let after: string | undefined
@@ -78,7 +78,7 @@ export async function forget(cid: string): Promise<void> {
   await post<typeof removePin>('/api/v1/pins/rm', { path: cid })
 }
 
-/** The coherence of a session over time. Who pins may write into a document what he likes. */
+/** Loads the coherence of a session over time. The document is untrusted, because anybody who can pin can write one. */
 export async function recall(cid: string): Promise<Heard[]> {
   const text = new TextDecoder().decode(
     await bytes<typeof readContent>('/api/v1/cat', { path: cid, length: MAX_BYTES }),

@@ -5,7 +5,7 @@ import { cycleOf, momentOf, type Breath } from './breath.ts'
 import { t } from '../../words.ts'
 
 const RING = 92
-/** Of the disc that breathes, empty and full. */
+/** The sizes of the breathing disc when empty and when full. */
 const [LEAST, MOST] = [34, 80]
 
 const PICTURE = /\.(svg|png|jpe?g|webp|gif|avif)$/i
@@ -13,9 +13,9 @@ const PICTURE = /\.(svg|png|jpe?g|webp|gif|avif)$/i
 const stillness = matchMedia('(prefers-reduced-motion: reduce)')
 
 /**
- * Breathes with a rhythm: the disc is how full the lungs are, the mark on the ring how far the breath has come. It is
- * drawn from the time alone, so a late frame is never a late breath. Where nothing may move there are a count and a bar.
- * While it rests it shows the glyph.
+ * Animates a breathing rhythm. The disc shows how full the lungs are, and the mark on the ring shows the progress of
+ * the breath. It is drawn from the time alone, so a late frame never delays a breath. With reduced motion it shows a
+ * count and a bar. At rest it shows the glyph.
  */
 class PracticePacer extends LitElement {
   static override properties = {
@@ -28,7 +28,7 @@ class PracticePacer extends LitElement {
   declare breath: Breath
   /** When the first breath began, in ms of `performance.now()`; undefined while it rests. */
   declare since: number | undefined
-  /** What is said now; it changes once a second. */
+  /** The text that is shown now. It changes once a second. */
   declare shown: string
   #frame = 0
 

@@ -4,11 +4,11 @@ import { RECENT_S, type Beat } from './listening.ts'
 import { t } from '../../words.ts'
 
 const [WIDTH, HEIGHT] = [600, 120]
-/** Beats a minute that the picture spans at least: a steady pulse is a line, not a storm. */
+/** The picture spans at least this many beats a minute, so that a steady pulse looks flat. */
 const LEAST_SPAN = 12
 const POINTS = 240
 
-/** The pulse of the last minute, over the breath of the pacer: what keeps step can be seen before it can be counted. */
+/** Draws the last minute's pulse over the pacer's breath, so that coherence is visible before it can be measured. */
 export function pulse(beats: readonly Beat[], breath: Breath): TemplateResult | typeof nothing {
   const last = beats.at(-1)
   if (last === undefined || beats.length < 3) return nothing

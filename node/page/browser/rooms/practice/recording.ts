@@ -4,7 +4,7 @@ import { t } from '../../words.ts'
 
 /** A day of heart beats has 2 MB. */
 export const MAX_BYTES = 16_000_000
-/** Ends of what the middle one of a recording may be, in ms. */
+/** The plausible range of a recording's median interval, in ms. */
 const [LEAST_MS, MAX_MS] = [250, 2500]
 const INTERVAL = /\b(rr|r-r|nn|nni|ibi|intervals?)\b|^(rr|nn|ibi)/i
 const EMPTY = /^(na|nan|null|-*|\?)$/i
@@ -54,7 +54,7 @@ function rowsOf(text: string): Row[] {
   const lines = text.split(/\r\n|\n|\r/)
   const filled = lines.flatMap((content, k) => (/^\s*(#|$)/.test(content) ? [] : [{ line: k + 1, content }]))
   const last = filled.at(-1)?.content ?? ''
-  // Where semicolons or tabs part the columns, or all is `0,812`, a comma is that of a decimal.
+  // A comma is a decimal mark if semicolons or tabs separate the columns, or if all values look like `0,812`.
   const separator = [';', '\t'].find((sign) => last.includes(sign)) ?? (/^\s*[0-2],\d+\s*$/.test(last) ? ';' : /,|\s+/)
   return filled.map(({ line, content }) => ({
     line,
@@ -70,7 +70,7 @@ function rowsOf(text: string): Row[] {
 
 const isNumber = (cell: string): boolean => cell !== '' && Number.isFinite(Number(cell))
 
-/** @param isMeant - whether nothing else can be the intervals, so that what is no number there is a mistake */
+/** @param isMeant - whether this column must hold the intervals, so that a cell that is not a number is an error */
 function valuesOf(rows: readonly Row[], column: number, isMeant: boolean): number[] {
   return rows.map(({ line, cells }) => {
     const cell = cells[column] ?? ''
@@ -81,7 +81,7 @@ function valuesOf(rows: readonly Row[], column: number, isMeant: boolean): numbe
   })
 }
 
-/** @returns undefined where they are no intervals between heart beats, nor times of them */
+/** @returns undefined if the values are neither intervals between heart beats nor times of beats */
 function inMs(values: readonly number[]): number[] | undefined {
   const isRising = values.length > 2 && values.every((value, k) => k === 0 || value > values[k - 1]!)
   const intervals = isRising ? values.slice(1).map((value, k) => value - values[k]!) : values

@@ -23,7 +23,7 @@ export default class PracticeRoom extends Room {
     kept: () => this.#cid && `glyph ${this.#cid}`,
     restMs: 0,
   })
-  /** Made into elements once. */
+  /** Caches the rendered guidance. */
   #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
 
   async #find(signal: AbortSignal): Promise<GlyphRow[]> {

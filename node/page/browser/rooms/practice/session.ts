@@ -25,13 +25,13 @@ const SOURCES = [
   ['strap', t('A heart-rate strap, by Bluetooth')],
 ] as const
 
-/** Sessions that are over, until they are kept or forgotten, also while another room is open. None is kept by itself. */
+/** Finished sessions wait here until the user saves or discards them, even while another room is open. */
 let unsaved: Practice[] = []
 
-/** As the person wants others to call him; asked anew when the page is loaded again. */
+/** The name that the person has chosen. It is asked for again after the page is reloaded. */
 let calledBefore = ''
 
-/** Breathing with a glyph, listening to a person meanwhile, and what is left of it. */
+/** A session: it paces the breath by a glyph, measures the person's coherence, and shows the result. */
 class PracticeSession extends LitElement {
   static override properties = {
     document: { attribute: false },
@@ -50,7 +50,7 @@ class PracticeSession extends LitElement {
   #listening: Listening | undefined
   #strap: Strap | undefined
   #silence: Silence | undefined
-  /** The name by which others of the mesh see the person; nobody does without it. */
+  /** The name under which others in the mesh see the person. Without a name, the person is not seen. */
   #seenAs: string | undefined
   #sleep: (() => void) | undefined
   readonly #opening = new Action(this)
@@ -115,7 +115,7 @@ class PracticeSession extends LitElement {
       </label>`
   }
 
-  /** Nobody is seen who has not ticked it for this session. */
+  /** A person is visible only after giving consent for this session. */
   #consent(): TemplateResult | typeof nothing {
     if (!this.canChange) return nothing
     const see = (event: Event) => {
@@ -190,7 +190,7 @@ class PracticeSession extends LitElement {
     </div>`
   }
 
-  /** What is over: it is gone unless somebody wants to keep it. */
+  /** Shows a finished session, which is discarded unless the user saves it. */
   #over(practice: Practice): TemplateResult {
     const { glyph, seconds, source, coherence } = practice
     const mean = meanOf(coherence)
@@ -236,7 +236,7 @@ class PracticeSession extends LitElement {
     this.#strap?.close()
     this.#strap = undefined
     this.#seenAs = undefined
-    // Who ends it within a breath has not begun.
+    // A session that ends within its first breath does not count.
     if (seconds >= cycleOf(this.#breath)) unsaved = [this.#practice(seconds, this.#source, this.#listening), ...unsaved]
     this.#tellRoom()
   }
@@ -244,7 +244,7 @@ class PracticeSession extends LitElement {
   #practice(seconds: number, source: Source, listening: Listening | undefined): Practice {
     const { cid, glyph } = this.document
     return {
-      // Of a recording nobody knows: it is when somebody looked at it.
+      // A recording's start is unknown, so the time at which it was opened is used.
       started: new Date(Date.now() - (source === 'recording' ? 0 : seconds * 1000)).toISOString(),
       seconds,
       glyph: { name: glyph.name, cid },
@@ -254,7 +254,7 @@ class PracticeSession extends LitElement {
     }
   }
 
-  /** What is around a session is hidden while somebody breathes. */
+  /** The rest of the room is hidden during a session. */
   #tellRoom(): void {
     this.requestUpdate()
     this.dispatchEvent(new CustomEvent<boolean>('practising', { detail: this.#since !== undefined }))
@@ -280,7 +280,7 @@ class PracticeSession extends LitElement {
     this.requestUpdate()
   }
 
-  /** A click that no pointer made. */
+  /** Handles a click that came from the keyboard. */
   readonly #tapByKey = (event: MouseEvent): void => {
     if (event.detail === 0) this.#tap(event)
   }

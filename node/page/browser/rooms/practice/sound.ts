@@ -3,7 +3,7 @@ import type { Breath } from './breath.ts'
 import { isAudible, Tone } from './tone.ts'
 import { t } from '../../words.ts'
 
-/** The tone of a glyph, for who asks for it. */
+/** Plays the tone of a glyph on request. */
 class PracticeSound extends LitElement {
   static override properties = {
     frequency: { attribute: false },
@@ -13,7 +13,7 @@ class PracticeSound extends LitElement {
   }
   declare frequency: number | undefined
   declare breath: Breath
-  /** As of the pacer. */
+  /** The same as the pacer's `since`. */
   declare since: number | undefined
   declare tone: Tone | undefined
   #volume = 0.5
@@ -27,7 +27,7 @@ class PracticeSound extends LitElement {
     this.#stop()
   }
 
-  /** Another breath or glyph is another tone; the one before fades meanwhile. */
+  /** A new breath or glyph starts a new tone, while the previous one fades out. */
   override willUpdate(changed: PropertyValues<this>): void {
     const isOther = changed.has('frequency') || changed.has('since') || changed.has('breath')
     if (this.tone !== undefined && isOther) this.#start()

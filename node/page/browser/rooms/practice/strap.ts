@@ -8,11 +8,11 @@ export type Silence = 'gone' | 'loose' | 'mute'
 export interface StrapEvents {
   /** A heart beat: when it was, in ms of `performance.now()`, and how long after the one before, in ms. */
   beat(at: number, interval: number): void
-  /** undefined as soon as beats come again */
+  /** Called with undefined as soon as beats arrive again. */
   silence(why: Silence | undefined): void
 }
 
-/** As far as it is used here: TypeScript knows no Web Bluetooth. */
+/** The part of Web Bluetooth that is used here. TypeScript does not declare it. */
 interface Bluetooth {
   requestDevice(options: { filters: { services: string[] }[] }): Promise<BluetoothDevice>
 }
@@ -35,14 +35,14 @@ const AGAIN_MS = 2000
 /** Straps send about one measurement a second, and some are without a beat where the pulse is slow. */
 const MUTE_AFTER = 10
 
-/** A heart-rate strap that is connected, and looked for when it is out of reach. */
+/** A connected heart-rate strap. It is reconnected after it goes out of reach. */
 export class Strap {
   readonly name: string
   readonly #device: BluetoothDevice
   readonly #events: StrapEvents
   readonly #clock = new BeatClock()
   #isClosed = false
-  /** Measurements without a beat, one after the other. */
+  /** The number of consecutive measurements without a beat. */
   #empty = 0
   #silence: Silence | undefined
 
@@ -95,7 +95,7 @@ export class Strap {
     for (const { at, interval } of this.#clock.take(performance.now(), intervals)) this.#events.beat(at, interval)
   }
 
-  /** It is one that the person has chosen, so the browser connects to it without asking. */
+  /** The user has already chosen this strap, so the browser reconnects without asking. */
   readonly #lookAgain = async (): Promise<void> => {
     this.#device.removeEventListener('gattserverdisconnected', this.#lookAgain)
     this.#tell('gone')
@@ -116,7 +116,7 @@ export class Strap {
 
 const fault = (message: string, hint: string): ApiError => new ApiError('E_INTERNAL', message, hint)
 
-/** For a person who waits for beats. */
+/** Explains to the user why no beats arrive. */
 export function explained(silence: Silence): ApiError {
   switch (silence) {
     case 'gone':

@@ -1,16 +1,16 @@
 import { cycleOf, momentOf, type Breath } from './breath.ts'
 
-/** Seconds in which a tone comes and goes. */
+/** The duration of fading in and out, in seconds. */
 const SOFT_S = 1.5
-/** Of the loudest that a device can be: a steady tone tires the ears. */
+/** A fraction of the device's full volume, because a steady tone tires the ears. */
 const LOUDEST = 0.25
-/** How far it sinks while the lungs are empty, so that one can follow with closed eyes. */
+/** The level of the tone while the lungs are empty, so that one can follow with closed eyes. */
 const QUIETEST = 0.25
 /** A quiet octave and fifth above it: the speaker of a phone hardly has tones under 200 Hz. */
 const OVERTONES = [0, 1, 0.25, 0.1]
 const POINTS = 1024
 
-/** What people hear, of frequencies that a glyph may name. */
+/** A glyph may name a frequency that people cannot hear. */
 export const isAudible = (frequency: number): boolean => frequency >= 20 && frequency <= 16_000
 
 /** The tone of a glyph; it swells and sinks with the breath. */
@@ -30,7 +30,7 @@ export class Tone {
     this.setVolume(volume)
   }
 
-  /** One breath as a sound of its own that is played over and over: exact also while the page does something else. */
+  /** Loops one breath as an audio buffer, which keeps exact time even while the page is busy. */
   #follow(gain: AudioParam, breath: Breath, seconds: number): void {
     const context = this.#context
     const cycle = cycleOf(breath)

@@ -9,7 +9,7 @@ type Tell = (rows: WatchRow[], error?: ApiError) => void
 interface Position {
   /** In base64. */
   prefix: string
-  /** The first revision that has not been told. */
+  /** The first revision that has not been reported. */
   from: number | undefined
 }
 
