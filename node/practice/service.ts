@@ -3,12 +3,12 @@ import type { NodeContext } from '../host/node-context.ts'
 import { serve } from '../http/serve.ts'
 import { hidePractice, showPractice, type Person } from './routes.ts'
 
-/** A page says it again every few seconds; whose page is gone is soon seen no more. */
+/** A page repeats its announcement every few seconds, so a person whose page is closed soon disappears. */
 const SHOWN_MS = 15_000
-/** At one node; who was shown first goes first. */
+/** The limit per node. Beyond it, the earliest person is dropped. */
 const MAX_PEOPLE = 64
 
-/** People who practise here and agreed to be seen: in memory alone, and for seconds. */
+/** Tracks the people who practise here and agreed to be seen. They are kept only in memory, and only for seconds. */
 export function create({ clock }: Pick<NodeContext, 'clock'>): RunningFeature {
   const people = new Map<string, { person: Person; until: number }>()
   const forgetGone = (): void => {
