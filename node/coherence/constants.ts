@@ -13,11 +13,11 @@ export const EMISSARY_TAU_MAX_S = 1
 /** Greatest ||T_m|-|T_e|| at which T_sync may collapse (configuration `sync.phase_threshold`). */
 export const PHASE_THRESHOLD = 0.1
 
-// A ring of phasors and a block of readings are memory that configuration can make grow.
+// These limits bound the memory that a configuration can demand for a ring of phasors and a block of readings.
 export const MAX_LAG = 1 << 20
 export const MAX_WINDOW_SAMPLES = 1 << 24
 export const MAX_BLOCK = 1 << 20
 
-// Beyond these ω·t is no angle any more: a double cannot hold a fraction of a turn.
+// Beyond these limits ω·t is useless as an angle, because a double cannot hold the fraction of a turn.
 export const MAX_TIME_S = Number.MAX_SAFE_INTEGER
 export const MAX_OMEGA = 1e12

@@ -6,7 +6,7 @@ import { createTransducer, step, type Sample, type TransducerState } from './tra
 import type { TransducerConfig } from './transducer-params.ts'
 
 export interface EngineInit {
-  /** Absent where it is switched off, as the master is; one of them is there. */
+  /** Either transducer is absent if it is switched off, but at least one is present. */
   emissary: TransducerConfig | undefined
   /** Absent on a light node. */
   master: TransducerConfig | undefined
@@ -98,7 +98,7 @@ export function restarting(create: () => Engine, toleranceS: number): Engine {
   }
 }
 
-/** A node without a signal: nothing was heard, so nothing is coherent. */
+/** The engine of a node without a signal. It never reports coherence. */
 export const SILENT: Engine = {
   advance: () => undefined,
   own: { t: ZERO, nEff: 0, collapsed: false },
@@ -109,7 +109,7 @@ function valueOf(state: TransducerState): CoherenceValue {
   return coherenceValue(state, falseAlarm)
 }
 
-/** Adds what people must see beside every coherence: how likely noise alone is to show it (docs/coherence.md P5). */
+/** Adds the false-alarm rate, which must accompany every coherence value (docs/coherence.md P5). */
 function coherenceValue({ t, nEff, collapsed }: Own, alarm: (nEff: number, power: number) => number): CoherenceValue {
   const power = magnitudeSquared(t)
   return { t: [t.re, t.im], magnitudeSquared: power, collapsed, nEff, falseAlarm: alarm(nEff, power) }

@@ -37,7 +37,7 @@ export interface BlockState {
   start: number
 }
 
-// A block with more holes than this says more about its holes than about the signal.
+// A block with a smaller share of its readings is invalid, because the gaps would dominate the result.
 const LEAST_FILLED = 0.75
 // A rate is often written with a few digits: 0.0002777778 for one reading an hour.
 const CYCLE_TOLERANCE = 1e-3
@@ -104,7 +104,7 @@ export function goertzel(values: Float64Array, offsets: Float64Array, omega: num
 
 interface Clock {
   readonly omega: number
-  /** what the offsets count from, seconds: the larger, the coarser they are */
+  /** The origin of the offsets, in seconds. A larger origin makes them less precise. */
   readonly start: number
 }
 
@@ -118,7 +118,7 @@ function rhythm(values: Float64Array, offsets: Float64Array, clock: Clock, units
   const sums = new Sums()
   for (let j = 0; j < length; j++) {
     const angle = omega * offsets[j]!
-    // Less the first reading, so that equal readings are exactly 0, however large.
+    // The first reading is subtracted, so that equal readings give exactly 0 however large they are.
     sums.add(values[j]! - first, offsets[j]! - middle, turns?.re[j] ?? Math.cos(angle), turns?.im[j] ?? Math.sin(angle))
   }
   const { re, im, slope } = sums.fit()
@@ -170,11 +170,11 @@ class Sums {
     const [xt, xc, xs] = [this.#xt - n * x * t, this.#xc - n * x * c, this.#xs - n * x * s]
     const [tt, tc, ts] = [this.#tt - n * t * t, this.#tc - n * t * c, this.#ts - n * t * s]
     const [cc, cs, ss] = [this.#cc - n * c * c, this.#cs - n * c * s, this.#ss - n * s * s]
-    // What the trend does not explain of each.
+    // The part of each sum that the trend does not explain.
     const [freeCc, freeCs, freeSs] = [cc - (tc * tc) / tt, cs - (tc * ts) / tt, ss - (ts * ts) / tt]
     const [freeXc, freeXs] = [xc - (xt * tc) / tt, xs - (xt * ts) / tt]
     const free = freeCc * freeSs - freeCs * freeCs
-    // Two readings a cycle, or three in all, do not tell a trend from a rhythm.
+    // A trend cannot be separated from a rhythm with two readings per cycle, or with three in all.
     if (n < LEAST_FITTED || !(free > LEAST_FREE * cc * ss)) return { re: (2 * xc) / n, im: (-2 * xs) / n, slope: 0 }
     const re = (freeXc * freeSs - freeXs * freeCs) / free
     const sine = (freeXs * freeCc - freeXc * freeCs) / free
@@ -220,7 +220,7 @@ export function blockStep(state: BlockState, reading: Reading, units?: UnitPhaso
   return closed
 }
 
-/** How far into its block a reading is that comes first, seconds: those before it may be lost. */
+/** Returns the offset in seconds of a block's first reading. It is not 0 if earlier readings were lost. */
 function lateBy({ start, params: { block, step } }: BlockState, time: number): number {
   if (step === undefined || Number.isNaN(start)) return 0
   return (Math.round((time - start) / step) % block) * step

@@ -3,7 +3,7 @@ import type { HistoryRow } from '../journal/index.ts'
 const WIDTH = 960
 const HEIGHT = 320
 const PLOT = { left: 44, right: 944, top: 56, bottom: 252 }
-/** Below the plot, where stretches were collapsed. */
+/** The strip below the plot that marks the collapsed intervals. */
 const STRIP = { top: 260, height: 8 }
 const MAX_TICKS = 8
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
@@ -12,7 +12,7 @@ const STEPS = [
   ...[1, 2, 3, 6, 12].map((count) => count * HOUR),
   ...[1, 2, 7, 14].map((count) => count * DAY),
 ]
-/** Values come every ten seconds: a longer silence than this is shown as one. */
+/** Values arrive every ten seconds. A longer pause than this is drawn as a gap. */
 const LEAST_GAP_MS = MINUTE
 
 interface Picture {
@@ -78,7 +78,7 @@ const LEGEND = `<path class="line" d="M600 26h20"/><text x="626" y="30">mean |T|
 <rect class="band" x="700" y="20" width="20" height="12"/><text x="726" y="30">least to greatest</text>
 <rect class="strip" x="840" y="22" width="20" height="8"/><text x="866" y="30">collapsed</text>`
 
-/** Parts without a silence in them. */
+/** Splits the rows at gaps. */
 function unbroken(rows: readonly Row[], gapMs: number): Row[][] {
   const parts: Row[][] = []
   for (const [at, row] of rows.entries()) {
@@ -103,7 +103,7 @@ function ticks(from: number, to: number): Tick[] {
   })
 }
 
-/** Their first days; where there are too many, of every second, third and so on. */
+/** Returns a tick for the first day of each month, or of every nth month if there are too many. */
 function months(from: number, to: number): Tick[] {
   const date = new Date(from)
   const found: Tick[] = []

@@ -23,7 +23,7 @@ export interface HistoryInit {
   now: () => number
 }
 
-/** Looks at this node's and the mesh's coherence once per report period, keeps it, and tells what changed. */
+/** Samples this node's and the mesh's coherence once per report period, stores it, and publishes changes as events. */
 export function createHistory({ config, coherence, pool, events, now }: HistoryInit): History {
   const kept: CoherencePoint[] = []
   const everyMs = config.phase.rate_s * 1000

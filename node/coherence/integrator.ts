@@ -20,7 +20,7 @@ export interface Boxcar {
   readonly next: number
 }
 
-/** What a transducer sums its products up in: fading away, or over a fixed number of samples. */
+/** Accumulates a transducer's products, either with exponential decay or over a fixed number of samples. */
 export type Integrator = Leaky | Boxcar
 
 export const LEAKY_ZERO: Leaky = { kind: 'leaky', re: 0, im: 0, weight: 0, squares: 0 }
@@ -75,7 +75,7 @@ export function slide(state: Boxcar, product: Complex): Boxcar {
   return { kind: 'boxcar', ...insideDisc(re, im), ring, next }
 }
 
-// Once a revolution the sum is made anew, so that the rounding of additions and removals never accumulates.
+// The sum is recomputed once per revolution of the ring, so that rounding errors do not accumulate.
 function total(ring: Float64Array): Complex {
   let re = 0
   let im = 0

@@ -8,7 +8,7 @@ export interface LatchParams {
   readonly release: number
 }
 
-/** The default hysteresis, moved along with a threshold of one's own. */
+/** Shifts the default hysteresis along with a custom threshold. */
 export function latchParams(threshold = COLLAPSE_THRESHOLD): LatchParams {
   if (threshold === COLLAPSE_THRESHOLD) return { threshold, release: RELEASE_THRESHOLD }
   return { threshold, release: (threshold * RELEASE_THRESHOLD) / COLLAPSE_THRESHOLD }

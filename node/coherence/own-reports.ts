@@ -11,7 +11,7 @@ export interface OwnReportsInit {
     get: (key: string) => Promise<Uint8Array | undefined>
     put: (key: string, value: Uint8Array) => Promise<void>
   }
-  /** Whether reports count in the record: then there is one for each epoch, and never two that differ. */
+  /** Whether reports count in the chain. If so, there is one report per epoch, and never two that differ. */
   byEpoch: boolean
   now: () => number
   make: (stamp: Pick<PhaseReport, 'epoch' | 'seq'>) => PhaseReport
@@ -28,7 +28,7 @@ export interface OwnReport {
   isNew: boolean
 }
 
-/** What this node says about itself: numbered, persisted before it is sent, and said again as the same bytes. */
+/** This node's own reports. Each is numbered, persisted before it is sent, and resent as the same bytes. */
 export class OwnReports {
   readonly #init: OwnReportsInit
   #sequence = 0
@@ -44,12 +44,12 @@ export class OwnReports {
     const [stored, bytes] = await Promise.all([store.get(SEQUENCE_KEY), byEpoch ? store.get(SPOKEN_KEY) : undefined])
     const report = bytes && open(bytes)
     if (bytes !== undefined && report !== undefined) this.#spoken = { bytes, report, isNew: false }
-    // The clock too, in milliseconds: a store that was lost must not silence this key for others.
+    // The sequence is at least the time in ms, so that peers still accept this key's reports after the store is lost.
     this.#sequence = Math.max(this.#init.now(), Number(Buffer.from(stored ?? [48]).toString()), report?.seq ?? 0)
     this.#reserved = this.#sequence
   }
 
-  /** @returns the report for `epoch`: a new one, or what was said of this epoch, or of a later one, before */
+  /** @returns a new report for `epoch`, or the existing report if there is one for this epoch or a later one */
   async of(epoch: number): Promise<OwnReport> {
     const { byEpoch, make, sign, store } = this.#init
     if (byEpoch && this.#spoken !== undefined && this.#spoken.report.epoch >= epoch) {

@@ -25,9 +25,9 @@ import { OwnReports } from './own-reports.ts'
 import type { ReportPool } from './reports.ts'
 import type { CoherenceService } from './service.ts'
 
-/** Faster than this no epochs are made, whatever the policy says. */
+/** The minimum time between epochs, whatever the policy says. */
 const LEAST_EPOCH_MS = 25
-/** Heights after the last final epoch whose reports are for the record: others may be one ahead. */
+/** Reports for up to this many heights after the last final epoch go to the chain, because peers may be one ahead. */
 const EPOCHS_AHEAD = 2
 /** Reports of authors without a known certificate that one carrier may bring. */
 const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
@@ -47,7 +47,7 @@ export interface ReportPublisherInit {
   publish: (topic: string, bytes: Uint8Array) => Promise<void>
   /** The machine's time: peers compare the time of a report with their own clocks. */
   now?: () => number
-  /** Of the last epoch that is final, as far as this node knows. */
+  /** Returns the height of the last final epoch that this node knows of. */
   height: () => number
   /** Least time between two epochs, ms. */
   paceMs: () => number
@@ -55,9 +55,9 @@ export interface ReportPublisherInit {
   omega?: () => number | undefined
   /** Whether all peers can read reports of version 2. Until then they are not forwarded, because peers would punish that. */
   acceptsOmega?: () => boolean
-  /** Whether this node's reports count in the record: then it makes one for each epoch. */
+  /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
   byEpoch: boolean
-  /** Told of every valid signed report, this node's own included. */
+  /** Called for every valid signed report, this node's own included. */
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
   /** CIDs of the heads of this node's logs. */
   heads: () => Uint8Array[]
@@ -69,10 +69,10 @@ export interface ReportPublisherInit {
   log: Pick<Log, 'warn'>
 }
 
-/** This node's signed report out, the others' reports in. */
+/** Publishes this node's signed reports, and receives those of other nodes. */
 export class ReportPublisher implements Service {
   readonly name = 'phase'
-  /** For the network: what may be said on the topic, and what becomes of it. */
+  /** Tells the network how to validate and handle the topic's messages. */
   readonly topic: TopicSpec
   readonly #init: ReportPublisherInit
   readonly #now: () => number
@@ -81,11 +81,11 @@ export class ReportPublisher implements Service {
   readonly #rateMs: number
   readonly #own: OwnReports
   readonly #strangers = new TokenBuckets(MAX_CARRIERS)
-  /** What `validate` just opened: gossip delivers in the same turn, or not at all. */
+  /** The report that `validate` just opened. Gossip delivers it in the same turn or not at all. */
   #opened: { data: Uint8Array; report: PhaseReport } | undefined
   #timer: NodeJS.Timeout | undefined
   #sending: Promise<void> | undefined
-  /** Since the last tick of the timer. */
+  /** Whether a report was sent since the last tick of the timer. */
   #hasSpoken = false
   /** An epoch became final while a report was on its way. */
   #hasAdvanced = false
@@ -133,13 +133,13 @@ export class ReportPublisher implements Service {
     await this.#sending
   }
 
-  /** An epoch has become final, and this node has all there are: it says what belongs to the next one. */
+  /** Called when an epoch becomes final and this node is up to date. It sends the report for the next epoch. */
   advanced(): void {
     this.#hasAdvanced = this.#sending !== undefined
     if (this.#init.byEpoch) this.#speak(false)
   }
 
-  /** On the bytes alone; what is accepted here may still be a replay, so nothing is kept yet. */
+  /** Validates the bytes alone. An accepted message may still be a replay, so nothing is stored yet. */
   #validate({ author, carrier, data }: GossipMessage): Verdict {
     const key = author.publicKey
     if (key?.type !== 'Ed25519') return reject('E_REPORT_AUTHOR')
@@ -171,13 +171,16 @@ export class ReportPublisher implements Service {
     return epoch > height && epoch <= height + EPOCHS_AHEAD
   }
 
-  /** What belongs to an epoch that takes long is said again, so that others see that this node is there. */
+  /** Resends the report during a long epoch, so that peers see that this node is alive. */
   #tick(): void {
     if (this.#init.byEpoch && this.#hasSpoken) this.#hasSpoken = false
     else this.#speak(true)
   }
 
-  /** Turns in which the disk or the network stalls are skipped, but for the last: a backlog would look like a flood. */
+  /**
+   * While the disk or the network stalls, all turns but the last are skipped, because a backlog would look like a
+   * flood.
+   */
   #speak(isDue: boolean): void {
     if (this.#isStopped) return
     this.#sending ??= this.#say(isDue)
@@ -200,12 +203,12 @@ export class ReportPublisher implements Service {
   }
 }
 
-/** Twice as often as any node may be configured to report, or as there are epochs, whatever this one is configured to. */
+/** Allows twice the highest configurable report rate or twice the epoch rate, regardless of this node's own setting. */
 function reportsPerSecond(paceMs: number): number {
   return 2000 / Math.min(MIN_PERIOD_MS, Math.max(paceMs, LEAST_EPOCH_MS))
 }
 
-/** @returns undefined for what another key, or this one in another mesh, has left */
+/** @returns undefined for a report that was signed by another key or for another mesh */
 function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): PhaseReport | undefined {
   const report = readReport(bytes, mesh)
   return isReport(report) && equals(report.author, author) ? report : undefined

@@ -10,7 +10,7 @@ import { orderedReports, type WeightedReport } from './global/reports.ts'
 import { weightedSum } from './global/weighted-sum.ts'
 import { falseAlarm, syncFalseAlarm } from './statistics.ts'
 
-/** Authors kept at once; the one heard longest ago makes room. */
+/** The limit on authors. Beyond it, the least recently heard author is dropped. */
 export const MAX_AUTHORS = 4096
 /** An operator's weight is cut into this many parts before it is split over its nodes: 1/n exact up to n = 16. */
 const WEIGHT_PARTS = 720_720
@@ -22,7 +22,7 @@ type Chain = Pick<MeshState, 'operators' | 'policy'>
 export interface ReportPoolInit {
   /** The chain's state, which names the signal sites and the rhythm; undefined while it is not known. */
   chain?: () => Chain | undefined
-  /** By cell: as the record of the mesh has them now, or its genesis. */
+  /** The operators' weights by cell, from the chain's current state or its genesis. */
   operators: () => readonly { cell: string; weight: number }[]
   /** I_c of the mesh. */
   collapseThreshold: number
@@ -41,7 +41,7 @@ interface Entry {
 
 interface Weighed {
   reports: Map<string, WeightedReport>
-  /** of one of an operator's weight */
+  /** The author's share of one unit of an operator's weight, in parts. */
   parts: number
   /** the weight of all operators, in parts */
   whole: number
@@ -50,7 +50,7 @@ interface Weighed {
   apart: string[]
 }
 
-/** The latest report of every author, and what the mesh makes of them (docs/coherence.md P7, P8, P11). */
+/** Holds the latest report of every author, and computes the mesh's value from them (docs/coherence.md P7, P8, P11). */
 export class ReportPool {
   readonly #entries = new Map<string, Entry>()
   readonly #init: ReportPoolInit
@@ -63,7 +63,7 @@ export class ReportPool {
     return this.#entries.size
   }
 
-  /** What was said before, said again, is fresh again. @returns false when the author already said something later */
+  /** A repeated report counts as fresh again. @returns false if the author has already sent a later report */
   put(peerId: string, report: PhaseReport): boolean {
     const last = this.#entries.get(peerId)
     if (last !== undefined && last.report.seq > report.seq) return false
@@ -215,7 +215,9 @@ function complex(t: QuantisedT): [re: number, im: number] {
   return [dequantise(t.re), dequantise(t.im)]
 }
 
-/** Less than a third of the weight may lie about its N_eff: the window that a third by weight do not reach bounds the rest. */
+/**
+ * Less than a third of the weight may lie about its N_eff, so the bound uses the N_eff at the lowest third by weight.
+ */
 function globalFalseAlarm(reports: { weight: number; nEff: number }[], threshold: number): number {
   const windows = reports.toSorted((a, b) => a.nEff - b.nEff)
   const third = windows.reduce((sum, { weight }) => sum + weight, 0) / 3

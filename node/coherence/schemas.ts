@@ -15,7 +15,7 @@ export const coherenceValue = z
     falseAlarm,
   })
   .meta({ id: 'CoherenceValue' })
-/** A T value as people see it: never without its false-alarm rate. */
+/** A T value as it is shown to users, always with its false-alarm rate. */
 export type CoherenceValue = z.output<typeof coherenceValue>
 
 export const globalCoherence = z
@@ -43,7 +43,7 @@ const signalDocument = z
     error: errorDocument.exactOptional(),
   })
   .meta({ id: 'SignalDocument' })
-/** What becomes of this node's own signal. */
+/** The state of this node's own signal. */
 export type SignalDocument = z.output<typeof signalDocument>
 
 const reportRow = z

@@ -13,7 +13,7 @@ export function signalConfig(config: Config): SignalConfig {
   return { ...signal, ...(own ? { omega: config.kairos.omega } : {}) }
 }
 
-/** What the transducers of a role are made of. @param step - seconds between samples, undefined when irregular */
+/** Configures the transducers of a role. @param step - seconds between samples, undefined when irregular */
 export function engineInit(config: Config, role: Role, step?: number, reference?: Reference): EngineInit {
   const omega = signalOmega(signalConfig(config))
   const transducer = (name: 'master' | 'emissary'): TransducerConfig => ({

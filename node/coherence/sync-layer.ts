@@ -13,7 +13,7 @@ export interface SyncParams {
   readonly phaseThreshold?: number
 }
 
-/** Master and Emissary on one stream, and what they are together. */
+/** The state of the Master and the Emissary on one stream, and their combined value. */
 export interface SyncState {
   readonly master: TransducerState
   readonly emissary: TransducerState
@@ -28,7 +28,10 @@ export interface SyncState {
   readonly realignments: number
 }
 
-/** A half too short, the halves too far apart in angle or in length, too few samples, or just not enough. */
+/**
+ * Why T_sync has not collapsed: one half is too weak, the halves differ too much in angle or magnitude, there are too
+ * few samples, or T_sync is just below the threshold.
+ */
 export type SyncMiss = 'master' | 'emissary' | 'direction' | 'difference' | 'samples' | 'threshold'
 
 /** What is shown of a sync layer. */
@@ -64,8 +67,8 @@ export function createSync(master: TransducerState, emissary: TransducerState, p
 
 /**
  * Advances both transducers and the layer by one sample (docs/coherence.md §7). When T_sync has been missed for a whole
- * emissary tau_max while both halves are collapsed alone, the emissary is reset to 0 and accumulates anew; the next miss
- * is timed from then, so this happens at most once per tau_max. `realignments` tells it.
+ * emissary tau_max while both halves are collapsed alone, the emissary is reset to 0 and accumulates anew; the next
+ * miss is timed from then, so this happens at most once per tau_max. `realignments` counts these resets.
  */
 export function syncStep(state: SyncState, sample: Sample): SyncState {
   const master = step(state.master, sample)

@@ -1,6 +1,6 @@
 import type { CoherenceValue, GlobalCoherence } from './schemas.ts'
 
-/** A T value for people: never without its false-alarm rate. */
+/** Formats a T value, always with its false-alarm rate. */
 export function coherenceText(value: CoherenceValue): string {
   const { magnitudeSquared, collapsed, nEff, falseAlarm } = value
   return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (N_eff ${nEff.toFixed(1)}, ${chance(falseAlarm)})`

@@ -24,11 +24,11 @@ export interface TransducerConfig {
   readonly step?: number | undefined
   /** I_c, in (0, 1); default .95 */
   readonly threshold?: number
-  /** of an input filtered to a width of W Hz, at f samples a second: W/f, in (0, 1]; default 1 */
+  /** W/f for an input filtered to a width of W Hz at f samples a second; in (0, 1], default 1. */
   readonly relativeBandwidth?: number
   /** y_k; default 1, the node's own oscillator */
   readonly reference?: Reference
-  /** `refuse` (default) a window under 18 effective samples, or `hold` the latch open as long as it is one */
+  /** What to do with a window under 18 effective samples: `refuse` it (default), or `hold` the latch open meanwhile. */
   readonly shortWindow?: 'refuse' | 'hold'
 }
 
@@ -97,7 +97,7 @@ function refuseShort(params: TransducerParams, name: string): void {
   const { nEff, step, tau, samples, latch, relativeBandwidth } = params
   if (nEff === undefined || nEff >= MIN_EFFECTIVE_SAMPLES) return
   const needed = -Math.log(decayFor(MIN_EFFECTIVE_SAMPLES, relativeBandwidth))
-  // A little on the safe side: the value that is named must be accepted.
+  // The suggested value has a small margin, so that it is sure to be accepted.
   const hint =
     tau === undefined || step === undefined
       ? `use a window of at least ${Math.ceil(MIN_EFFECTIVE_SAMPLES / relativeBandwidth)} samples instead of ${samples}`

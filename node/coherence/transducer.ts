@@ -19,7 +19,7 @@ export interface Sample {
   readonly valid: boolean
 }
 
-/** All that a transducer knows. Rings pass from state to state: step each state once. */
+/** The whole state of a transducer. Successive states share their rings, so each state may be stepped only once. */
 export interface TransducerState {
   readonly params: TransducerParams
   readonly integrator: Integrator
@@ -98,7 +98,7 @@ interface Passed {
   readonly missed: number
 }
 
-// A gap in a regular stream is as many invalid samples; only the first sample has no past to miss.
+// A gap in a regular stream counts as that many invalid samples. No gap precedes the first sample.
 function missedSamples(params: TransducerParams, elapsed: number): number {
   if (params.step === undefined || elapsed === Infinity) return 0
   return Math.max(0, Math.round(elapsed / params.step) - 1)

@@ -80,7 +80,7 @@ async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<
   const live = until(deps.stdin ?? process.stdin, deps.signal)
   const head = source === 'stdin' ? await readHead(live) : await headOf(path)
   const stdin = source === 'stdin' ? replayed(head, live) : undefined
-  // What follows the beginning of a stream may be uneven, and cannot be read again.
+  // The rest of a stream may be unevenly spaced, and a stream cannot be read again.
   const rate = source === 'stdin' && !head.isAll ? undefined : await evenRate(head, options)
   const rest = { ...deps, ...(stdin === undefined ? {} : { stdin }) }
   if (rate === undefined) return run(options, signal, rest)
@@ -95,7 +95,7 @@ async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<
   }
 }
 
-/** A recording whose times began evenly goes on otherwise. */
+/** Thrown when a recording's times start evenly spaced and become uneven later. */
 class UnevenTimes extends Error {}
 
 async function* replayed({ chunks }: Head, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -138,7 +138,7 @@ function emptyInput(options: AnalyzeOptions, samples: number): CodedError {
   return new CodedError('E_INPUT_EMPTY', `${options.file} holds ${found}`, { hint: 'check the file and --block' })
 }
 
-/** What the ingest told, besides the samples. */
+/** What the ingest reported in addition to the samples. */
 interface Heard {
   input: string
   samples: number

@@ -15,7 +15,7 @@ export interface EdfTable {
   /** The options with which to read `stdin`. */
   readonly options: { file: string; rateHz: number; block: number | undefined }
   readonly stdin: AsyncIterable<Uint8Array>
-  /** Makes the result speak of the EDF file. */
+  /** Rewrites a result so that it describes the EDF file. */
   described<R extends { input: string; warnings: readonly string[] }>(result: R): R
 }
 

@@ -12,7 +12,7 @@ export interface EdfChannel {
   readonly label: string
   /** Samples in each data record. */
   readonly samples: number
-  /** Where they begin in a record, in bytes. */
+  /** The byte offset of the channel's samples in a record. */
   readonly at: number
   /** A physical value is `gain` times the digital one, plus `offset`. */
   readonly gain: number

@@ -17,7 +17,9 @@ const FLAGS: Readonly<Record<string, string>> = {
 const KEY = new RegExp(`(?<![-\\w]|\\ba |cycle of )(?:${Object.keys(FLAGS).join('|')})\\b`, 'g')
 const OF_SETTINGS = new Set(['E_SIGNAL_CONFIG', 'E_TRANSDUCER_CONFIG', 'E_WINDOW_UNDER_CYCLE'])
 
-/** The reader also serves nodes, and so names configuration keys. Whoever analyses a file has typed flags. */
+/**
+ * The reader also serves nodes, and so names configuration keys. This replaces them with the flags that the user typed.
+ */
 export function namingFlags(error: unknown): never {
   if (!(error instanceof CodedError)) throw error
   // Other errors quote the user's own text, which must stay as it is.

@@ -15,11 +15,11 @@ import { edfTable } from './edf-table.ts'
 import { type AnalyzeOptions, isOne, need } from './options.ts'
 import { PairSums } from './pair-sums.ts'
 
-/** Their pairs, 130 816, are what memory and time grow with. */
+/** Memory and time grow with the number of pairs, which is 130 816 at this limit. */
 export const MAX_COLUMNS = 512
-/** Readings in the blocks of all columns: what memory grows with besides. */
+/** The limit on readings in the blocks of all columns, because memory also grows with them. */
 export const MAX_BLOCK_READINGS = 2 ** 22
-// Neighbouring rows as alike as this are not independent, and N_eff is not the number of rows.
+// If neighbouring rows are this similar, they are not independent, and N_eff is not the number of rows.
 const SMOOTH = 0.5
 
 /** Which columns to compare, and how. */
@@ -45,7 +45,7 @@ export interface MatrixOptions extends Pick<
   readonly matrix?: boolean | undefined
 }
 
-/** How far two columns keep step. */
+/** The phase locking between two columns. */
 export interface Pair {
   readonly columns: readonly [string, string]
   /** mean of conj(u_first)·u_second; its angle is how far the second is ahead */
@@ -67,7 +67,7 @@ export interface MatrixResult {
   readonly omega: number | null
   readonly nEff: number
   readonly columns: readonly string[]
-  /** |T|² by rows, in the order of `columns`; on the diagonal what gaps leave of 1 */
+  /** |T|² by rows, in the order of `columns`; the diagonal is 1 unless the column has gaps */
   readonly matrix: readonly (readonly number[])[]
   /** strongest first */
   readonly pairs: readonly Pair[]
@@ -228,7 +228,8 @@ function resultOf(run: Run, input: string): MatrixResult {
     names.slice(a + 1).map((second, k): Pair => {
       const t = sums.pair(a, a + 1 + k)
       const power = magnitudeSquared(t)
-      // Bonferroni: whatever the pairs have in common, the chance of any is at most the sum of all.
+      // Bonferroni bound: however the pairs are related, the chance of any false alarm is at most the sum over all
+      // pairs.
       const alarm = Math.min(1, count * falseAlarm(nEff, power))
       return { columns: [first, second], t: [t.re, t.im], magnitudeSquared: power, falseAlarm: alarm }
     }),
@@ -251,7 +252,7 @@ function warningsOf({ options, omega, names, unclear, bad, sums, warnings }: Run
     warnings.push(`left out, as their first row is empty: ${unclear.join(', ')}; name columns to have them all`)
   }
   const smooth = names.filter((_, column) => sums.smoothness(column) > SMOOTH).length
-  // Of a few rows any may look alike.
+  // A few rows can look alike by chance.
   const isTelling = omega === null && options.bandwidth === undefined && sums.rows >= MIN_EFFECTIVE_SAMPLES
   if (isTelling && smooth > 1) {
     warnings.push(

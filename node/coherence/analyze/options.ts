@@ -32,17 +32,19 @@ export interface AnalyzeOptions {
   readonly form?: Form | undefined
   /** L; default 1 */
   readonly lag?: number | undefined
-  /** one of the three: leaky by tau or tau_max (seconds), boxcar by samples */
+  /**
+   * Exactly one of three options sets the window: tau or tau_max (seconds) for a leaky one, or samples for a boxcar.
+   */
   readonly tauS?: number | undefined
   readonly tauMaxS?: number | undefined
   readonly window?: number | undefined
   /** I_c; default .95 */
   readonly threshold?: number | undefined
-  /** of phases filtered to a width of W Hz, at f samples a second: W/f, (0, 1]; default 1 */
+  /** W/f for phases filtered to a width of W Hz at f samples a second; in (0, 1], default 1. */
   readonly bandwidth?: number | undefined
   /** a point of the series every N samples of T; default about two hundred points */
   readonly every?: number | undefined
-  /** what stands for no value, besides the common marks */
+  /** Additional markers for a missing value. */
   readonly missing?: readonly string[] | undefined
   /** default `stop` */
   readonly onBadSample?: 'stop' | 'invalid' | undefined
@@ -78,7 +80,7 @@ export function signalOf(options: AnalyzeOptions): SignalConfig {
   }
 }
 
-/** @throws CodedError E_USAGE when the window is missing, or --every or --lag has no sense */
+/** @throws CodedError E_USAGE when the window is missing, or --every or --lag is invalid */
 export function transducerOf(options: AnalyzeOptions, signal: SignalConfig, omega: number): TransducerConfig {
   const { form = 'ref', lag, threshold, bandwidth, every } = options
   need(lag === undefined || form !== 'ref', '--lag goes with --form auto or cyclic')
@@ -102,7 +104,7 @@ function windowOf({ tauS, tauMaxS, window }: AnalyzeOptions): Window {
   return tauMaxS !== undefined ? { tauMax: tauMaxS } : { samples: window ?? 1 }
 }
 
-/** Exactly one of them is given. */
+/** Whether exactly one of the values is given. */
 export function isOne(...values: unknown[]): boolean {
   return values.filter((value) => value !== undefined).length === 1
 }

@@ -18,7 +18,7 @@ export class PairSums {
   readonly #phases: Float64Array
   readonly #re: Float64Array
   readonly #im: Float64Array
-  /** of each column: Σ conj(u_k)·u_{k+1} */
+  /** Σ conj(u_k)·u_{k+1} for each column. */
   readonly #neighbours: { re: number; im: number }[]
   #waiting = 0
 

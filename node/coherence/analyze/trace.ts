@@ -12,9 +12,9 @@ export interface SeriesPoint {
   readonly collapsed: boolean
 }
 
-// With no stride given the series keeps between half of this and this many points, however long the input.
+// Without a given stride, the series keeps at most this many points and thins to half, however long the input is.
 const AUTO_POINTS = 400
-// Bounds of what an input of any length can make grow.
+// These limits bound the memory that an input of any length can use.
 export const MAX_POINTS = 1_000_000
 export const MAX_INTERVALS = 100_000
 
@@ -26,7 +26,7 @@ export interface Trace {
   /** [from, to], seconds: the sample that closed the latch and the one that opened it, or the last */
   readonly intervals: [number, number][]
   open: number | undefined
-  /** of the first sample whose collapse was seen, seconds */
+  /** The time of the first collapsed sample, in seconds. */
   firstCollapse: number | undefined
   truncated: boolean
 }
@@ -54,7 +54,7 @@ export function note(trace: Trace, state: TransducerState): void {
   if (count % trace.stride === 0) keep(trace, pointOf(state))
 }
 
-/** Closes what is open at the end of the input; without a stride the last point always ends the series. */
+/** Closes an open interval at the end of the input. Without a stride, the series always ends with the last point. */
 export function finish(trace: Trace, state: TransducerState): void {
   if (trace.open !== undefined) closeInterval(trace, trace.open, state.time)
   const isLast = trace.series.at(-1)?.n === state.count

@@ -10,7 +10,7 @@ export interface DecisionOptions {
   readonly totalWeight?: number
 }
 
-/** The mesh's robust answer: has it collapsed, and who stands apart. */
+/** The mesh's robust result: whether it has collapsed, and which peers dissent. */
 export interface Decision {
   readonly collapsed: boolean
   /** weighted geometric median, Q1.30 */
@@ -18,7 +18,9 @@ export interface Decision {
   /** weight that is collapsed and within 0.4510 rad of the median's direction */
   readonly agreeingWeight: number
   readonly totalWeight: number
-  /** peers, by id, that a collapsed mesh goes without, or that have collapsed alone in another direction */
+  /**
+   * The ids of the peers that are not part of the mesh's collapse, or that have collapsed alone in another direction.
+   */
   readonly dissenters: readonly string[]
 }
 

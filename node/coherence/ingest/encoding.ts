@@ -7,8 +7,8 @@ const UTF8 = new TextDecoder()
 const WINDOWS = new TextDecoder('windows-1252')
 
 /**
- * The text of a part of a stream that cuts no character. Old Windows programs write one byte for each letter, which
- * hardly ever makes UTF-8.
+ * Decodes a chunk that holds only whole characters. Old Windows programs write one byte for each letter, which is
+ * hardly ever valid UTF-8.
  */
 export function decoded(bytes: Uint8Array): { text: string; encoding: Encoding } {
   const text = UTF8.decode(bytes)
@@ -17,7 +17,7 @@ export function decoded(bytes: Uint8Array): { text: string; encoding: Encoding }
     : { text, encoding: 'UTF-8' }
 }
 
-/** How files begin that people take for text, with what they are and what to do. */
+/** The signatures of files that users mistake for text, each with the format's name and a remedy. */
 const NO_TEXT = [
   ['PK\u0003\u0004', 'a spreadsheet or an archive', 'save it as CSV, or unpack it'],
   ['\u001f\u008b', 'compressed', 'unpack it, for example with gunzip'],
@@ -32,7 +32,7 @@ function refuseNoText(bytes: Buffer): void {
   }
 }
 
-/** UTF-8 of a stream in UTF-16, and any other stream as it is. */
+/** Converts a UTF-16 stream to UTF-8, and passes any other stream through. */
 export async function* narrowed(source: AsyncIterable<Uint8Array>, onWide: () => void): AsyncGenerator<Uint8Array> {
   let held = Buffer.alloc(0)
   let decoder: InstanceType<typeof TextDecoder> | undefined
@@ -43,7 +43,7 @@ export async function* narrowed(source: AsyncIterable<Uint8Array>, onWide: () =>
       continue
     }
     held = Buffer.concat([held, chunk])
-    // Two bytes tell.
+    // Two bytes are needed to detect the encoding.
     if (held.length < 2) continue
     isBegun = true
     refuseNoText(held)

@@ -2,13 +2,13 @@ import type { CodedError } from '../../../protocols/shared/errors.ts'
 import type { MeshTime } from '../../host/mesh-time.ts'
 import type { KernelSource } from '../kernels.ts'
 
-/** What an ingest says while it runs. Bad samples come one by one: a listener that logs them limits itself. */
+/** The events of a running ingest. Each bad sample is one event, so a listener that logs them must limit its output. */
 export type IngestEvent =
   | { readonly type: 'loop'; readonly pass: number; readonly time: number }
   | { readonly type: 'bad-sample'; readonly line: number; readonly error: CodedError }
-  /** how the input is written, for people: once the first reading is there, and again when more is known at the end */
+  /** Describes the input's format for users. It is sent at the first reading, and again at the end if more is known. */
   | { readonly type: 'input'; readonly text: string }
-  /** what people should know of the input */
+  /** A warning about the input. */
   | { readonly type: 'warning'; readonly text: string }
   /** A reading of a live stream was dropped because of its time. */
   | { readonly type: 'dropped'; readonly text: string }
@@ -34,10 +34,12 @@ export interface IngestDeps {
   readonly meshTime?: MeshTime | undefined
   /** bytes of the live stream, for source `stdin`; default the process's own */
   readonly stdin?: AsyncIterable<Uint8Array>
-  /** characters of stdin to read ahead until it is clear how it is written; default none, for a stream that may be slow */
+  /**
+   * How many characters of stdin to read ahead to detect the format. The default is 0, because a stream may be slow.
+   */
   readonly ahead?: number | undefined
-  /** told of each row that has a time how long after the one before it is, seconds; what it throws ends the stream */
+  /** Called for each row that has a time, with the seconds since the previous row. If it throws, the stream ends. */
   readonly onElapsed?: ((elapsed: number) => void) | undefined
-  /** what works out large batches; default kernels of its own, which warn on the console when wasm fails */
+  /** The kernels for large batches. By default the ingest loads its own, which warn on the console when wasm fails. */
   readonly kernels?: KernelSource
 }

@@ -32,12 +32,12 @@ export function lineBytes(): (source: AsyncIterable<Uint8Array>) => AsyncGenerat
   }
 }
 
-/** Holds back what has no end of line yet. */
+/** Buffers an incomplete line until its end arrives. */
 class Cutter {
   #held: Uint8Array[] = []
   #heldBytes = 0
 
-  /** @returns whole lines, if there are any */
+  /** @returns the complete lines, if there are any */
   take(chunk: Uint8Array): Omit<LineBytes, 'isWide'> | undefined {
     const end = endOfLines(chunk)
     // A CR at the end may be half of a CRLF, which the next byte tells.
@@ -46,7 +46,7 @@ class Cutter {
     const rest = chunk.subarray(end)
     if (rest.length > 0) this.#held.push(rest)
     this.#heldBytes += rest.length
-    // Only whether a line that is too long ends in CR still counts.
+    // For a line that is too long, all that still matters is whether it ends in CR.
     if (this.#heldBytes > MAX_LINE_BYTES) this.#held = [Uint8Array.from(rest.subarray(-1))]
     return whole
   }

@@ -65,7 +65,7 @@ const MAX_JOINED_LINES = 20
 export class QuoteJoiner {
   #held: Row[] = []
 
-  /** no line waits for others */
+  /** Whether no line is waiting for its continuation. */
   get isIdle(): boolean {
     return this.#held.length === 0
   }

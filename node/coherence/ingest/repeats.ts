@@ -39,7 +39,7 @@ export class RepeatedTimes {
     this.#give(time, values)
   }
 
-  /** Gives the rows that still wait. @returns what people should know */
+  /** Emits the rows that are still buffered. @returns warnings for the user */
   end(): string[] {
     if (this.#held.length > 0 && this.#step < Infinity) this.#release(this.#time + (this.#held.length + 1) * this.#step)
     this.#dropped += this.#held.splice(0).length

@@ -24,7 +24,10 @@ class End {
   }
 }
 
-/** Notices numbers that stand for no value, such as -999: they repeat or are usual, and are farther from all others than these are. */
+/**
+ * Detects numbers that stand for a missing value, such as -999. Such a number repeats or is a common marker, and its
+ * distance from the other values exceeds their spread.
+ */
 export class Sentinels {
   readonly #high = new End(1)
   readonly #low = new End(-1)
@@ -41,7 +44,7 @@ export class Sentinels {
     this.#low.add(value)
   }
 
-  /** What looks like no value. */
+  /** The numbers that appear to stand for a missing value. */
   get found(): number[] {
     const [high, low] = [this.#high, this.#low]
     const range = high.next - low.next

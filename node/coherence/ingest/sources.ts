@@ -11,7 +11,7 @@ import { readings, type ReadingsOptions } from './readings.ts'
 
 const SYNTHETIC_BATCH = 256
 const CYCLE_TOLERANCE = 1e-9
-/** Of a file, which is there at once. */
+/** How far to read ahead in a file. Unlike a stream, a file causes no wait. */
 export const FILE_AHEAD = 2 ** 22
 
 type Deps = Required<Pick<IngestDeps, 'clock' | 'onEvent' | 'stdin'>> &
@@ -27,8 +27,8 @@ export function readSource(config: SignalConfig, deps: Deps): AsyncIterable<Read
 async function* nothing(): AsyncGenerator<Reading[]> {}
 
 /**
- * A file, again and again when told to. Its length is padded to whole cycles of ω with lost time, so that starting over
- * does not break the phase.
+ * Reads a file, in a loop if so configured. Its length is padded to whole cycles of ω with lost time, so that starting
+ * over does not break the phase.
  */
 async function* recording(config: SignalConfig, deps: Deps): AsyncGenerator<Reading[]> {
   let offset = 0

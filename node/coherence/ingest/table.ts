@@ -20,33 +20,33 @@ export interface TableOptions extends Wanted {
   readonly arrival?: (() => number) | undefined
   /** `stop` at a bad cell (default), or take it as missing */
   readonly onBadSample?: 'stop' | 'invalid' | undefined
-  /** what stands for no value besides the common marks */
+  /** Additional markers for a missing value. */
   readonly missing?: readonly (string | number)[] | undefined
-  /** the values are raw samples: among phases only the usual stand-ins for no value are named */
+  /** Whether the values are raw samples. For phases, only the common markers of a missing value are reported. */
   readonly isRaw?: boolean
   /** the time zone of times that name none; default UTC */
   readonly zone?: string | undefined
   /** conditions of the form COLUMN=VALUE, which a row must meet to be read */
   readonly where?: readonly string[] | undefined
-  /** told how long after the one before a row is, seconds; Infinity of the first */
+  /** Called with the seconds since the previous row, or with Infinity for the first row. */
   readonly onElapsed?: ((elapsed: number) => void) | undefined
   /** Decides whether a row is left out because of its time. `last` is the time of the last row that was kept. */
   readonly drops?: ((time: number, last: number) => boolean) | undefined
 }
 
-/** Who takes the rows, one by one: nothing is kept of them here. */
+/** Receives the rows one by one. The reader does not keep them. */
 export interface TableSink {
-  /** Told once, before the first row, what the columns are called, and which were left out as their first cell is empty. */
+  /** Called once before the first row, with the names of the columns and of those omitted for an empty first cell. */
   open?(names: readonly string[], unclear: readonly string[]): void
   /** @param values - NaN for a missing one; written over by the next row */
   row(time: number, values: Float64Array): void
   /** a cell or a whole line that was taken as missing */
   bad(error: CodedError, line: number): void
-  /** what people should know of the input */
+  /** Reports a warning about the input. */
   warn(text: string): void
 }
 
-/** A row that waits for the next: one wrong time far ahead would make all others late. */
+/** A row that is held until the next arrives, because one wrong time far ahead would make all later rows seem late. */
 interface EarlyRow {
   readonly time: number
   readonly values: Float64Array
@@ -55,9 +55,9 @@ interface EarlyRow {
 
 /** A row this much later than the one before is early, or comes after a gap. */
 const FAR_STEPS = 10
-/** So many rows that are late make it certain that the clock is another. */
+/** This many late rows in succession mean that the clock was reset. */
 const LATE_ROWS = 5
-/** So many rows of a file, with those above its header, show where its times are and in which order. */
+/** This many rows of a file, including those above its header, are used to find its times and their order. */
 const TELLING_ROWS = 100
 /** A file whose newest row comes first is held in memory. */
 const MAX_REVERSED_CHARS = 2 ** 26
@@ -99,7 +99,7 @@ export class TableReader {
   /** seconds between the last two rows */
   #step = 0
   #early: EarlyRow | undefined
-  /** the last row that was not later than those before, and how many such there were in a row */
+  /** The time of the last late row, and the number of consecutive late rows. */
   #late = { time: Infinity, rows: 0 }
   /** seconds that are added since a clock started over */
   #shift = 0
@@ -131,7 +131,7 @@ export class TableReader {
     if (this.#count >= this.#checkAt) this.#warnOfSentinels()
   }
 
-  /** Reads a row where it stands. @returns where its line ends; -1 when it is not that plain */
+  /** Reads a plain row in place. @returns the end of its line; -1 if the row is not plain */
   #plain(bytes: Buffer, from: number): number {
     const format = this.#format
     if (!this.#joiner.isIdle) return -1
@@ -148,7 +148,7 @@ export class TableReader {
     return text
   }
 
-  /** Nothing more comes. */
+  /** Called at the end of the input. */
   end(): void {
     for (const row of this.#joiner.end()) this.#whole(row)
     if (this.#format === undefined) this.#open(true)
@@ -201,7 +201,7 @@ export class TableReader {
     this.#row(format, line, fault)
   }
 
-  /** Reads the rows that wait, when they tell how. */
+  /** Reads the buffered rows once they reveal the format. */
   #open(isAll: boolean): void {
     const rows = this.#waiting
     const { ahead = 0, time: timeName, findsTime, where } = this.#options
@@ -236,7 +236,7 @@ export class TableReader {
       this.#isDescending = (this.#options.ahead ?? 0) > 0 && this.#times.isDescending(texts)
       return true
     }
-    // Each look goes over all that waits.
+    // Each attempt scans all buffered rows, so the next one waits for twice as much input.
     this.#openAt = 2 * this.#waitingChars
     if (!isAll && this.#waitingChars < (this.#options.ahead ?? 0)) return false
     for (const [k, text] of texts.entries()) {
@@ -249,7 +249,7 @@ export class TableReader {
     return true
   }
 
-  /** Takes the row that the cells have opened. @param fault - why they have not */
+  /** Handles the row that the cells have opened. @param fault - the error, if the row could not be opened */
   #row(format: Format, line: number, fault?: unknown): void {
     if (fault === undefined && (!this.#series!.isWanted() || this.#markers!.take())) return
     // A live stream goes on, whatever one of its lines says.
@@ -273,7 +273,9 @@ export class TableReader {
     } else this.#give(time ?? this.#regular(), this.#values)
   }
 
-  /** Lets a row that came long after the one before pass, when the next is later still: else its time was wrong. */
+  /**
+   * Accepts a row that came long after its predecessor if the next row is later still. Otherwise its time was wrong.
+   */
   #judge({ time, values, line }: EarlyRow, next: number): void {
     this.#early = undefined
     if (next >= time) this.#give(time, values)
@@ -319,7 +321,9 @@ export class TableReader {
     throw new CodedError('E_INPUT_TIME', `time ${time} s does not follow ${this.#last - this.#shift} s`)
   }
 
-  /** Whether a clock started over, as that of a sensor does with its power: some rows are late, but follow each other. */
+  /**
+   * Whether the clock was reset, as when a sensor loses power: several rows are late, but in order among themselves.
+   */
   #isRestarted(time: number): boolean {
     this.#late = { time, rows: time > this.#late.time ? this.#late.rows + 1 : 1 }
     if (this.#late.rows < LATE_ROWS || this.#options.onBadSample !== 'invalid') return false

@@ -19,7 +19,7 @@ export interface Sample {
 }
 
 const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*'
-/** This is wider than what can be read, so that a file with other dates is refused and not taken for one without. */
+/** This matches more than can be parsed, so that a file with unsupported dates is refused and not read as undated. */
 const DATED = new RegExp(
   [
     String.raw`^(?:\p{L}+[., ]+)?\d{1,4}([-/.])\d{1,2}\1\d{2,4}(?![\d.])`,

@@ -61,8 +61,8 @@ function dueCount(batch: readonly Reading[], from: number, due: number): number 
 }
 
 /**
- * The front end: Goertzel blocks of raw samples, or phases as they are, to phasors. One by one in TypeScript; 256 and
- * more by the batched kernels, to 1e-12 the same.
+ * The front end, which converts phases or Goertzel blocks of raw samples to phasors. Batches of 256 or more use the
+ * kernels, and smaller ones use TypeScript. The results agree to 1e-12.
  */
 export function phasors(config: SignalConfig, kernels: KernelSource): Transform<Reading, Sample> {
   const { block = 1 } = config

@@ -8,7 +8,7 @@ const BACK_WEEKS = [325, 401, 924, 1025, 1101]
 const LEAST_BACK_S = 300
 
 /**
- * Turns local times into times that go on. A clock on a wall starts over at midnight, and with daylight saving time goes
+ * Converts local times to a continuous time. A wall clock starts over at midnight, and with daylight saving time goes
  * forward an hour in spring and back in autumn. Without a zone, such a change is inferred from the times.
  */
 export class WallClock {
