@@ -1,14 +1,17 @@
 import { EVERYWHERE } from './pin-fields.ts'
 
-/** Who can hold copies, as the state has it. */
+/** A member that can hold copies, according to the state. */
 export interface Place {
   readonly seat: number
-  /** two of one failure domain are lost together */
+  /** Two members in one failure domain can be lost together. */
   readonly domain: string
   readonly region: string
-  /** binary digits of the free bytes, 0 when unknown: who reported at different times is not told apart by little */
+  /**
+   * The bit length of the free bytes, or 0 if unknown. It is coarse so that small differences between reports do not
+   * count.
+   */
   readonly space: number
-  /** held */
+  /** The number of pins that the member holds. */
   readonly pins: number
 }
 
@@ -21,8 +24,8 @@ const DEFAULT_MIN = 2
 const DEFAULT_MAX = 3
 
 /**
- * What a pin has that asks for nothing: 2 to 3 copies, or as many as there are failure domains (min) and places (max)
- * where that is less, but 1 at least.
+ * The default replication is 2 to 3 copies. A small cell lowers min to its number of failure domains and max to its
+ * number of places, but never below 1.
  */
 export function defaultReplication(places: readonly Place[]): Replication {
   return {
@@ -47,16 +50,16 @@ export function domainsOf(places: readonly Place[]): number {
 
 export interface Wanted extends Replication {
   readonly cid: string
-  /** seats, the first first */
+  /** Seats in order of preference. */
   readonly preferred: readonly number[]
-  /** seats that have it now */
+  /** The seats that hold the pin now. */
   readonly kept: readonly number[]
 }
 
 /**
- * Chooses who holds a pin. First come those that are preferred, then those that have it; then who is in a failure
- * domain of its own, in another region, has more free space, fewer pins; ties go round by the CID. Never more than
- * max, and min failure domains before everything else.
+ * Chooses the holders of a pin. Preferred members come first, then current holders. The rest are ranked by a separate
+ * failure domain, another region, more free space and fewer pins, and ties rotate by the CID. There are never more than
+ * max holders, and reaching min failure domains takes precedence over everything else.
  *
  * @param places - ascending by seat
  * @returns seats, ascending; `undefined` where there are fewer failure domains than min

@@ -7,8 +7,8 @@ import { removeMember } from './members.ts'
 import { certificateRecord, KEY, revocationRecord, textRecord, ticketRecord, type Result } from './records.ts'
 
 /**
- * `issuer`: who signed the ticket, not who redeems it; `expires`: its end, Unix milliseconds; the state machine's own time
- * decides.
+ * `issuer` is the node that signed the ticket. `expires` is in Unix milliseconds, and is compared with the state
+ * machine's own time.
  */
 const ticketSchema = z.strictObject({
   issuer: peerIdSchema,
@@ -19,9 +19,9 @@ const ticketSchema = z.strictObject({
 type Ticket = z.infer<typeof ticketSchema>
 
 /**
- * Notes a certificate and the name in it. With a ticket it is a redemption: one that the same subject made before gives
- * the certificate of then, whichever node it asks, and a ticket serves no more subjects than its uses. Whoever has no
- * use of a ticket left takes no name, and whose name is taken spends no use. The tickets of a node end with its membership.
+ * Records a certificate and its name. With a ticket, this is a redemption: a subject that redeems again gets its
+ * earlier certificate from any node, and a ticket serves no more subjects than it has uses. A spent ticket takes no
+ * name, and a name that is taken spends no use. A node's tickets end with its membership.
  */
 const certificateIssue = defineCommand({
   type: 'certificate-issue',
@@ -33,7 +33,7 @@ const certificateIssue = defineCommand({
     certificate: certificateSchema,
     name: text(64).min(1),
   },
-  /** certificate and name by the peer, name, ticket, its end and the redemption */
+  /** The peer's certificate and name, the name's record, the ticket, its expiry and the redemption. */
   grows: 6,
   apply(draft, { subject, issuer, certificate, ticket, name }) {
     forgetTickets(draft)
@@ -67,7 +67,7 @@ function spend(draft: Draft, ticket: Ticket): void {
   draft.set(KEY.ticketEnd(before.expires, nonce), textRecord, KEY.ticket(nonce))
 }
 
-/** What the first redemption told of the ticket counts. */
+/** The ticket's terms are those of its first redemption. */
 function usesOf(draft: Draft, ticket: Ticket) {
   const { nonce, uses, expires } = ticket
   return draft.get(KEY.ticket(nonce), ticketRecord) ?? { nonce, uses, expires, used: 0 }
@@ -88,7 +88,7 @@ function forgetTickets(draft: Draft): void {
   }
 }
 
-/** For good: the key of a revoked node is never certified again. With it go its name, its labels and its vote. */
+/** Revocation is permanent: the key is never certified again. The node also loses its name, its labels and its vote. */
 export const certificateRevoke = defineCommand({
   type: 'certificate-revoke',
   since: 1,
@@ -109,7 +109,10 @@ export const certificateRevoke = defineCommand({
 
 export const CERTIFICATE_COMMANDS = [certificateIssue, certificateRevoke] as const
 
-/** One name for each peer, one peer for each name; a new name frees the old one. @returns whether it is the peer's now */
+/**
+ * One name for each peer, one peer for each name; a new name frees the old one.
+ * @returns whether the peer now has the name
+ */
 function takeName(draft: Draft, name: string, peerId: string): boolean {
   const holder = draft.get(KEY.name(name), textRecord)
   if (holder !== undefined) return holder === peerId

@@ -20,13 +20,14 @@ export interface CommandDefinition<Type extends string, Schema extends z.ZodRawS
    */
   readonly since: number
   /**
-   * Its own fields, no others are taken. Check them by the bytes alone, not by tables of the runtime, such as Unicode
-   * classes: these differ between versions of Node.
+   * The command's own fields; others are refused. Check them by the bytes alone, not by tables of the runtime, such as
+   * Unicode classes: these differ between versions of Node.
    */
   readonly schema: Schema
   /**
-   * How many entries it may add to the state, {@link MAX_GROWTH} at most. Where it is over 0 the command is refused in a
-   * full state, so it is 0 for what must go on then: what removes or revokes, and what is bounded by the members.
+   * How many entries it may add to the state, {@link MAX_GROWTH} at most. A command that grows is refused in a full
+   * state, so this is 0 for commands that must still work then: those that remove or revoke, and those bounded by the
+   * number of members.
    */
   readonly grows: number | ((fields: FieldsOf<Schema>) => number)
   /**
@@ -34,7 +35,10 @@ export interface CommandDefinition<Type extends string, Schema extends z.ZodRawS
    * take at most 1 KiB when encoded. A larger or invalid value undoes the command.
    */
   readonly returns?: z.ZodType<Value>
-  /** Changes the state. Only the draft and the fields may decide: no clock, no chance, nothing outside. */
+  /**
+   * Changes the state. The result must depend only on the draft and the fields, and never on a clock, randomness or
+   * I/O.
+   */
   readonly apply: (draft: Draft, fields: FieldsOf<Schema>) => ResultOf<NoInfer<Value>>
 }
 
@@ -57,7 +61,7 @@ export function defineCommand<const Type extends string, Schema extends z.ZodRaw
 }
 
 declare const ofFeature: unique symbol
-/** What a feature's command asks for; who asks and when is added where it is proposed. */
+/** The request of a feature's command. The proposer adds the session and the time. */
 export interface FeatureRequest {
   readonly type: string & { readonly [ofFeature]: true }
 }
@@ -86,8 +90,8 @@ export async function execute<Type extends string, Schema extends z.ZodRawShape,
 }
 
 /**
- * Who asks. `client` is made anew and at random by each process that proposes, `opened` is an index that it had applied
- * when it made it, `sequence` counts its commands from 1.
+ * Identifies the proposer. Each process picks a random `client`, `opened` is an index that it had applied by then, and
+ * `sequence` counts its commands from 1.
  */
 const sessionSchema = z.strictObject({
   client: z.string().regex(/^[A-Za-z0-9_-]{1,64}$/),
@@ -118,9 +122,9 @@ export type Read =
   | { readonly command: AnyCommand; readonly definition: AnyDefinition }
   | { readonly refused: 'E_COMMAND_MALFORMED' | 'E_COMMAND_VERSION' }
 
-/** All that the members of a cell can agree on. Never changed once it is made. */
+/** The commands that the members of a cell can agree on. A table is immutable. */
 export interface CommandTable<Definition extends AnyDefinition = AnyDefinition> {
-  /** the newest that it has */
+  /** The newest command version in the table. */
   readonly version: number
   /** ≤ 64 KiB. Throws E_FRAME_TOO_LARGE, E_FRAME_MALFORMED or E_FRAME_SCHEMA. */
   readonly codec: Codec<CommandOf<Definition>>
@@ -192,7 +196,7 @@ export function isCommand<Definition extends AnyDefinition>(
 const anyVersion = defineCodec('command of any version', MAX_COMMAND_BYTES, z.looseObject({ v: whole }))
 const timed = defineCodec('time of a command', MAX_COMMAND_BYTES, z.looseObject({ time: whole }))
 
-/** 0 where there is none. */
+/** Returns 0 if the data has no version. */
 function versionIn(data: Uint8Array): number {
   try {
     return anyVersion.decode(data).v
@@ -201,7 +205,7 @@ function versionIn(data: Uint8Array): number {
   }
 }
 
-/** Of a command of any version, Unix milliseconds; 0 when it has none: the state's time does not go back for it. */
+/** Returns the time of a command of any version in Unix milliseconds, or 0, which never moves the state's time back. */
 export function timeOfCommand(data: Uint8Array): number {
   try {
     return timed.decode(data).time

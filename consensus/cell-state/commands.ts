@@ -34,6 +34,6 @@ export const CORE_COMMANDS = [
 export type Command = CommandOfDefinition<(typeof CORE_COMMANDS)[number]>
 export type CommandOf<Type extends Command['type']> = Extract<Command, { type: Type }>
 
-/** Without those of features. */
+/** The core commands, without those of features. */
 export const CORE_TABLE = createCommandTable(CORE_COMMANDS)
 export const { codec: commandCodec, versionOf } = CORE_TABLE

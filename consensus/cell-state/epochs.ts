@@ -4,8 +4,8 @@ import { complexSchema, whole } from './fields.ts'
 import { attestedRecord, counterRecord, KEY, type AttestedRecord } from './records.ts'
 
 /**
- * What the cell attests to the mesh: T_cell of an epoch and, by the state root, all that it has agreed on up to here. It
- * may attest the same epoch again, since other things change meanwhile, but never an earlier one or another T_cell.
+ * Attests to the mesh the T_cell of an epoch and, through the state root, everything agreed so far. The cell may attest
+ * the same epoch again, because other things change, but never an earlier epoch or a different T_cell.
  */
 export const epochAttest = defineCommand({
   type: 'epoch-attest',
@@ -21,7 +21,7 @@ export const epochAttest = defineCommand({
   },
 })
 
-/** For a command that has changed what other cells read: the cell attests its state soon, and not only now and then. */
+/** Called by a command that changes data that other cells read, so that the cell attests its state soon. */
 export function noteShared(draft: Draft): void {
   draft.set(KEY.shared, counterRecord, draft.index)
 }

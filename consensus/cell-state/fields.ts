@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { MAX_CERTIFICATE_BYTES } from './limits.ts'
 
-/** What the fields of commands are made of; all decided by the bytes alone. */
+/** The schemas of command fields. Their validity depends on the bytes alone. */
 export const whole = z.int().min(0)
 
 export const bytesOf = (min: number, max: number) =>

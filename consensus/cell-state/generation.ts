@@ -68,7 +68,7 @@ export function isLeftBehind(tree: Tree, peerId: string): boolean {
 export interface GenerationStart extends Pick<Generation, 'by' | 'cause' | 'time'> {
   /** 16 random bytes. */
   readonly id: Uint8Array
-  /** Of the new log. */
+  /** The incarnation of the new log. */
   readonly incarnation: Uint8Array
   /** The highest generation that is known from elsewhere. */
   readonly above?: number | undefined

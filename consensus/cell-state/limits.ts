@@ -1,7 +1,10 @@
 /** Printable ASCII only, so that string order, byte order and a database's order are one order. */
 export const MAX_KEY_CHARS = 640
 export const MAX_VALUE_BYTES = 4096
-/** A node's run of keys is geometric with p = 1/16: over 400 keys of the greatest size are as good as impossible. */
+/**
+ * A node's run of keys is geometric with p = 1/16, so more than 400 keys of the greatest size are practically
+ * impossible.
+ */
 export const MAX_BLOCK_BYTES = 2_097_152
 /**
  * Whoever chooses keys can put them all into one node, so feature maps stop at this size. The rest of a block is left
@@ -9,8 +12,9 @@ export const MAX_BLOCK_BYTES = 2_097_152
  */
 export const MAX_FEATURE_NODE_BYTES = 1_572_864
 /**
- * All entries of one state; commands that would add beyond it are refused. In memory an entry takes its bytes and some
- * 50 more, so a full state of 260 B each takes 410 MB; only that commands write small records keeps it from 5 GB.
+ * The limit on entries in one state. Commands that would exceed it are refused. In memory an entry takes its bytes plus
+ * about 50, so a full state of 260 B entries takes 410 MB. It stays below 5 GB only because commands write small
+ * records.
  */
 export const MAX_ENTRIES = 1_310_720
 
@@ -27,7 +31,7 @@ export const MAX_COMMAND_BYTES = 65_536
 export const MAX_RETURNED_BYTES = 1024
 /** Entries that one command may add to the state. */
 export const MAX_GROWTH = 128
-/** Of one feature's map: its keys, and the bytes of keys and values together. */
+/** The limits of one feature's map: its number of keys, and the total bytes of keys and values. */
 export const MAX_FEATURE_KEYS = 131_072
 export const MAX_FEATURE_BYTES = 33_554_432
 /** Members of one cell at a time: each is a voter or on the way to be one. */
@@ -55,10 +59,12 @@ export const MAX_METADATA_BYTES = 1024
 export const MAX_ORIGINS = 8
 export const MAX_ORIGINS_CHARS = 1536
 
-/** Sessions that are remembered, and results of each: with the longest results some 70 MB. */
+/** The limits on remembered sessions and on results per session. With the longest results they take about 70 MB. */
 export const MAX_SESSIONS = 128
 export const SESSION_WINDOW = 512
-/** Recency of a session is noted once in so many entries: exact order would double the writes of every command. */
+/**
+ * A session's recency is recorded once in this many entries, because exact order would double every command's writes.
+ */
 export const RECENCY_STEP = 1024
 
 /** The state after each such index is kept for a checkpoint to compare with. */

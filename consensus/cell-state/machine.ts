@@ -15,7 +15,10 @@ const FULL = MAX_ENTRIES - 131_072
 /** Releases up to this version of the commands did not limit the size of a node of the tree. */
 const LAST_UNGUARDED_VERSION = 4
 
-/** A state to compare with. Not part of the state: a node that has just started has none. It has no annex. */
+/**
+ * An earlier state, kept for comparison and without its annex. It is not part of the state, so a restarted node has
+ * none.
+ */
 export interface Mark {
   readonly index: number
   readonly tree: Tree
@@ -26,7 +29,7 @@ export interface State {
   readonly tree: Tree
   readonly applied: AppliedMark
   readonly marks: readonly Mark[]
-  /** the state that the last attestation speaks of: with its own entry applied, and no later one */
+  /** The state that the last attestation refers to, right after its own entry was applied. */
   readonly attested: Mark | undefined
 }
 
@@ -37,7 +40,7 @@ export interface State {
 export type Halt = 'E_COMMAND_VERSION' | 'E_STATE_DIVERGED' | 'E_STATE_ORDER'
 
 export interface Outcome {
-  /** with `halt` as it was before */
+  /** With `halt`, this is the unchanged state. */
   readonly state: State
   /** `undefined` for an empty entry, a change, or bytes that are no command */
   readonly commandId: string | undefined
@@ -69,11 +72,11 @@ export function applyEntry(
   return finish(state, entry, draftOf(state, entry), { result: { ok: false, code: read.refused } })
 }
 
-/** What several entries have led to together. */
+/** The combined outcome of several entries. */
 export interface Batch {
   readonly state: State
   readonly applied: readonly Applied[]
-  /** for one transaction: of each key the last value, `null` to delete */
+  /** The last value of each key, or `null` to delete it, to be written in one transaction. */
   readonly changes: ReadonlyMap<string, Uint8Array | null>
   /** why the node must stop after these; the entry that it stops at is not among `applied` */
   readonly halt: Halt | undefined
@@ -82,7 +85,7 @@ export interface Batch {
 /**
  * Applies committed entries in order; how they are cut into batches makes no difference to the state.
  *
- * @param configured - of each `change` entry the configuration it led to
+ * @param configured - the configuration that each `change` entry led to
  */
 export function applyEntries(
   start: State,

@@ -49,7 +49,7 @@ const memberJoin = defineCommand({
   },
 })
 
-/** The member has caught up and votes: that the configuration says so decides, not who proposes it. */
+/** Records that a member has caught up and votes. The configuration decides this, regardless of the proposer. */
 const memberPromoted = defineCommand({
   type: 'member-promoted',
   since: 1,
@@ -76,8 +76,8 @@ const memberRemove = defineCommand({
 })
 
 /**
- * The record stays, so that the same incarnation never comes back; so does its seat in the pins that are allocated to
- * it, until repair moves them: a removal is one short command however many they are.
+ * The record stays, so that the same incarnation never returns. The member's seat stays in its pins until repair moves
+ * them, so a removal is one short command however many pins there are.
  */
 export function removeMember(draft: Draft, peerId: string, reason: string): Result {
   const member = draft.get(KEY.member(peerId), memberRecord)
@@ -91,8 +91,8 @@ export function removeMember(draft: Draft, peerId: string, reason: string): Resu
 }
 
 /**
- * The member votes and signs as before, but what the cell says of itself in epochs before `until` is without it: so
- * that the chain no longer needs it when it goes.
+ * The member still votes and signs, but the cell's attestations omit it in epochs before `until`, so that the chain no
+ * longer needs it when it leaves.
  */
 const memberLeaving = defineCommand({
   type: 'member-leaving',
@@ -144,7 +144,7 @@ function standing(draft: Draft, peerId: string): MemberRecord | undefined {
   return member?.status === 'removed' ? undefined : member
 }
 
-/** Without a voter nothing is ever decided again. */
+/** A cell without a voter could never decide anything again. */
 function isLastVoter(draft: Draft, { id, status }: { id: number; status: string }): boolean {
   if (status !== 'voter') return false
   for (const [key, peerId] of draft.entries('raft/'))

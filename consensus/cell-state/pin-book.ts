@@ -12,13 +12,13 @@ type Refusal = Extract<Result, { ok: false }>
 export class PinBook {
   readonly #draft: Draft
   readonly #standing: readonly Seat[]
-  /** who may get copies, ascending by seat, with the pins that they hold as the command has changed them */
+  /** The members that may get copies, ascending by seat, with their pin counts as changed by this command. */
   readonly #able: { -readonly [Key in keyof Seat]: Seat[Key] }[]
   readonly #usual: Replication
   /** The seats in quarantine. There are none unless all members know the commands of version 5. */
   readonly #quarantined: readonly number[]
   readonly #pending = new Map<string, PinRecord | undefined>()
-  /** of each seat, by how many its pins have changed */
+  /** The change in each seat's number of pins. */
   readonly #changes = new Map<number, number>()
   readonly #owners = new Map<string, number | string>()
   #count = 0
@@ -45,7 +45,7 @@ export class PinBook {
     return this.#standing.some((one) => one.seat === seat)
   }
 
-  /** Shorter than a peer id where there is one. */
+  /** Returns the peer's seat if it has one, because that is shorter than a peer id. */
   ownerOf(peerId: string): number | string {
     const known = this.#owners.get(peerId) ?? this.#draft.get(KEY.member(peerId), memberRecord)?.seat ?? peerId
     this.#owners.set(peerId, known)
@@ -53,8 +53,8 @@ export class PinBook {
   }
 
   /**
-   * Gives a pin to those that are to hold it. Who is being drained keeps its copy beside them, until repair has seen
-   * that the others have it. A member in quarantine gets a new copy only if it is preferred or the minimum needs it.
+   * Assigns a pin to its holders. A member that is being drained also keeps its copy, until repair has seen that the
+   * others have it. A member in quarantine gets a new copy only if it is preferred or the minimum needs it.
    */
   allot(cid: string, pin: Omit<PinRecord, 'revision'>, preferred: readonly number[]): Refusal | undefined {
     const { min, max } = replicationOf(pin, this.#usual)
@@ -70,7 +70,7 @@ export class PinBook {
     return undefined
   }
 
-  /** Copies that are on their way out count no more. */
+  /** Copies that are being moved away do not count. */
   isOverMax(pin: PinRecord, seats: readonly number[]): boolean {
     const { max } = replicationOf(pin, this.#usual)
     return max !== EVERYWHERE && this.#able.filter(({ seat }) => seats.includes(seat)).length > max

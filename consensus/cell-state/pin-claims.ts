@@ -156,7 +156,7 @@ function replacePin(time: number, book: PinBook, { cid, pin: spec }: PinChange) 
   return undefined
 }
 
-/** @param created - of the pin, or undefined if it is being removed */
+/** @param created - the pin's creation time, or undefined if it is being removed */
 function writeClaims(draft: Draft, cid: string, created: number | undefined, claims: readonly Claim[]): void {
   const before = recordsOf(draft.tree, cid).map(({ claim }) => claim)
   for (const { by, expires } of before) {

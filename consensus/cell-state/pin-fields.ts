@@ -11,7 +11,7 @@ import {
   MAX_PIN_CID_CHARS,
 } from './limits.ts'
 
-/** Of a pin: as many copies as there are members, and one more for each that joins. */
+/** Requests one copy on every member, including members that join later. */
 export const EVERYWHERE = -1
 
 export const pinCidSchema = z.string().refine(isPinCid, 'must be a CID, version 0 or version 1 in base32')
@@ -25,7 +25,7 @@ export const metadataSchema = z
   .record(text(64).min(1), text(MAX_METADATA_BYTES))
   .refine((metadata) => Object.keys(metadata).length <= MAX_METADATA_KEYS, `has over ${MAX_METADATA_KEYS} keys`)
   .refine((metadata) => bytesIn(metadata) <= MAX_METADATA_BYTES, `has over ${MAX_METADATA_BYTES} bytes`)
-/** As text; whether they are multiaddresses is for whoever proposes and dials them. */
+/** Origins are plain text here. The proposer and the dialler check that they are multiaddresses. */
 export const originsSchema = z
   .array(z.string().regex(/^\/[\x21-\x7e]{1,255}$/, 'must be a multiaddress'))
   .max(MAX_ORIGINS)
@@ -39,8 +39,8 @@ function bytesIn(metadata: Record<string, string>): number {
 }
 
 /**
- * What is asked of one pin. What is absent stays as the pin has it, or becomes the default: no name, recursive, min 2
- * and max 3 copies or what the cell has for as long as it has less, no end, priority 0.
+ * The request for one pin. An absent field keeps the pin's value, or takes the default: no name, recursive, min 2 and
+ * max 3 copies (fewer while the cell is too small), no expiry, priority 0.
  *
  * `min`, `max`: copies, failure domains count once towards min; `allocations`: peer ids that come first; `expires`:
  * Unix milliseconds, null for never; `owner`: peer id of the node that was asked; `created`: for a pin that is brought

@@ -7,7 +7,7 @@ import { entries, type Tree } from './tree.ts'
 /** A pin, with everything in it resolved. */
 export interface AgreedPin {
   readonly cid: string
-  /** index of the entry that last changed it: what a move is planned for */
+  /** The index of the entry that last changed the pin. A move is planned for one revision. */
   readonly revision: number
   readonly name: string
   readonly mode: PinRecord['mode']
@@ -46,7 +46,7 @@ export function pinCount(tree: Tree): number {
   return readRecord(tree, KEY.pinCount, counterRecord) ?? 0
 }
 
-/** Who stands in the cell, voter or joining, as allocation sees them; ascending by seat. */
+/** Returns the current members, voting or joining, as allocation sees them, ascending by seat. */
 export function seats(tree: Tree): readonly Seat[] {
   return castOf(tree).standing
 }
@@ -54,11 +54,11 @@ export function seats(tree: Tree): readonly Seat[] {
 export interface Space {
   readonly freeBytes: number
   readonly totalBytes: number
-  /** of the report, Unix milliseconds */
+  /** The time of the report, in Unix milliseconds. */
   readonly time: number
 }
 
-/** As the member last had it agreed on. */
+/** Returns the member's last agreed report of its space. */
 export function spaceOf(tree: Tree, peerId: string): Space | undefined {
   const seat = readRecord(tree, KEY.member(peerId), memberRecord)?.seat
   const space = seat === undefined ? undefined : readRecord(tree, KEY.seatSpace(seat), spaceRecord)
@@ -76,7 +76,8 @@ export function pinsHeldBy(tree: Tree, peerId: string): number {
 }
 
 /**
- * Whether a node should have its space agreed on again: when it has changed by a tenth of all, or come to an end.
+ * Whether a node should report its space again, because the free space has changed by a tenth of the total or has run
+ * out.
  *
  * @param agreed - `undefined` before the first time
  */

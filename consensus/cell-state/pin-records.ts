@@ -17,9 +17,9 @@ export interface PinRecord {
   readonly revision: number
   /** Unix milliseconds */
   readonly created: number
-  /** seat, or the peer id of one that has none */
+  /** The owner's seat, or its peer id if it has no seat. */
   readonly owner: number | string
-  /** who is to hold a copy; a seat whose member was removed stays until repair moves the copy */
+  /** The seats that are to hold a copy. A removed member's seat stays until repair moves the copy. */
   readonly seats: readonly number[]
   readonly name: string
   readonly mode: z.infer<typeof pinModeSchema>
@@ -33,7 +33,7 @@ export interface PinRecord {
   readonly priority: number
 }
 
-/** What is not the default, under short names: there may be a million of these. */
+/** Only options that differ from the default are stored, under short names, because there may be a million pins. */
 const wireOptions = z.strictObject({
   n: pinNameSchema.exactOptional(),
   d: z.literal(true).exactOptional(),

@@ -31,7 +31,7 @@ const pinSet = defineCommand({
   },
 })
 
-/** Changes a pin that exists: holders that can keep it do, `created` and owner stay. */
+/** If the pin exists, it keeps `created`, its owner, and the holders that can still hold it. */
 function setPin(time: number, book: PinBook, spec: PinSpec): Refusal | undefined {
   const before = book.get(spec.cid)
   const preferred = (spec.allocations ?? []).flatMap((peerId) => book.standing(peerId)?.seat ?? [])
@@ -71,7 +71,10 @@ const pinUnset = defineCommand({
   },
 })
 
-/** Pins `to` with the options of `from`, and unpins that unless `keep`. Who holds `from` comes first: it has most blocks. */
+/**
+ * Pins `to` with the options of `from`, and unpins that unless `keep`. The holders of `from` are preferred, because
+ * they have most of the blocks.
+ */
 const pinReplace = defineCommand({
   type: 'pin-replace',
   since: 1,
@@ -117,7 +120,7 @@ const pinMove = defineCommand({
   },
 })
 
-/** Removes those of the pins whose end has come by the time of the state: the proposer may have had another. */
+/** Removes the given pins that have expired by the state's time, which may differ from the proposer's. */
 const pinsExpire = defineCommand({
   type: 'pins-expire',
   since: 1,
@@ -133,7 +136,7 @@ const pinsExpire = defineCommand({
   },
 })
 
-/** For a command of a feature that has pinned it. */
+/** Lets a feature's command remove a pin that the feature created. */
 export function unpin(draft: Draft, cid: string): void {
   const book = new PinBook(draft)
   if (book.get(cid) !== undefined) book.remove(cid)

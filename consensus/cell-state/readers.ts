@@ -16,10 +16,10 @@ import {
 } from './records.ts'
 import { entries, type Tree } from './tree.ts'
 
-/** A member of the cell, or one that was: `status` tells. */
+/** A current or former member of the cell, as `status` says. */
 export type CellMember = MemberRecord & { readonly peerId: string }
 
-/** Readers of what a state holds. Those that give many give them in the order of their keys, as they are asked for. */
+/** The readers of a state. Those that return many items yield them lazily, in the order of their keys. */
 export function members(tree: Tree): Generator<CellMember> {
   return listed(tree, 'member/', (peerId, value) => ({ peerId, ...memberRecord.decode(value) }))
 }
@@ -62,7 +62,7 @@ export function attestedOf(tree: Tree): AttestedRecord | undefined {
   return read(tree, KEY.attested, attestedRecord)
 }
 
-/** Index of the last change of what other cells read; 0 before the first. */
+/** The index of the last change to data that other cells read; 0 before the first. */
 export function sharedAt(tree: Tree): number {
   return read(tree, KEY.shared, counterRecord) ?? 0
 }

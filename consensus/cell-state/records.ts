@@ -17,7 +17,10 @@ export const STATE_FORMAT = 1
 
 const record = <T>(name: string, schema: z.ZodType<T>): Codec<T> => defineCodec(name, MAX_VALUE_BYTES, schema)
 
-/** One that is read with each command and seldom changes: who reads the same bytes in a row shares one value. */
+/**
+ * A codec for a record that every command reads and that seldom changes. Consecutive reads of the same bytes share a
+ * value.
+ */
 function hotRecord<T>(name: string, schema: z.ZodType<T>): Codec<Readonly<T>> {
   const codec = record(name, schema)
   let last: { bytes: Uint8Array; value: T } | undefined
@@ -48,7 +51,7 @@ export const KEY = {
   attested: 'meta/attested',
   /** index of the last change of what other cells read */
   shared: 'meta/shared',
-  /** of all pins */
+  /** the total number of pins */
   pinCount: 'meta/pins',
   member: (peerId: string) => `member/${peerId}`,
   /** peer id of a member as UTF-8; gone as soon as the member is to leave the configuration */
@@ -63,7 +66,7 @@ export const KEY = {
   nameOf: (peerId: string) => `named/${peerId}`,
   label: (peerId: string, key: string) => `label/${peerId}/${key}`,
   pin: (cid: string) => `pin/${cid}`,
-  /** peer id of whoever has the seat, for good */
+  /** the peer id of the seat's permanent owner */
   seat: (seat: number) => `seat/${padded(seat)}`,
   /** how many pins are allocated to it */
   seatPins: (seat: number) => `seat-pins/${padded(seat)}`,
@@ -85,7 +88,7 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex')
 }
 
-/** `time`: the latest that any command up to there has told, Unix milliseconds. */
+/** `time` is the latest time that any command up to this point has carried, in Unix milliseconds. */
 export interface AppliedMark {
   readonly index: number
   readonly term: number
@@ -104,10 +107,10 @@ export const configurationRecord = hotRecord(
 )
 
 /**
- * A member of the cell, or one that was. `seat`: small number under which the pins name it, the same for all
+ * A current or former member of the cell. `seat`: small number under which the pins name it, the same for all
  * incarnations of the peer, never another's; `joining` until it has caught up, then `voter`; `since`: time of the last
- * change, Unix milliseconds; `draining`: gets no copies; `leaving`: the mesh is told before that epoch that the cell does
- * without it; `reason`: of the removal.
+ * change, Unix milliseconds; `draining`: gets no copies; `leaving`: the mesh is told before that epoch that the cell
+ * does without it; `reason`: why it was removed.
  */
 export const memberRecord = hotRecord(
   'state member',
@@ -136,22 +139,22 @@ export const revocationRecord = record(
 )
 export type RevocationRecord = ReturnType<typeof revocationRecord.decode>
 
-/** `epoch`: whose T_cell `t` is, Q1.30; null when no member reported. `index`: of the entry. */
+/** `t` is the T_cell of `epoch` in Q1.30, or null if no member reported. `index` is that of the log entry. */
 export const attestedRecord = record(
   'state attested',
   z.strictObject({ epoch: whole, index: whole, t: complexSchema.nullable() }),
 )
 export type AttestedRecord = ReturnType<typeof attestedRecord.decode>
 
-/** `used`: by how many subjects, of `uses`. */
+/** `used` is the number of subjects that have redeemed the ticket, out of `uses`. */
 export const ticketRecord = record(
   'state ticket',
   z.strictObject({ nonce: nonceSchema, used: whole, uses: whole, expires: whole }),
 )
 
 /**
- * What became of a command. Of a refusal, branch on `code`; `at`: which pin of the command it is about, from 0; with
- * E_PIN_SHORT, `wants`: the copies that it must have at least, `has`: the failure domains that there are for them.
+ * The result of a command. For a refusal, branch on `code`; `at` is the index of the pin concerned, from 0. With
+ * E_PIN_SHORT, `wants` is the minimum number of copies and `has` is the number of available failure domains.
  */
 export type Result =
   | { readonly ok: true; readonly raftId?: number; readonly certificate?: Uint8Array; readonly value?: unknown }

@@ -19,7 +19,7 @@ export interface PinMove {
   readonly reason: RepairReason
 }
 
-/** Fewer failure domains than min, and nobody to give a copy to. */
+/** A pin that has fewer failure domains than min, while no member can take another copy. */
 export interface PinShort {
   readonly cid: string
   readonly name: string
@@ -33,17 +33,18 @@ export interface RepairPlan {
 }
 
 /**
- * What repair would change of some pins, in their order: at most one move of each.
+ * Plans the repair of some pins, in their order, with at most one move per pin.
  *
  * A copy is lost when its member is down for longer than the grace period. It is replaced once fewer than min are left,
- * then up to max, and dropped only as far as max demands: who comes back has not lost its copy for nothing. A copy of
- * a member that was removed is replaced at once, one of a member that is drained too, both up to max; the latter is
- * dropped only when min others are seen to be pinned. No copy of who is up is dropped while nobody else is seen to have
- * the content. One of who is down is replaced all the same: nobody can tell whether it ever had the content, and if it
- * has, it keeps it until the others have it, too. What has been carried out is planned no more, so with a stable
- * membership planning comes to an end.
+ * then up to max, and dropped only as far as max demands, so that a member that returns has not lost its copy
+ * needlessly. A copy of a member that was removed is replaced at once, one of a member that is drained too, both up to
+ * max; the latter is dropped only when min others are seen to be pinned. No copy on a live member is dropped while
+ * nobody else is seen to have the content. A copy on a member that is down is still replaced: nobody can tell whether
+ * it ever had the content, and if it has, it keeps it until the others have it, too. A completed move is not planned
+ * again, so with a stable membership planning comes to an end.
  *
- * @param options.rebalance - whether pins move also for balance: from who holds the most to who holds far fewer
+ * @param options.rebalance - whether pins move also for balance: from the member with the most pins to one with far
+ *   fewer
  */
 export function planRepair(
   tree: Tree,
@@ -80,7 +81,7 @@ function moveOf({ cid, name, revision }: AgreedPin, { add, drop }: Change, reaso
   return { cid, name, revision, add: add.map(({ peerId }) => peerId), drop, reason }
 }
 
-/** Who is down keeps its copy: it is to have one as long as it is a member. */
+/** A member that is down keeps its copy, because it must have one for as long as it is a member. */
 function spread(pin: AgreedPin, copies: Copies): Change {
   return { add: copies.candidates, drop: [...goneOf(copies, copies.candidates), ...leaversOf(pin, copies)] }
 }
@@ -89,7 +90,7 @@ function repair(pin: AgreedPin, copies: Copies): Change {
   const { gone, leaving, sound, weak, hasSource } = copies
   const isBelow = domainsOf(sound) < pin.min
   const isMoving = isBelow || gone.length > 0 || leaving.length > 0
-  // Who is only weak may come back: it is replaced below min alone, and counts until it is.
+  // A weak copy may come back, so it is replaced only below min, and counts until then.
   const most = pin.max - (isBelow ? 0 : weak.length)
   const filled = isMoving ? refill(pin, copies, isBelow ? most : Math.max(most, sound.length)) : NOTHING
   const over = sound.length + filled.add.length - filled.drop.length + weak.length - pin.max
@@ -110,7 +111,7 @@ function refill(pin: AgreedPin, { sound, pinned, candidates }: Copies, most: num
   return { add, drop: sound.filter(({ seat }) => !all.includes(seat)).map(({ peerId }) => peerId) }
 }
 
-/** Without any other copy it stays, as a trace of who had the content. */
+/** If there is no other copy, a removed member's copy stays as a record of who had the content. */
 function goneOf({ gone, sound, weak, leaving }: Copies, add: readonly Seat[]): readonly string[] {
   return sound.length + weak.length + leaving.length + add.length > 0 ? gone : []
 }
@@ -145,7 +146,7 @@ function reasonOf(pin: AgreedPin, { gone, leaving, weak, bad, sound }: Copies, {
 
 /** What was observed of members and copies; none of it is agreed. */
 export interface RepairFacts {
-  /** @returns since when, Unix milliseconds, of a member that is down for longer than the grace period */
+  /** @returns the time in Unix milliseconds since which a member has been down, if that exceeds the grace period */
   isDown(peerId: string): number | undefined
   /** @returns peer ids of those that could not prove their copy */
   badCopies(cid: string): readonly string[]
@@ -153,20 +154,20 @@ export interface RepairFacts {
   pinnedCopies(cid: string): readonly string[]
 }
 
-/** The copies of a pin, each in one of these. */
+/** The copies of a pin, by category. */
 interface Copies {
-  /** whose member was removed; peer ids */
+  /** The peer ids of holders that were removed. */
   readonly gone: readonly string[]
   readonly leaving: readonly Seat[]
-  /** down too long, or without proof; who is to be dropped first comes first */
+  /** Holders that have been down too long or failed a proof, in the order in which they are to be dropped. */
   readonly weak: readonly Seat[]
   readonly bad: ReadonlySet<string>
   readonly sound: readonly Seat[]
-  /** of the sound ones */
+  /** The sound copies that are known to be pinned. */
   readonly pinned: readonly Seat[]
-  /** whether somebody who stays or is leaving has it whole */
+  /** Whether a member that stays or is leaving has the whole content. */
   readonly hasSource: boolean
-  /** who has no copy and could be given one */
+  /** Members that have no copy and could take one. */
   readonly candidates: readonly Seat[]
 }
 
@@ -199,15 +200,15 @@ function copiesOf(pin: AgreedPin, standing: readonly Seat[], facts: RepairFacts)
   }
 }
 
-/** Pins by which two members must differ, beside a quarter of the mean, before one is moved. */
+/** A pin is moved only if two members' counts differ by this much, and by a quarter of the mean. */
 const MIN_GAP = 16
 
 /**
- * Moves a pin from who holds the most to who holds far fewer. Each move makes the difference smaller and never turns it
- * round, so that moving ends. The copy that goes is dropped in the same step: what is left must be pinned, min copies
- * or one fewer but never under two, so that a pin of one copy stays where it is.
+ * Moves a pin from the member with the most pins to one with far fewer. Each move makes the difference smaller and
+ * never reverses it, so that moving ends. The copy that goes is dropped in the same step: what is left must be pinned,
+ * min copies or one fewer but never under two, so that a pin of one copy stays where it is.
  *
- * @param held - pins of each seat; kept up with what is planned
+ * @param held - the number of pins of each seat, which is updated as moves are planned
  */
 function rebalanced(pin: AgreedPin, copies: Copies, held: Map<number, number>): Change | undefined {
   const { sound, pinned, candidates } = copies

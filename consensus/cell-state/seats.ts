@@ -10,7 +10,9 @@ export interface Seat extends Place {
   readonly draining: boolean
 }
 
-/** For good: pins name a member by its seat, also when it has been removed, and find it again when it comes back. */
+/**
+ * A seat is permanent. Pins name a member by its seat even after its removal, and it gets the same seat if it returns.
+ */
 export function takeSeat(draft: Draft, peerId: string): number {
   const seat = draft.get(KEY.nextSeat, counterRecord) ?? 0
   draft.set(KEY.nextSeat, counterRecord, seat + 1)
@@ -31,7 +33,7 @@ function seatOf(tree: Tree, peerId: string): Seat {
     seat,
     peerId,
     draining: draining === true,
-    // Who has no label shares neither a disk nor a host with anybody.
+    // A member without this label is assumed to share no disk or host with another.
     domain: readRecord(tree, KEY.label(peerId, 'domain'), textRecord) ?? `/${peerId}`,
     region: readRecord(tree, KEY.label(peerId, 'region'), textRecord) ?? '',
     space: freeBytes?.toString(2).length ?? 0,

@@ -3,7 +3,7 @@ import type { State } from './machine.ts'
 import { appliedRecord, configurationRecord, counterRecord, formatRecord, KEY, STATE_FORMAT } from './records.ts'
 import { EMPTY, get, set, type Tree } from './tree.ts'
 
-/** Raft id of whoever founds a cell: the first member to join it gets this id, and votes alone until others join. */
+/** The Raft id of a cell's founder. The first member to join gets this id, and votes alone until others join. */
 export const FOUNDER_RAFT_ID = 1
 
 /** The state of every cell before its first entry. */

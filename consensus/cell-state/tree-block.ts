@@ -1,6 +1,6 @@
 import { MAX_BLOCK_BYTES } from './limits.ts'
 
-/** What a node has of its own; links are the sha2-256 digests of the nodes below. */
+/** The contents of one node. Links are the sha2-256 digests of its children. */
 export interface NodeBlock {
   readonly layer: number
   readonly keys: readonly string[]
@@ -19,8 +19,8 @@ const DIGEST_BYTES = 32
 const MAX_LAYER = 64
 
 /**
- * dag-cbor of [layer, keys, values, links | null], byte for byte as `@ipld/dag-cbor` has it; written out, since it is
- * done for every node on the way to every change, and this takes a tenth of the time.
+ * dag-cbor of [layer, keys, values, links | null], byte for byte as `@ipld/dag-cbor` has it; it is written by hand
+ * because it runs for every node on the path of every change, and is ten times faster.
  */
 export function encodeNode({ layer, keys, values, links }: NodeBlock): Uint8Array {
   const block = Buffer.allocUnsafeSlow(lengthOf({ layer, keys, values, links }))
@@ -80,7 +80,7 @@ function writeLink(block: Buffer, at: number, link: Uint8Array | null): number {
  *
  * @param maxBytes - bounds blocks from elsewhere. A member must always be able to read the blocks that it made itself.
  * @returns values and links as views of `block`
- * @throws {RangeError} it is none
+ * @throws {RangeError} if the block is not a node
  */
 export function decodeNode(block: Uint8Array, maxBytes = MAX_BLOCK_BYTES): NodeBlock {
   if (block.byteLength > maxBytes) throw new RangeError(`over ${maxBytes} bytes`)
@@ -107,13 +107,13 @@ class Reader {
   }
 
   #list<T>(read: () => T): T[] {
-    // One by one: a length that is a lie ends at the end of the block, before much is made of it.
+    // Items are read one by one, so a false length fails at the end of the block before much is allocated.
     const items: T[] = []
     for (let left = this.#head(LIST); left > 0; left--) items.push(read())
     return items
   }
 
-  /** Of what is no ASCII the tree's own check of keys says that it is none. */
+  /** Keys that are not ASCII are refused later by the tree's own check of keys. */
   #key(): string {
     const length = this.#head(TEXT)
     const start = this.#at

@@ -19,9 +19,10 @@ interface Place {
 }
 
 /**
- * Blocks of a tree, children before parents: whoever stores them in this order never has a block without all below it.
+ * Blocks of a tree, children before parents: a store that is filled in this order never has a block without its
+ * descendants.
  *
- * @param isKnown - what it says of a block holds for everything below it too
+ * @param isKnown - if it is true for a block, it must be true for all descendants
  */
 export function* blocks(tree: Tree, isKnown: (cid: CID) => boolean = () => false): Generator<Block> {
   if (tree.top !== undefined) yield* blocksOf(tree.top, isKnown)

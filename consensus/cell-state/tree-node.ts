@@ -12,8 +12,8 @@ const NO_CHILDREN: readonly undefined[] = []
 type Content = Pick<NodeBlock, 'keys' | 'values'>
 
 /**
- * Leaves that are decoded at the moment, a fixed number of them: who reads one mostly reads it again, to write it. The
- * others are blocks alone, for sixteen keys and values of their own take four times the memory of their bytes.
+ * A fixed-size cache of decoded leaves, because a leaf that is read is usually read again to be written. Other leaves
+ * are kept only as blocks, because sixteen separate keys and values take four times the memory of their bytes.
  */
 const decoded: (TreeNode | undefined)[] = Array.from({ length: 64 })
 let turn = 0
@@ -31,7 +31,7 @@ export class TreeNode {
   readonly count: number
   #content: Content | undefined
   #block: Uint8Array | undefined
-  /** of the block, as latin1: a third of the memory of an array */
+  /** The block's hash as latin1, which takes a third of the memory of an array. */
   #hash: string | undefined
 
   constructor(
@@ -91,7 +91,7 @@ export class TreeNode {
     return this.#block ?? this.settle()
   }
 
-  /** What is hashed has most likely ceased to change: from now on it is its block. @returns the block */
+  /** A hashed node is unlikely to change again, so it is kept as its block from now on. @returns the block */
   settle(): Uint8Array {
     if (this.#block !== undefined) return this.#block
     const links = this.children.map((child) => child?.digest ?? null)

@@ -82,8 +82,8 @@ export function get({ top }: Tree, key: string): Uint8Array | undefined {
 }
 
 /**
- * The blocks on the way from the root to a key, or to where it would be. To whoever has the root they prove what the key
- * has (`consensus/light/state-entry.ts`).
+ * The blocks on the way from the root to a key, or to where it would be. Given the root, they prove the key's value
+ * (`consensus/light/state-entry.ts`).
  */
 export function pathTo({ top }: Tree, key: string): Uint8Array[] {
   const blocks: Uint8Array[] = []
@@ -116,7 +116,7 @@ export function largestNodeOnPath({ top }: Tree, key: string): number {
  */
 export function set({ top }: Tree, key: string, value: Uint8Array): Tree {
   checkEntry(key, value)
-  // Most writes replace: they need no layer, whose hash would be half of the work.
+  // Most writes replace a value. They need no layer, whose hash would be half of the work.
   return { top: replace(top, key, value) ?? insert(top, key, value) }
 }
 
@@ -154,7 +154,7 @@ export function* entries({ top }: Tree, range: { prefix?: string; from?: string 
   }
 }
 
-/** What a node holds, and the next key of it to give. */
+/** The contents of a node, and the position of the next key to yield. */
 interface Place extends Pick<TreeNode, 'keys' | 'values' | 'children'> {
   at: number
 }
