@@ -17,12 +17,12 @@ import { encodedState } from './state-codec.ts'
 import type { FinalEpoch, MeshState } from './types.ts'
 import { proposerOf } from './validators.ts'
 
-/** Where epochs are kept. What resolves is durable. */
+/** Stores epochs. A write is durable when its promise resolves. */
 export interface EpochStore {
   persist(value: Uint8Array, block: Uint8Array): Promise<void>
   /** a block that was persisted */
   proposal(value: Uint8Array): Promise<Uint8Array | undefined>
-  /** Epochs in a row, all in one step. */
+  /** Commits consecutive epochs atomically. */
   commit(epochs: readonly NewEpoch[]): Promise<void>
 }
 
@@ -31,9 +31,9 @@ export interface NewEpoch {
   readonly height: number
   readonly value: Uint8Array
   readonly block: Uint8Array
-  /** without what its signers saw where the next one is there, which carries that */
+  /** The certificate. It lacks the vote extensions if the next epoch, which carries them, is present. */
   readonly certificate: Uint8Array
-  /** after it */
+  /** The state after the epoch. */
   readonly state: Uint8Array
   /** the validator sets that its header names */
   readonly sets: readonly (readonly Validator[])[]
@@ -41,7 +41,7 @@ export interface NewEpoch {
   readonly recovery?: Uint8Array
 }
 
-/** What others decided, or this node with them. */
+/** An epoch that was decided, with or without this node's vote. */
 export interface Decided {
   readonly block: ProposedBlock
   readonly certificate: CommitCertificate
@@ -54,8 +54,8 @@ export interface ApplicationInit {
   readonly ports: EpochPorts
   readonly store: EpochStore
   /**
-   * Gets reports that a block must carry, from those who say that they hold them: one of the holders at least is
-   * honest. They may come back, or be put into `reports`.
+   * Fetches reports that a block must carry from the validators that claim to hold them, at least one of which is
+   * honest. The reports may be returned or put into `reports`.
    */
   readonly fetchReports: (
     epoch: number,
@@ -64,11 +64,13 @@ export interface ApplicationInit {
   ) => Promise<readonly Uint8Array[]>
   /** Unix ms */
   readonly now: () => number
-  /** Told of each epoch that is final here, after it is durable. Must not throw. */
+  /** Called for each epoch that is final here, after it is durable. Must not throw. */
   readonly onFinal?: (final: FinalEpoch, state: MeshState) => void
 }
 
-/** What the validators agree on: epochs, each after the last, with what this node holds for the next. */
+/**
+ * The application that the validators agree on. It builds, checks and commits epochs, and holds the inputs of the next.
+ */
 export class EpochApplication implements Application {
   readonly reports: ReportPool
   readonly pending: PendingPool
@@ -110,8 +112,8 @@ export class EpochApplication implements Application {
   }
 
   /**
-   * For the only validator, when it has lost reports that it named with the last epoch: it names none. The next epoch
-   * would have to carry them, and nobody else can bring them.
+   * Lets a sole validator that has lost the reports that it named in the last epoch name none instead. Otherwise the
+   * next epoch would have to carry them, and nobody else can supply them.
    *
    * @param own - its key
    * @param sign - under {@link DOMAIN.extension}
@@ -180,7 +182,10 @@ export class EpochApplication implements Application {
     return this.commitAll([{ block, certificate }])
   }
 
-  /** Epochs in a row. @throws {CodedError} E_EPOCH_… for a block that does not follow, or whatever the store throws */
+  /**
+   * Commits consecutive epochs.
+   * @throws {CodedError} E_EPOCH_… for a block that does not follow, or whatever the store throws
+   */
   async commitAll(decided: readonly Decided[]): Promise<void> {
     const applied: { block: OpenedBlock; state: MeshState }[] = []
     const epochs: NewEpoch[] = []

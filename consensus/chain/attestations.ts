@@ -8,7 +8,7 @@ import { includesKey } from './validators.ts'
 
 const SET_CODES = { last: 'E_ATTESTATION_LAST', full: 'E_ATTESTATION_FULL' }
 
-/** A cell's own word about itself. @returns a code when it is not taken */
+/** Applies a cell's attestation. @returns a code when it is refused */
 export function applyAttestation(draft: Draft, bytes: Uint8Array, signatures: Signatures): string | undefined {
   const opened = openAttestation(draft.before.mesh, bytes)
   if (typeof opened === 'string') return opened
@@ -59,7 +59,7 @@ function problemOfKeys(
     if (draft.isOut(key) || draft.isRevoked(key, cell) || includesKey(revoked, key)) return 'E_ATTESTATION_REVOKED'
     const owner = draft.ownerOf(key)
     if (owner !== undefined && owner.cell !== cell) return 'E_ATTESTATION_TAKEN'
-    // One key that no engine takes would stop the mesh.
+    // A single key that the engine rejects would halt the mesh.
     if (!includesKey(operator.members, key) && !isKey(key)) return 'E_ATTESTATION_KEY'
   }
   return undefined

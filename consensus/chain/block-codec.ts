@@ -82,7 +82,7 @@ export function encodeLists(lists: BlockLists): ListParts {
   }
 }
 
-/** @returns what the header says of the lists */
+/** @returns the header's links to the lists */
 export function linksOf(parts: ListParts): Pick<EpochHeader, (typeof LISTS)[number]> {
   return {
     precommits: cidOf(parts.precommits),
@@ -93,7 +93,7 @@ export function linksOf(parts: ListParts): Pick<EpochHeader, (typeof LISTS)[numb
   }
 }
 
-/** Whether the lists are those that the header links to is not asked here: `isLinked`. */
+/** This does not check that the header links to these lists; `isLinked` does. */
 export function readLists(parts: ListParts): BlockLists {
   return {
     precommits: LIST.precommits.decode(parts.precommits),

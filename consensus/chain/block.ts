@@ -13,10 +13,14 @@ export interface OpenedBlock extends EpochBlock {
   readonly value: Uint8Array
 }
 
-/** Blocks that were checked and are to be made final, by their bytes: reading one is half the work of taking it. */
+/**
+ * Caches checked blocks by their bytes until they are final, because decoding is half the work of accepting a block.
+ */
 const checked = new WeakMap<Uint8Array, OpenedBlock>()
 
-/** @returns the block in these bytes, or the code of why there is none: too large, not canonical, lists of another */
+/**
+ * @returns the block in these bytes, or an error code if it is too large, is not canonical or has another block's lists
+ */
 export function openBlock(bytes: Uint8Array): OpenedBlock | string {
   const known = checked.get(bytes)
   if (known !== undefined) return known
@@ -29,12 +33,12 @@ export function openBlock(bytes: Uint8Array): OpenedBlock | string {
   }
 }
 
-/** Has `openBlock` know the block until `forgetBlock`, or as long as somebody has the bytes. */
+/** Caches the block for `openBlock` until `forgetBlock` is called or the bytes are garbage-collected. */
 export function rememberBlock(bytes: Uint8Array, block: OpenedBlock): void {
   checked.set(bytes, block)
 }
 
-/** Who keeps the bytes of a final epoch, or the block, need not keep what was made of them. */
+/** Drops the cached data, so that keeping a final epoch's bytes or block does not keep that data alive. */
 export function forgetBlock(bytes: Uint8Array, block: OpenedBlock): void {
   checked.delete(bytes)
   states.delete(block)
@@ -56,7 +60,7 @@ function isLinked(header: EpochHeader, parts: BlockParts): boolean {
   return LISTS.every((name) => equalBytes(links[name], header[name]))
 }
 
-/** A block from the fields that are its builder's; all others follow from the state. */
+/** Builds a block from the fields that its builder chooses. All other fields follow from the state. */
 export function sealBlock(
   state: MeshState,
   own: Pick<EpochHeader, 'round' | 'time' | 'proposer' | 't' | 'median' | 'decision'>,
@@ -108,7 +112,7 @@ export function applyBlock(state: MeshState, block: OpenedBlock): MeshState {
   return after
 }
 
-/** One state object for who checks an epoch and who makes it final: it is encoded and hashed once. */
+/** Checking and committing an epoch share one state object, so that it is encoded and hashed once. */
 const states = new WeakMap<OpenedBlock, { readonly before: MeshState; readonly after: MeshState }>()
 
 /** As `applyBlock`. @returns the code of the rule that the block breaks where it is not valid on this state */

@@ -59,7 +59,10 @@ function opened(bytes: Uint8Array, { openReport }: Pick<EpochPorts, 'openReport'
   return includedOf(report, bytes)
 }
 
-/** What of the pending parts can go in, in the order in which they are applied. Signatures were checked on the way in. */
+/**
+ * Selects the pending parts that can go into the block, in the order of application. Their signatures are already
+ * checked.
+ */
 function takeable(state: MeshState, pending: Sundry): Sundry {
   const draft = new Draft(state)
   let room = MAX_SUNDRY_BYTES
@@ -73,7 +76,7 @@ function takeable(state: MeshState, pending: Sundry): Sundry {
     return taken
   }
   const evidence = take(distinct(pending.evidence), MAX_EVIDENCE, (bytes) => applyEvidence(draft, bytes, TRUSTED))
-  // Attestations come every epoch: what is voted on must not wait for an epoch without them.
+  // Attestations can arrive in every epoch, so room is reserved for governance commands.
   const left = room - Math.min(room / 2, sizeOf(pending.governance))
   const byCell = chosen(state, pending.attestations, left)
   const attestations = take(byCell, MAX_OPERATORS, (bytes) => applyAttestation(draft, bytes, TRUSTED))
@@ -86,7 +89,10 @@ function distinct(list: readonly Uint8Array[]): Uint8Array[] {
   return sorted.filter((each, at) => at === 0 || compareBytes(sorted[at - 1]!, each) !== 0)
 }
 
-/** One of each cell, in the order of the cells; where not all have room, those whose last is the oldest. */
+/**
+ * Picks one attestation per cell, in the order of the cells. If not all fit, the least recently attested cells go
+ * first.
+ */
 function chosen({ mesh, operators }: MeshState, list: readonly Uint8Array[], room: number): Uint8Array[] {
   const last = new Map(operators.map(({ cell, attested }) => [cell, attested?.epoch ?? -1]))
   const cells = new Map<string, Uint8Array>()

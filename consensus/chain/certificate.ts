@@ -18,7 +18,7 @@ export function maxNames(validators: number): number {
 }
 
 /**
- * What an extension may say: the same where a validator takes a precommit in and where a block carries it, or honest
+ * Validates a vote extension. The same rule applies to a received precommit and to one in a block. Otherwise honest
  * validators could hold a certificate that no block may carry.
  *
  * @returns undefined for bytes that are no extension of such a height
@@ -31,8 +31,8 @@ export function extensionFor(bytes: Uint8Array, reporters: number, validators: n
 }
 
 /**
- * @param of - height and value that it must be of
- * @returns a code when it is not the word of more than 2/3 of the validators' power, or one signature is not valid
+ * @param of - the expected height and value
+ * @returns a code unless more than 2/3 of the validators' power has signed and every signature is valid
  */
 export function checkCertificate(
   { mesh, validators }: { mesh: Uint8Array; validators: readonly Validator[] },
@@ -84,8 +84,8 @@ export function witnessesOf(
 }
 
 /**
- * Weighted median of the clocks: with less than a third lying, and more than two thirds signing, never before the
- * first honest clock nor after the last.
+ * The weighted median of the clocks. If less than a third lies and more than two thirds sign, it is between the
+ * earliest and the latest honest clock.
  */
 export function medianTime(witnesses: readonly Witness[]): number {
   const clocks = witnesses.map(({ power, extension }) => ({ power, time: extension.time }))

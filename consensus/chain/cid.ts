@@ -5,7 +5,9 @@ import { concatBytes } from '../light/bytes.ts'
 const PREFIX = Uint8Array.of(0x01, 0x71, 0x12, 0x20)
 export const CID_BYTES = 36
 
-/** @returns the CID of a dag-cbor block, 36 bytes; of a header, the value that its epoch was voted for under */
+/**
+ * @returns the CID of a dag-cbor block, 36 bytes; for a header, this is the value that its epoch was voted for under
+ */
 export function cidOf(block: Uint8Array): Uint8Array {
   return concatBytes(PREFIX, sha256(block))
 }

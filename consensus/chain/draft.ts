@@ -13,7 +13,7 @@ export class Draft {
   motions: readonly Motion[]
   revoked: readonly Revocation[]
   out: readonly Uint8Array[]
-  /** cell of the last attestation: one of a cell, in the order of the cells */
+  /** The cell of the last attestation. A block has at most one per cell, in the order of the cells. */
   lastAttested = ''
 
   constructor(before: MeshState) {
@@ -30,7 +30,7 @@ export class Draft {
     return this.operators.find((operator) => operator.cell === cell)
   }
 
-  /** whose member the key is */
+  /** Returns the operator that has this key as a member. */
   ownerOf(key: Uint8Array): Operator | undefined {
     return this.operators.find(({ members }) => members.some((member) => equalBytes(member, key)))
   }
@@ -61,7 +61,7 @@ export class Draft {
   }
 }
 
-/** Of the cell that has most, so that nobody makes others' be forgotten. */
+/** Drops from the cell with the most revocations, so that no cell can push out those of other cells. */
 function withoutOldest(revoked: readonly Revocation[]): Revocation[] {
   const counts = new Map<string, number>()
   for (const { cell } of revoked) counts.set(cell, (counts.get(cell) ?? 0) + 1)
@@ -78,15 +78,15 @@ export function withOperator(operators: readonly Operator[], operator: Operator)
   return [...others, operator].sort((a, b) => (a.cell < b.cell ? -1 : 1))
 }
 
-/** Codes of the two ways in which operators cannot be a set. */
+/** The error codes for the two ways in which a set of operators can be invalid. */
 export interface SetCodes {
-  /** nobody could decide anything any more */
+  /** No validator would remain. */
   readonly last: string
   /** over the limit of members or validators */
   readonly full: string
 }
 
-/** @returns the code of why these operators cannot be: the last validator never goes, and lists have their limits */
+/** @returns an error code if no validator would remain, or if a list exceeds its limit */
 export function problemOf(operators: readonly Operator[], { last, full }: SetCodes): string | undefined {
   if (!hasValidator(operators)) return last
   const members = operators.reduce((sum, operator) => sum + operator.members.length, 0)

@@ -43,7 +43,7 @@ const proposals = record<ProposalEvidence>({
   second: signedProposal,
 })
 
-/** One form for one double vote, whoever saw it: the lesser value first, no value before any. */
+/** A double vote has one canonical form: the lesser value comes first, and a vote for no value precedes any other. */
 function read(value: unknown): Evidence {
   const isProposal = (value as { kind?: unknown } | null)?.kind === 'proposal'
   const evidence = isProposal ? proposals(value) : votes(value)

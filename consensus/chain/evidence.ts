@@ -6,7 +6,10 @@ import type { Signatures } from './signed-bytes.ts'
 import type { Evidence } from './types.ts'
 import { powerOf } from './validators.ts'
 
-/** Who voted twice is out for good, by policy, if a validator remains. @returns a code when the evidence is void */
+/**
+ * Permanently removes a double voter, if the policy says so and a validator remains.
+ * @returns a code when the evidence is void
+ */
 export function applyEvidence(draft: Draft, bytes: Uint8Array, { verify }: Signatures): string | undefined {
   const evidence = read(bytes)
   if (evidence === undefined) return 'E_EVIDENCE_MALFORMED'

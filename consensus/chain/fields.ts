@@ -5,7 +5,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { CID_BYTES } from './cid.ts'
 
-/** Takes a decoded value for what it must be. @throws {CodedError} E_FRAME_SCHEMA */
+/** Validates a decoded value and gives it its type. @throws {CodedError} E_FRAME_SCHEMA */
 export type Read<T> = (value: unknown) => T
 
 /**
@@ -63,7 +63,7 @@ export const bytes =
       ? value
       : refuse(`not ${min === max ? min : `${min} to ${max}`} bytes`)
 
-/** By rules that no release of a runtime changes: Unicode tables do not enter. */
+/** The rules use no Unicode tables, so no release of a runtime can change them. */
 export const text =
   (pattern: RegExp): Read<string> =>
   (value) =>

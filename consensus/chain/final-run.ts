@@ -3,12 +3,12 @@ import type { VerifyAside } from './signed-bytes.ts'
 import type { MeshState } from './types.ts'
 
 /**
- * Takes epochs in a row by the signatures of the last one: whoever signed it had all epochs before it, and each block carries
- * the certificate of the one before. It goes no further than the same validators sign: blocks that nobody has vouched for yet
- * could name any others.
+ * Verifies consecutive epochs by the signatures of the last one. Its signers had all earlier epochs, and each block
+ * carries its predecessor's certificate. The run ends where the validators change, because unverified blocks could name
+ * any validators.
  *
  * @param finals - at least one, and no more than may be read at once
- * @returns the first ones, as many as hold that way, or the code of the first rule that the very first breaks
+ * @returns the valid prefix, or the code of the first rule that the first epoch breaks
  */
 export async function checkRunAside(
   state: MeshState,
@@ -23,7 +23,7 @@ export async function checkRunAside(
   return typeof first === 'string' ? first : [first]
 }
 
-/** Nobody's signature is checked yet. @returns all but the last one that may stand for them */
+/** No signature is checked here. @returns all but the last one that may stand for them */
 function readRun(state: MeshState, finals: readonly Final[]): Followed[] {
   const run: Followed[] = []
   let last: Omit<Followed, 'certificate'> | undefined

@@ -17,7 +17,7 @@ export interface Followed {
 /** Bytes of a block and of its certificate. */
 export type Final = readonly [block: Uint8Array, certificate: Uint8Array]
 
-/** @returns the epoch after `state` without a word of who signed it, or the code of the first rule that it breaks */
+/** @returns the epoch after `state` without checking its signatures, or the code of the first rule that it breaks */
 export function readNext(state: MeshState, bytes: Uint8Array): { block: OpenedBlock; after: MeshState } | string {
   try {
     const block = openBlock(bytes)
@@ -35,10 +35,10 @@ export function readNext(state: MeshState, bytes: Uint8Array): { block: OpenedBl
 }
 
 /**
- * Takes an epoch decided elsewhere, for those who follow. The header must chain to the state, its lists be those that
- * it links to, and more than 2/3 of the power have signed it, each signature strictly valid. What the signers checked
- * before they signed (signatures in the lists, the numbers) is not checked again: their certificate stands for it. What
- * they saw is checked where the certificate has it of all, since who builds the next block needs it; else it is cut off.
+ * Verifies an epoch that was decided elsewhere. The header must chain to the state, its lists be those that it links
+ * to, and more than 2/3 of the power have signed it, each signature strictly valid. What the signers checked before
+ * they signed (signatures in the lists, the numbers) is not checked again: their certificate stands for it. The vote
+ * extensions are checked if all are present, because the next block's builder needs them. Otherwise they are stripped.
  *
  * @returns the code of the first rule that it breaks
  */
@@ -68,26 +68,26 @@ export async function checkFinalAside(state: MeshState, final: Final, verify: Ve
   if (typeof result === 'string') return result
   const answers = await Promise.all(claims.map((claim) => verify(...claim)))
   if (answers.every(Boolean)) return result
-  // Which rule that breaks: the claims come in the same order.
+  // Find out which rule is broken. The claims come in the same order as before.
   let next = 0
   return checkFinal(state, final, () => answers[next++] === true)
 }
 
 /**
- * Whether the next block can carry it. Who decides alone may hold an extension that nobody else would have taken: if it
- * came here by sync, no block could follow any more.
+ * Whether the next block can carry the certificate. A validator that decides alone may hold an extension that no other
+ * would accept. If that arrived here by sync, no further block could be built.
  */
 function isBuildable(state: MeshState, certificate: CommitCertificate, verify: Verify): boolean {
   const witnesses = witnessesOf(certificate, state.validators, reportersAfter(state).length)
   return witnesses !== undefined && isExtended(state.mesh, certificate, verify)
 }
 
-/** Whether it says what its signers saw. */
+/** Whether the certificate includes its signers' vote extensions. */
 export function isWhole({ signatures }: CommitCertificate): boolean {
   return signatures.every(({ extension }) => extension !== undefined)
 }
 
-/** Without what its signers saw: only the decision. */
+/** Strips the vote extensions, leaving only the decision. */
 export function plain(certificate: CommitCertificate): CommitCertificate {
   const signatures = certificate.signatures.map(({ validator, signature }) => ({ validator, signature }))
   return { ...certificate, signatures }

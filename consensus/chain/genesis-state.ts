@@ -5,7 +5,7 @@ import { keyOfPeerId } from '../light/text.ts'
 import type { MeshState, Operator, Policy } from './types.ts'
 import { inOrder } from './validators.ts'
 
-/** Of a genesis (`protocols/admission`), the state that the chain begins with. */
+/** The part of a genesis (`protocols/admission`) from which the chain's first state is made. */
 export interface GenesisLike {
   /** A genesis of version 2 starts with the arithmetic `sites`. */
   readonly version?: number

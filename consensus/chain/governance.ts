@@ -16,7 +16,7 @@ import { countsSites } from './sites.ts'
 import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
-/** @returns a code when the command is not taken: what a person who submits it learns before it travels */
+/** @returns an error code if the command is refused, so that the user learns this before it is sent */
 export function checkGovernance(state: MeshState, bytes: Uint8Array, signatures: Signatures): string | undefined {
   return applyCommand(new Draft(state), bytes, signatures)
 }
@@ -164,7 +164,7 @@ function setOperator(
   const known = draft.operator(cell)
   if (draft.operators.some((other) => other.name === name && other.cell !== cell)) return 'E_GOVERNANCE_NAME'
   if (known !== undefined) {
-    // Its members are its own word, in attestations.
+    // An existing cell declares its own members, in attestations.
     if (members.length > 0) return 'E_GOVERNANCE_MEMBERS'
     return withOperator(draft.operators, { ...known, name, weight })
   }

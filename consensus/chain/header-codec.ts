@@ -35,7 +35,7 @@ const readRequired = record<Omit<EpochHeader, 'recovery'>>({
 
 const read = withOptional('recovery', record<Break>({ height: whole(1), after: whole() }), readRequired)
 
-/** The lists are links, so that who pins a header pins its whole epoch, and no other. */
+/** The lists are links, so that pinning a header pins its whole epoch and no other. */
 function write(header: EpochHeader): unknown {
   const links = (['precommits', 'reports', 'attestations', 'governance', 'evidence'] as const).map((name) => [
     name,

@@ -7,13 +7,13 @@ export const MAX_OPERATORS = 64
 export const MAX_VALIDATORS = 64
 /** Σ of the members of all operators. */
 export const MAX_MEMBERS = 1024
-/** Of one operator. */
+/** The limit on members of one operator. */
 export const MAX_CELL_MEMBERS = 64
 export const MAX_CELL_VALIDATORS = 16
 /** Σ weights stays below, so that weighted Q1.30 sums fit 64 bits (docs/coherence.md P11). */
 export const MAX_TOTAL_WEIGHT = 2 ** 33
 
-/** The extended certificate of a block takes no more of it, however many validators and reporters there are. */
+/** The most that the extended certificate takes of a block, however many validators and reporters there are. */
 export const NAMING_BYTES = 440 * 1024
 /** A reporter's number and a digest. */
 export const NAMED_BYTES = 34
@@ -30,7 +30,7 @@ export const MAX_SUNDRY_BYTES = 49_152
 export const MAX_ATTESTATION_BYTES = 32_768
 export const MAX_REVOKED_AT_ONCE = 64
 export const MAX_REVOKED = 4096
-/** Keys that voted twice; the oldest go. */
+/** The limit on remembered keys that voted twice. Beyond it, the oldest are dropped. */
 export const MAX_OUT = 512
 
 export const MAX_COMMAND_BYTES = 4096
@@ -40,7 +40,9 @@ export const MAX_MOTIONS = 32
 export const MAX_MOTIONS_OF_CELL = 4
 /** Members that a new operator is brought in with. */
 export const MAX_FIRST_MEMBERS = 32
-/** A move is taken in for this many epochs after the one that it was signed on; so long its motion is remembered. */
+/**
+ * A move is accepted for this many epochs after the one that it was signed on, and its motion is remembered as long.
+ */
 export const MOVE_WINDOW = 256
 /** How far ahead a motion may expire or take effect. */
 export const MAX_MOTION_HEIGHTS = 2_000_000
@@ -50,7 +52,7 @@ export const MAX_EVIDENCE = 16
 /** Older evidence is void, so that what was seen need not be kept for good. */
 export const EVIDENCE_HEIGHTS = 100_000
 
-/** Of the blocks that one signer of a recovery has precommitted, the last ones are named. */
+/** A recovery names at most this many of the latest blocks that each signer has precommitted. */
 export const MAX_PRECOMMITTED = 4
 
 /** A Date's last instant, Unix ms. */

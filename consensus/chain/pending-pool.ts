@@ -24,7 +24,10 @@ const SOON = 3
 /** A cell attests at least once in this many epochs, also when nothing has changed. */
 export const MAX_SILENCE = 60
 
-/** What waits to go into a block: bounded, and checked before it is taken in, so that who submits learns why not. */
+/**
+ * A bounded pool of items that wait for a block. Each is checked on entry, so that its submitter learns why it is
+ * refused.
+ */
 export class PendingPool {
   readonly #signatures: Signatures
   #state: MeshState
@@ -52,7 +55,10 @@ export class PendingPool {
     return code
   }
 
-  /** The newest of each cell. @returns a code when it is not taken: by the rules of the chain, E_ATTESTATION_STALE */
+  /**
+   * Keeps the newest attestation of each cell.
+   * @returns a code when it is not taken: by the rules of the chain, E_ATTESTATION_STALE
+   */
   putAttestation(bytes: Uint8Array): string | undefined {
     const opened = openAttestation(this.#state.mesh, bytes)
     if (typeof opened === 'string') return opened
@@ -93,7 +99,7 @@ export class PendingPool {
     this.#evidence = new Map([...this.#evidence].filter(([, bytes]) => isOfUse(bytes)))
   }
 
-  /** All that waits; whoever builds a block leaves out what is not valid in it. */
+  /** All pending items. The builder of a block leaves out those that are not valid in it. */
   get all(): Sundry {
     return {
       attestations: [...this.#attestations.values()].map(({ bytes }) => bytes),

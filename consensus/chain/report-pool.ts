@@ -8,10 +8,13 @@ import { reportersAfter, type Named, type OpenedReport, type OpenReport } from '
 import { countsSites, knowsSites } from './sites.ts'
 import type { ComplexQ30, MeshState, Reporter } from './types.ts'
 
-/** Epochs held before and after the last final one: late ones are asked for, early ones come from who is ahead. */
+/**
+ * The epochs kept before and after the last final one. Peers request old reports, and peers that are ahead send early
+ * ones.
+ */
 const EPOCHS_BEFORE = 1
 const EPOCHS_AFTER = 2
-/** Two show that an author said two things; more show nothing else. */
+/** Two reports prove that an author has equivocated, and more prove nothing further. */
 const MAX_OF_AUTHOR = 2
 /** Validators wait for a member that has reported for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
@@ -36,7 +39,7 @@ export class ReportPool {
   /** whose reports of the epoch that is decided now are named */
   #reporters: readonly Reporter[] = []
   readonly #epochs = new Map<number, Epoch>()
-  /** digests in hex of what a block must carry: taken however many there are of its author */
+  /** The hex digests of reports that a block must carry. They are accepted regardless of the limit per author. */
   #wanted: ReadonlySet<string> = new Set()
   /** keys in hex; made for the first report of an epoch, which a node that catches up never sees */
   #members: ReadonlySet<string> | undefined
@@ -53,7 +56,7 @@ export class ReportPool {
 
   /** After an epoch: forgets what it is too late for. */
   enter(state: MeshState, block: readonly Uint8Array[] = []): void {
-    // Who only follows holds none, and hashes none.
+    // A node that only follows holds no reports, so it hashes none.
     const included = this.#epochs.size === 0 ? [] : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
     this.#counted = new Map(included.map(({ author, t }) => [hex(author), t]))
     this.#state = state
@@ -101,7 +104,7 @@ export class ReportPool {
     return undefined
   }
 
-  /** @returns the envelopes of those that are here, for who asks */
+  /** @returns the envelopes of the requested reports that are in the pool */
   read(epoch: number, digests: readonly Uint8Array[]): Uint8Array[] {
     return digests.flatMap((digest) => this.#epochs.get(epoch)?.byDigest.get(hex(digest))?.bytes ?? [])
   }
@@ -124,8 +127,8 @@ export class ReportPool {
   }
 
   /**
-   * What the next block must carry. An author who says three things to three validators has each hold another two: who
-   * builds the block takes the ones that it lacks, or one liar could keep all from building.
+   * Marks the reports that the next block must carry. An author can send three different reports so that each validator
+   * holds a different two. The builder must accept those that it lacks, or one liar could stop everyone from building.
    */
   want(named: readonly Named[]): void {
     this.#wanted = new Set(named.map(({ digest }) => hex(digest)))
@@ -136,7 +139,7 @@ export class ReportPool {
     return named.filter(({ digest }) => this.find(hex(digest)) === undefined)
   }
 
-  /** Whether a report of the epoch that is decided now says another T than its author's last that counted. */
+  /** Whether a report for the current epoch has a different T from its author's last counted report. */
   get isMoving(): boolean {
     const isNews = ({ author, t }: Held): boolean => {
       const last = this.#counted.get(hex(author))
@@ -170,7 +173,7 @@ export class ReportPool {
   }
 }
 
-/** Who has just left is still asked about the epoch before. */
+/** Includes members that have just left, because they still report for the previous epoch. */
 function membersOf({ operators, reporters }: MeshState): Set<string> {
   return new Set([...operators.flatMap(({ members }) => members), ...reporters.map(({ key }) => key)].map(hex))
 }

@@ -20,7 +20,7 @@ export interface OpenedReport {
 }
 
 /**
- * @param digest - sha-256 of the envelope in hex, for who remembers
+ * @param digest - sha-256 of the envelope in hex, for use as a cache key
  * @returns undefined for bytes that are no report of this mesh, or one whose T_sync is not the mean of its halves
  */
 export type OpenReport = (envelope: Uint8Array, digest: string) => OpenedReport | undefined
@@ -58,7 +58,7 @@ export function reportersAfter(state: Weighing): readonly Reporter[] {
   return found
 }
 
-/** Asked for each precommit that comes. */
+/** Cached because it is needed for every precommit. */
 const reporters = new WeakMap<Weighing, readonly Reporter[]>()
 
 function inTurns({ operators, validators }: Weighing): Reporter[] {
@@ -82,8 +82,9 @@ function sitesFirst(operator: Operator): readonly Uint8Array[] {
 }
 
 /**
- * What the next block must carry: each report that more than 1/3 of *all* the power names. Of the certificate's power
- * alone a third may be liars only, who could name what does not exist, and nobody could ever build a block.
+ * Returns the reports that the next block must carry: those that more than 1/3 of *all* the power names. A third of
+ * only the certificate's power could consist of liars. They could name a report that does not exist, and no block could
+ * ever be built.
  *
  * @returns the first report of each author, then second ones, as many as a block has room for
  */
@@ -107,7 +108,7 @@ export function namedBy(
   named.sort((a, b) => a.reporter - b.reporter || compareBytes(a.digest, b.digest))
   const isOfSame = (at: number, before: number): boolean => named[at]!.reporter === named[at - before]?.reporter
   const firsts = named.filter((_, at) => !isOfSame(at, 1))
-  // Two say that an author said two things. A third changes nothing, and there could be any number.
+  // Two reports prove that an author has equivocated. A third changes nothing, and there could be any number.
   const seconds = named.filter((_, at) => isOfSame(at, 1) && !isOfSame(at, 2))
   const ordered = [...firsts, ...seconds]
   return ordered
@@ -137,7 +138,7 @@ export function checkReports(
 ): IncludedReport[] | string {
   const wanted = new Map(named.map(({ reporter, digest }) => [hex(digest), reporter]))
   const digests = reports.map((bytes) => hex(sha256(bytes)))
-  // Before any signature is checked: what nobody named costs nobody anything.
+  // This comes before any signature check, so that reports that nobody named cost nothing.
   if (!digests.every((digest) => wanted.has(digest))) return 'E_EPOCH_REPORT_EXTRA'
   if (new Set(digests).size < wanted.size) return 'E_EPOCH_REPORT_MISSING'
   const included: IncludedReport[] = []
@@ -155,7 +156,7 @@ export function checkReports(
 
 type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators'>
 
-/** What the reports of an epoch come to, by the weights of the state before the block that carries them. */
+/** Aggregates an epoch's reports, with the weights of the state before the block that carries them. */
 export function recompute(
   state: Weighing,
   included: readonly OpenedReport[],
@@ -210,7 +211,9 @@ function reportingSites(state: Weighing): Map<Operator, { author: Uint8Array }[]
   return new Map(state.operators.map((operator) => [operator, authorsOf(operator)]))
 }
 
-/** Of authors with one report that are still members; who said two things about one epoch counts for nothing. */
+/**
+ * Keeps the reports of current members that sent exactly one. An author with two reports for an epoch does not count.
+ */
 function singleReports({ operators, reporters }: Weighing, included: readonly OpenedReport[]) {
   const cells = new Map(reporters.map(({ key, cell }) => [hex(key), cell]))
   const members = new Map(operators.flatMap((operator) => operator.members.map((key) => [hex(key), operator] as const)))

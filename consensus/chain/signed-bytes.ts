@@ -22,7 +22,7 @@ export interface Signatures {
   readonly isKey: (key: Uint8Array) => boolean
 }
 
-/** Stands in where more than 2/3 of the power have already checked: a certificate is their word for it. */
+/** Skips verification where a certificate shows that more than 2/3 of the power has already done it. */
 export const TRUSTED: Signatures = { verify: () => true, isKey: () => true }
 
 /** mesh ‖ height u64 ‖ round u32 ‖ kind u8 ‖ 0 for no value, or 1 ‖ value */

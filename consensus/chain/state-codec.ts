@@ -113,7 +113,7 @@ function write(state: MeshState): unknown {
 /** ≤ 640 KiB; a few KiB with few operators. */
 export const stateCodec: Codec<MeshState> = defineCanonical('mesh state', MAX_STATE_BYTES, read, write)
 
-/** A state does not change, the next epoch makes another: what the disk takes is what the next header names. */
+/** States are immutable, so the encoding is cached. The stored bytes are those that the next header names. */
 const encoded = new WeakMap<MeshState, { readonly bytes: Uint8Array; readonly cid: Uint8Array }>()
 
 export function encodedState(state: MeshState): { readonly bytes: Uint8Array; readonly cid: Uint8Array } {

@@ -13,7 +13,7 @@ import type { EpochBlock, MeshState } from './types.ts'
 
 export type Sundry = Pick<EpochBlock, 'attestations' | 'governance' | 'evidence'>
 
-/** What an epoch does beside its reports. @returns a code when one of its parts is not valid: then none is */
+/** Applies an epoch's parts other than its reports. @returns a code if one part is invalid, which invalidates all */
 export function transition(state: MeshState, sundry: Sundry, signatures: Signatures): Draft | string {
   const { attestations, governance, evidence } = sundry
   const all = [...attestations, ...governance, ...evidence]
@@ -53,7 +53,7 @@ export function settled(draft: Draft, header: { time: number; value: Uint8Array 
   }
 }
 
-/** The very list where it is equal, so that what is known about it stays known. */
+/** Returns the same array if the set is unchanged, so that data cached for it stays valid. */
 function setOf({ before, operators }: Draft): readonly Validator[] {
   const after = powersOf(operators)
   return equalBytes(cidOfSet(before.nextValidators), cidOfSet(after)) ? before.nextValidators : after

@@ -11,7 +11,7 @@ export interface Operator {
   readonly weight: number
   /** The operator's full nodes. */
   readonly members: readonly Uint8Array[]
-  /** of the members, who vote on epochs, in equal parts of the operator's weight */
+  /** The members that vote on epochs. They share the operator's weight equally. */
   readonly validators: readonly Uint8Array[]
   /** what the cell last attested; undefined before it first did */
   readonly attested: Attested | undefined
@@ -22,7 +22,7 @@ export interface Operator {
 }
 
 export interface Attested {
-  /** of the last epoch whose T_cell it says */
+  /** The last epoch whose T_cell was attested. */
   readonly epoch: number
   /** raft index of the state */
   readonly index: number
@@ -36,13 +36,13 @@ export interface Attested {
 export interface Policy {
   /** least time between two epochs, ms */
   readonly epochMs: number
-  /** the same while nothing changes */
+  /** The least time between two epochs while nothing changes, in ms. */
   readonly idleEpochMs: number
   /** how long a former set's word is trusted, ms */
   readonly trustingMs: number
   /** I_c in Q1.30 */
   readonly collapseThreshold: number
-  /** of the validators of one operator, 1…16 */
+  /** The limit on validators per operator, 1…16. */
   readonly maxValidators: number
   /** what becomes of the author of a double vote */
   readonly doubleVote: 'remove' | 'note'
@@ -54,7 +54,7 @@ export interface Policy {
 
 /** One change of the set or the policy. */
 export type Change =
-  /** a new operator, or another weight or name for one that there is; keys of its first members when it is new */
+  /** Adds an operator with the keys of its first members, or changes the weight or name of an existing one. */
   | {
       readonly type: 'operator-set'
       readonly name: string
@@ -94,7 +94,7 @@ export interface Revocation {
   /** raw key */
   readonly subject: Uint8Array
   readonly cell: string
-  /** of the epoch that carried it */
+  /** The height of the epoch that carried it. */
   readonly height: number
 }
 
@@ -114,7 +114,10 @@ export interface MeshState {
   /** who decides `height + 1`, and `height + 2` */
   readonly validators: readonly Validator[]
   readonly nextValidators: readonly Validator[]
-  /** whose reports of epoch `height` count; what the numbers in its precommits' extensions count in */
+  /**
+   * The nodes whose reports of epoch `height` count. The numbers in that epoch's vote extensions are indexes into this
+   * list.
+   */
   readonly reporters: readonly Reporter[]
   readonly policy: Policy
   readonly motions: readonly Motion[]
@@ -168,7 +171,7 @@ export interface EpochHeader {
   readonly attestations: Uint8Array
   readonly governance: Uint8Array
   readonly evidence: Uint8Array
-  /** of the reports in this block, which belong to epoch `height − 1` */
+  /** Computed from the reports in this block, which belong to epoch `height − 1`. */
   readonly t: ComplexQ30
   readonly median: ComplexQ30
   readonly decision: EpochDecision
@@ -206,7 +209,9 @@ export interface Move {
   readonly mesh: Uint8Array
   /** key of a current validator, which is for it */
   readonly by: Uint8Array
-  /** height of the state that it was signed on: it is taken in within MOVE_WINDOW epochs, and so never twice */
+  /**
+   * The height of the state that it was signed on. It is accepted only within MOVE_WINDOW epochs, and so never twice.
+   */
   readonly at: number
   readonly change: Change
   readonly expires: number
@@ -214,7 +219,7 @@ export interface Move {
   readonly effectiveAt: number
 }
 
-/** One of a key on a motion; it is not taken back. */
+/** A key's single vote on a motion. It cannot be withdrawn. */
 export interface Ballot {
   readonly kind: 'vote'
   readonly mesh: Uint8Array

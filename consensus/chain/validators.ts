@@ -31,7 +31,7 @@ function splitmix64(x: bigint): bigint {
 }
 
 /**
- * Who proposes: at round 0 by lot, in proportion to the power; each later round the next in the order of keys.
+ * Chooses the proposer. Round 0 draws one in proportion to power, and each later round takes the next in key order.
  *
  * @param validators - in the order of their keys, at least one
  * @returns its key
