@@ -26,7 +26,7 @@ export interface ExportChain {
   stateBefore(height: number): Promise<Uint8Array | undefined>
 }
 
-/** An epoch from which trust may go on. */
+/** A trusted epoch from which the path continues. */
 interface Stand {
   readonly height: number
   readonly next: ValidatorSet
@@ -42,8 +42,8 @@ interface Hop extends Stand {
 }
 
 /**
- * Exports an epoch with the shortest path to it: from where trust stands always the farthest epoch that validators of
- * more than a third of the power known there have signed.
+ * Exports an epoch with the shortest path to it. Each hop goes to the farthest epoch that more than a third of the
+ * currently trusted power has signed.
  *
  * @param from - height of a kept epoch that the reader has a checkpoint of; the genesis unless told
  * @returns the file (spec.md)
@@ -114,7 +114,9 @@ async function between(chain: ExportChain, start: Stand, target: Hop): Promise<H
   return path
 }
 
-/** Sets change little by little, so what can be reached lies before what cannot; what is not kept lies before both. */
+/**
+ * Validator sets change gradually, so reachable epochs come before unreachable ones. Pruned epochs come before both.
+ */
 async function farthestFrom(chain: ExportChain, stand: Stand, target: number): Promise<Hop | undefined> {
   let farthest: Hop | undefined
   let [near, far] = [stand.height, target]

@@ -7,9 +7,9 @@ const VOTE_DOMAIN = new TextEncoder().encode('kairos/bft/vote/1\0')
 const PRECOMMIT = 2
 const SOME_VALUE = 1
 
-/** Who stands behind a certificate. */
+/** The signers of a certificate. */
 export interface Signed {
-  /** of the set that signed, in the order of their keys */
+  /** The members of the set that signed, in the order of their keys. */
   readonly signers: readonly Validator[]
   readonly signedPower: number
   readonly totalPower: number
@@ -28,8 +28,8 @@ export function precommitBytes(mesh: Uint8Array, certificate: Omit<CommitCertifi
 }
 
 /**
- * Whether validators of more than 2/3 of the power signed the certificate's value. One signature that is not valid, or
- * of somebody else, spoils the whole: nobody honest makes such a certificate.
+ * Whether validators of more than 2/3 of the power signed the certificate's value. A single invalid or foreign
+ * signature invalidates the certificate, because no honest node would include it.
  *
  * @param set - whole set that decides the certificate's height
  * @param mesh - mesh id, 36 bytes

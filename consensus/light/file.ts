@@ -6,7 +6,7 @@ import { bytesOf, decodeWithin, fieldsOf, listOf, malformed, tupleOf } from './r
 import { broken, type Target, type ValidatorSet } from './skip.ts'
 import { readCertificate, readHeader, readSet } from './wire.ts'
 
-/** Of an exported epoch, as a file. */
+/** The size limit of an exported epoch's file. */
 export const MAX_EXPORT_BYTES = 16_777_216
 export const MAX_HOPS = 1024
 const FILE = { maxBytes: MAX_EXPORT_BYTES, maxItems: 5 * MAX_HOPS + 32 }
@@ -30,7 +30,7 @@ export interface ExportBytes {
   readonly epoch: Uint8Array
   readonly validators: Uint8Array
   readonly certificate: Uint8Array
-  /** the mesh's state before the epoch, where it was at hand: with it all of the block can be recomputed */
+  /** The mesh's state before the epoch, if it was available. With it, the whole block can be recomputed. */
   readonly state: Uint8Array | null
 }
 

@@ -14,7 +14,7 @@ const MAX_OPERATORS = 64
 const MAX_VERSIONS = 16
 const LAST_DATE = 8.64e15
 
-/** What a name proof holds; nothing in it is believed for being there. */
+/** The unverified contents of a name proof. */
 export interface NameProof {
   readonly cell: string
   readonly name: string
@@ -38,9 +38,9 @@ export interface VerifiedName {
   readonly name: string
   /** the newest first */
   readonly versions: readonly [NameVersion, ...NameVersion[]]
-  /** of the cell's log: of two proofs that with the greater index is the newer */
+  /** An index in the cell's log. The proof with the greater index is the newer one. */
   readonly index: number
-  /** that fixes it */
+  /** The epoch that proves the name. */
   readonly epoch: VerifiedExport
 }
 
@@ -49,11 +49,11 @@ export function encodeNameProof({ cell, name, path, epoch }: NameProof): Uint8Ar
 }
 
 /**
- * Verifies what content a name of a cell stands for: more than half of the cell's members have signed the state that has
- * it, and the validators of the mesh an epoch that has their word.
+ * Verifies what content a name of a cell stands for: more than half of the cell's members have signed the state that
+ * contains the name, and the mesh's validators have signed an epoch with that attestation.
  *
- * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they prove that there
- *   is no such name
+ * @throws {CodedError} as `verifyExport`; E_LIGHT_PATH: the blocks prove nothing; E_LIGHT_NO_NAME: they prove that
+ *   there is no such name
  */
 export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName {
   const file = fieldsOf(
@@ -87,7 +87,9 @@ export function versionsIn(
   return [newest, ...earlier]
 }
 
-/** A cell that lies may have anything there: what is read is harmless to print, and to make a date of. */
+/**
+ * A lying cell can store anything here, so this returns only values that are safe to print and to convert to a date.
+ */
 function versionOf(value: Data): NameVersion {
   const [cid, by, time] = tupleOf('a version', value, 3)
   return {
@@ -104,14 +106,14 @@ function wordOf(what: string, value: Data): string {
 }
 
 export interface AttestedRoot {
-  /** of the cell's log */
+  /** An index in the cell's log. */
   readonly index: number
   /** CID of the cell's state, 36 bytes */
   readonly root: Uint8Array
 }
 
 /**
- * What a cell has attested last, by an epoch that was verified: in the epoch itself, else before it.
+ * Returns a cell's latest attestation as of a verified epoch: from the epoch itself, or else from the state before it.
  *
  * @throws {CodedError} E_LIGHT_NO_NAME where it had said nothing yet
  */

@@ -28,7 +28,7 @@ export function powersOf(
     .sort((a, b) => compareBytes(a.key, b.key))
 }
 
-/** Policy of a genesis: so many of an operator's founders vote, and fewer where a set would get too large. */
+/** In a genesis, this many of an operator's founders vote, or fewer if the set would become too large. */
 export const FOUNDING_VALIDATORS = 7
 const MAX_VALIDATORS = 64
 

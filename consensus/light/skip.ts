@@ -13,13 +13,13 @@ export interface ValidatorSet {
   readonly validators: readonly Validator[]
 }
 
-/** The end of what is trusted so far: the genesis (height 0), a checkpoint, or an epoch that was verified. */
+/** The latest trusted point: the genesis (height 0), a checkpoint, or a verified epoch. */
 export interface Trusted {
   readonly mesh: Uint8Array
   readonly height: number
   /** Unix ms */
   readonly time: number
-  /** of the header, or of the genesis */
+  /** The CID of the header, or of the genesis. */
   readonly cid: Uint8Array
   /** who decides `height + 1` */
   readonly next: ValidatorSet
@@ -27,10 +27,10 @@ export interface Trusted {
   readonly recovered?: number | undefined
 }
 
-/** An epoch that trust is to reach. */
+/** An epoch that is to be verified. */
 export interface Target {
   readonly header: EpochHeader
-  /** of the header's bytes */
+  /** The CID of the header's bytes. */
   readonly cid: Uint8Array
   /** who decided it */
   readonly validators: ValidatorSet
@@ -40,7 +40,7 @@ export interface Target {
 }
 
 export interface TrustPolicy {
-  /** How long the word of a former set is worth something, ms: within it those who lied can still be held to account. */
+  /** How long a former set's signatures are trusted, in ms. Within this time, liars can still be held to account. */
   readonly trustingMs: number
   /** Unix ms */
   readonly now: number
@@ -90,7 +90,7 @@ export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy
 }
 
 /**
- * What an epoch itself must hold, whoever trusts it.
+ * Checks the rules that an epoch must satisfy by itself, whatever the root of trust.
  *
  * @throws {CodedError} E_LIGHT_CHAIN | E_LIGHT_CLOCK | E_LIGHT_CERTIFICATE
  */

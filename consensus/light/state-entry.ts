@@ -10,7 +10,7 @@ const NODE = { maxBytes: 2_097_152, maxItems: 4 * MAX_LISTED }
 export const MAX_PATH = 64
 
 /**
- * What a cell's state has under a key, by its root alone.
+ * Returns the value of a key in a cell's state, proven by the state's root alone.
  *
  * @param root - CID of the state, 36 bytes
  * @param path - blocks from the root to the key, or to where it would be

@@ -31,7 +31,7 @@ function isStrictlyValid(key: Uint8Array, message: Uint8Array, signature: Uint8A
   if (s >= Fn.ORDER) return false
   const k = Fn.create(littleEndian(sha512(concatBytes(r, key, message))))
   const expected = Point.BASE.multiplyUnsafe(s).subtract(a.multiplyUnsafe(k))
-  // Encoding what was computed refuses each other encoding of the same R.
+  // Comparing the encoding of the computed point refuses every other encoding of the same R.
   return !expected.isSmallOrder() && equalBytes(expected.toBytes(), r)
 }
 

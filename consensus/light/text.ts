@@ -2,7 +2,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
-/** Of a CID of 36 bytes, with the `b` of its base. */
+/** The length of a 36-byte CID as text, including the `b` of its base. */
 const CID_CHARS = 59
 /** Protobuf of a libp2p ed25519 key in an identity multihash. */
 const PEER_PREFIX = [0x00, 0x24, 0x08, 0x01, 0x12, 0x20]
@@ -34,7 +34,7 @@ export function parseCid(text: string): Uint8Array | undefined {
 /** An epoch that somebody trusted vouches for. */
 export interface Checkpoint {
   readonly height: number
-  /** of its header, 36 bytes */
+  /** The CID of its header, 36 bytes. */
   readonly cid: Uint8Array
 }
 

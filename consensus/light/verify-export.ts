@@ -31,7 +31,7 @@ export interface ExportTrust {
   readonly recoveries?: readonly Checkpoint[] | undefined
   /** Unix ms */
   readonly now: number
-  /** of the mesh's policy; 14 days, as a genesis has it, unless told */
+  /** The trusting period of the mesh's policy. The default is 14 days, as in a genesis. */
   readonly trustingMs?: number | undefined
   readonly verify?: Verifier | undefined
 }
@@ -42,11 +42,11 @@ export interface VerifiedExport extends Signed {
   /** the mesh's name and id, as its genesis has them */
   readonly name: string
   readonly mesh: Uint8Array
-  /** heights over which trust went: from the genesis (0) or the checkpoint to the epoch */
+  /** The heights of the verified path, from the genesis (0) or the checkpoint to the epoch. */
   readonly path: readonly number[]
   /** The breaks on that path, and the last one before it, oldest first. Empty for a chain that was never recovered. */
   readonly recoveries: readonly VerifiedRecovery[]
-  /** of the header */
+  /** The CID of the header. */
   readonly cid: Uint8Array
   readonly header: EpochHeader
   /** the file's content: the block's lists, and the state if it has one, belong to the header */
@@ -54,11 +54,11 @@ export interface VerifiedExport extends Signed {
 }
 
 /**
- * Verifies an exported epoch by what the reader trusts. Nothing in the file is believed for being there.
+ * Verifies an exported epoch by what the reader trusts. The file itself is not trusted.
  *
- * @throws {CodedError} E_LIGHT_FILE: it is no exported epoch. Else it proves nothing: E_LIGHT_UNTRUSTED | E_LIGHT_MESH |
- *   E_LIGHT_CHECKPOINT | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CLOCK | E_LIGHT_CHAIN | E_LIGHT_CERTIFICATE | E_LIGHT_OVERLAP |
- *   E_LIGHT_RECOVERY
+ * @throws {CodedError} E_LIGHT_FILE: it is no exported epoch. Else it proves nothing: E_LIGHT_UNTRUSTED | E_LIGHT_MESH
+ *   | E_LIGHT_CHECKPOINT | E_LIGHT_TRUST_EXPIRED | E_LIGHT_CLOCK | E_LIGHT_CHAIN | E_LIGHT_CERTIFICATE |
+ *   E_LIGHT_OVERLAP | E_LIGHT_RECOVERY
  */
 export function verifyExport(bytes: Uint8Array, trust: ExportTrust): VerifiedExport {
   const content = decodeExport(bytes)
@@ -118,7 +118,7 @@ function fromGenesis({ mesh, genesis, hops }: Way, target: Target, policy: Trust
   return along({ mesh, height: 0, time: genesis.created, cid: mesh, next }, hops, target, policy)
 }
 
-/** The file's path may begin before the checkpoint: what lies before it is not asked. */
+/** The file's path may begin before the checkpoint. That part is not checked. */
 function fromCheckpoint(checkpoint: Checkpoint) {
   return ({ mesh, hops }: Way, target: Target, policy: TrustPolicy): Walk => {
     if (!equalBytes(target.header.mesh, mesh)) throw foreign(target.header.mesh, mesh)
@@ -151,7 +151,7 @@ function along(root: Trusted, hops: readonly Hop[], target: Target, policy: Trus
   return { signed: verifySkip(trusted, target, policy), path: [...path, target.header.height], passed: hops }
 }
 
-/** What a verified epoch, or a checkpoint, is to the next. */
+/** Turns a verified epoch or a checkpoint into the trusted starting point for the next hop. */
 export function trustedFrom({ header: { mesh, height, time, recovery }, cid, next }: Hop): Trusted {
   return { mesh, height, time, cid, next, recovered: recovery?.height }
 }

@@ -116,7 +116,7 @@ export function readCertificate(bytes: Uint8Array): CommitCertificate {
   }
 }
 
-/** Without what the validators' extensions say: they prove nothing to who verifies the decision. */
+/** Omits the vote extensions, which are not needed to verify the decision. */
 export function encodeCertificate({ height, round, value, signatures }: CommitCertificate): Uint8Array {
   return encode([height, round, value, signatures.map(({ validator, signature }) => [validator, signature])])
 }
