@@ -200,7 +200,7 @@ function copiesOf(pin: AgreedPin, standing: readonly Seat[], facts: RepairFacts)
   }
 }
 
-/** A pin is moved only if two members' counts differ by this much, and by a quarter of the mean. */
+/** A pin is moved only if two members' counts differ by more than this plus a quarter of the mean. */
 const MIN_GAP = 16
 
 /**
