@@ -13,8 +13,8 @@ const FIRST_READINGS = 4
 const SHOWN_S = 20
 
 /**
- * Shows one real alert. A sensor reports this process's memory, falls silent until the cell has noticed, and comes back.
- * It never rejects, because the mesh does without.
+ * Shows one real alert. A sensor reports this process's memory, falls silent until the cell has noticed, and comes
+ * back. It never rejects, because the mesh works without the alert.
  */
 export async function raiseAlert(
   { path }: PlacedNode,

@@ -12,7 +12,7 @@ export interface CellView {
   voters: string[]
 }
 
-/** A node with what it says of itself, if it answers. */
+/** A node with its status, if it answers. */
 interface Seen {
   node: PlannedNode
   view: NodeView | undefined
@@ -20,7 +20,7 @@ interface Seen {
 
 const votes = ({ role }: PlannedNode): boolean => role === 'full'
 
-/** Each cell as that of its nodes sees it that has come furthest; a cell whose nodes are all silent is left out. */
+/** Describes each cell as its most advanced node sees it. A cell whose nodes are all silent is left out. */
 export function cellsOf(running: readonly Seen[]): CellView[] {
   const names = [...new Set(NODES.filter(votes).map(({ cell }) => cell))]
   return names.flatMap((name) => {
@@ -32,7 +32,7 @@ export function cellsOf(running: readonly Seen[]): CellView[] {
   })
 }
 
-/** @returns why the node's cell is not ready as the node sees it: it has a leader, and all its full nodes vote */
+/** @returns why the node's cell is not ready; it is ready when it has a leader and all its full nodes vote */
 export function cellLacks(node: PlannedNode, [cell]: readonly CellSummary[]): string[] {
   if (!votes(node)) return []
   if (cell === undefined || cell.leader === null) return [`${node.name}: cell ${node.cell} has no leader`]

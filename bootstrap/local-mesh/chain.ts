@@ -2,13 +2,13 @@ import type { ChainSummary } from '../../node/operations.ts'
 import type { NodeView } from './client.ts'
 import { NODES, type PlannedNode } from './plan.ts'
 
-/** The mesh's record in the document of `--once --json`. */
+/** The chain in the document of `--once --json`. */
 export type ChainView = Pick<
   ChainSummary,
   'height' | 'finalizedMs' | 't' | 'magnitudeSquared' | 'collapsed' | 'validators' | 'operators'
 >
 
-/** A node with what it says of itself, if it answers. */
+/** A node with its status, if it answers. */
 interface Seen {
   node: PlannedNode
   view: NodeView | undefined
@@ -20,7 +20,7 @@ const MAX_BEHIND = 3
 const votes = ({ role }: PlannedNode): boolean => role === 'full'
 const VALIDATORS = NODES.filter(votes).length
 
-/** The record as that validator sees it that has come furthest; undefined while none knows of an epoch. */
+/** Describes the chain as the most advanced validator sees it; undefined while none knows of an epoch. */
 export function chainOf(running: readonly Seen[]): ChainView | undefined {
   const summaries = running.flatMap(({ node, view }) => (view !== undefined && votes(node) ? [view.status.chain] : []))
   const [furthest] = summaries.sort((a, b) => b.height - a.height)
@@ -29,7 +29,9 @@ export function chainOf(running: readonly Seen[]): ChainView | undefined {
   return { height, finalizedMs, t, magnitudeSquared, collapsed, validators, operators }
 }
 
-/** @returns why the record is not ready as the node sees it: all full nodes vote, an epoch is final, and it keeps up */
+/**
+ * @returns why the chain is not ready; it is ready when all full nodes vote, an epoch is final and the node keeps up
+ */
 export function chainLacks(node: PlannedNode, chain: ChainSummary): string[] {
   if (chain.height === 0) return [`${node.name}: no epoch is final yet`]
   if (chain.behind > MAX_BEHIND) return [`${node.name}: ${chain.behind} epochs behind`]
@@ -37,7 +39,7 @@ export function chainLacks(node: PlannedNode, chain: ChainSummary): string[] {
     return [`${node.name}: ${chain.validators} of ${VALIDATORS} nodes vote on epochs yet`]
   if (!votes(node)) return []
   if (chain.role !== 'validator') return [`${node.name} does not vote on epochs yet`]
-  // What is there may be of an earlier run.
+  // The stored epochs may be from an earlier run.
   return chain.finalizedMs === null ? [`${node.name} has decided no epoch since its start`] : []
 }
 

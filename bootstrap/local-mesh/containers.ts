@@ -26,7 +26,10 @@ export function placeInContainers(root: string): PlacedNode[] {
   }))
 }
 
-/** Founds the mesh when there is none. One that has lost a founder goes on without it: nobody can be that node again. */
+/**
+ * Founds the mesh if there is none. A mesh that has lost a founder continues without it, because it cannot be
+ * recreated.
+ */
 export async function prepareFounderVolumes(nodes: PlacedNode[], options: PrepareOptions): Promise<void> {
   const founders = nodes.filter(({ founder }) => founder)
   const member = founders.find(isMember)
@@ -35,7 +38,7 @@ export async function prepareFounderVolumes(nodes: PlacedNode[], options: Prepar
   await Promise.all(founders.filter(isMember).map((node) => configure(node, options)))
 }
 
-/** What a founder does that was stopped between the making of the genesis and its own `init`. */
+/** Completes the setup of a founder that was stopped between the creation of the genesis and its own `init`. */
 async function adopt(node: PlacedNode, member: PlacedNode, { signal }: PrepareOptions): Promise<void> {
   const { genesis } = resolvePaths({ path: member.path })
   await kairos(node.path, ['init', '--genesis', genesis], signal).catch((error: unknown) => {
@@ -45,8 +48,8 @@ async function adopt(node: PlacedNode, member: PlacedNode, { signal }: PrepareOp
 }
 
 /**
- * Beside the running first founder, whose API invites the others. Once there is a mesh, a guest that cannot join holds up
- * nobody: the cell may need the others for a majority before it can invite.
+ * Runs while the first founder is up, whose API invites the others. Once a mesh exists, a guest that cannot join blocks
+ * no other node, because the cell may need those for a majority before it can invite.
  */
 export async function prepareGuestVolumes(nodes: PlacedNode[], options: PrepareOptions): Promise<void> {
   const issuer = nodes[0]!

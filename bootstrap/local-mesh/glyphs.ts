@@ -7,8 +7,8 @@ import { say } from './watch.ts'
 const GLYPHS = fileURLToPath(new URL('../glyphs', import.meta.url))
 
 /**
- * Has the cell of a node pin the glyphs that come along, so that there is something to look at. Where it has some, it is
- * left alone: they may have been changed since. Never rejects: the mesh does without.
+ * Has a node's cell pin the bundled glyphs as examples. A cell that already has glyphs is left alone, because they may
+ * have been edited. It never rejects, because the mesh works without them.
  */
 export async function pinGlyphs({ path }: PlacedNode, signal: AbortSignal): Promise<void> {
   try {

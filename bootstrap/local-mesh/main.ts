@@ -25,7 +25,7 @@ const FIRST_API_PORT = 3333
 const GATEWAY_PORT = 8080
 /** A terminal and npm both pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
-/** How often a person hears what a slow start waits for. */
+/** How often a slow start reports what it is waiting for. */
 const TELL_MS = 15_000
 
 interface Options {
@@ -66,7 +66,7 @@ async function run(options: Options, stop: AbortController): Promise<number> {
   const nodes = place(root, await choosePorts([...wanted, GATEWAY_PORT]))
   await makeRoot(root, nodes)
   if (options.fresh) await removeOld(root, nodes)
-  // Stale only where somebody works on the sources: nine starts of half the time are worth it.
+  // The bundle is stale only after the sources were edited. Rebuilding pays off, because it halves nine start times.
   await bundle()
   await buildPage()
   const started = performance.now()

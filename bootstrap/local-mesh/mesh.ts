@@ -10,7 +10,7 @@ import { prepare, type PlacedNode, type PrepareOptions } from './prepare.ts'
 import { sharedOf, type Shared } from './shared.ts'
 
 const POLL_MS = 100
-/** A node that is asked all the time starts late: it is left alone for so many times as long as it took to answer. */
+/** Constant polling slows a node's start, so the pause between polls is this many times the last response time. */
 const POLL_REST = 10
 const LONGEST_POLL_MS = 500
 /** Signals and the clock change slowly, so they are asked for less often than the rest. */
@@ -30,7 +30,7 @@ export function endOf({ child }: RunningNode): number | string | undefined {
   return child.exitCode ?? child.signalCode ?? undefined
 }
 
-/** Nine processes and what they say of themselves. */
+/** The nine processes and their statuses. */
 export class LocalMesh {
   readonly running: RunningNode[] = []
   shared: Shared | undefined
@@ -66,7 +66,7 @@ export class LocalMesh {
       const asked = performance.now()
       if (next !== undefined) await refresh(next)
       if (next === undefined || this.#lacks(next) === undefined) {
-        // When one is ready, the others mostly are; and what they said before may be over.
+        // When one node is ready, the others usually are too, and their last statuses may be outdated.
         await this.refresh()
         if (this.unready().length === 0) return
         continue
@@ -118,7 +118,7 @@ export class LocalMesh {
     )
   }
 
-  /** Tells of each node that ends although nobody stopped it. */
+  /** Reports each node that exits without having been stopped. */
   onDeath(tell: (dead: RunningNode) => void): void {
     for (const running of this.running) {
       running.child.once('exit', () => {

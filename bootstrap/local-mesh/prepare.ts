@@ -13,7 +13,9 @@ export interface PlacedNode extends PlannedNode {
   /** The node's own directory: key, configuration, store. */
   path: string
   listen: string
-  /** Where it finds the nodes before it: two that dial each other at once have two connections, which take long to make. */
+  /**
+   * The addresses of the nodes before it. Two nodes that dial each other at once make two connections, which is slow.
+   */
   bootstrap: string[]
   apiPort: number
   /** Only the first node has a gateway. */
@@ -101,7 +103,7 @@ export async function foundMesh(founders: PlacedNode[], options: PrepareOptions)
   await all(founders.map((node) => kairos(node.path, ['init', '--genesis', genesis], options.signal)))
 }
 
-/** Invites by the running first founder, joins by each of the others that is in no mesh yet. */
+/** The running first founder invites each other node that is in no mesh yet, and that node joins. */
 export async function prepareGuests(nodes: PlacedNode[], options: PrepareOptions): Promise<void> {
   const issuer = nodes[0]!
   const guests = nodes.filter((node) => !node.founder)
@@ -129,7 +131,7 @@ async function writeEntry(node: PlacedNode, options: PrepareOptions): Promise<st
   return entry
 }
 
-/** Sets what the plan decides; the rest of the configuration stays its owner's. */
+/** Sets the keys that the plan decides, and leaves the rest of the configuration as the user set it. */
 export async function configure(node: PlacedNode, options: PrepareOptions): Promise<void> {
   const values: Record<string, string | number | boolean> = {
     name: node.name,

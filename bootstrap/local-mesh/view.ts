@@ -6,7 +6,7 @@ import { sharedLines } from './shared.ts'
 
 const BAR_CELLS = 7
 const CLEAR_BELOW = '\u001B[0J'
-/** Left of what a node says of coherence: name, role, cell, peers, pins. */
+/** The width of the columns before the coherence: name, role, cell, peers, pins. */
 const COUNTS_WIDTH = 33
 
 const bar = (share: number): string => {
@@ -40,7 +40,7 @@ function witnessLine(running: readonly RunningNode[]): string {
   return view === undefined ? '' : `JOURNAL ${node!.name} has checked those of ${view.witnessed} nodes`
 }
 
-/** What the first node that answers makes of the whole mesh: they all compute the same. */
+/** Returns the mesh's value from the first node that answers. All nodes compute the same value. */
 export function globalOf(mesh: Pick<LocalMesh, 'running'>): GlobalCoherence | undefined {
   return mesh.running.find(({ view }) => view !== undefined)?.view?.coherence.global
 }
@@ -103,7 +103,7 @@ export class Changes {
   readonly #last = new Map<string, boolean>()
   readonly #leader = new Map<string, string>()
 
-  /** Nothing is news that starts as it would be without a signal. */
+  /** The first value is not reported if it is the same as without a signal. */
   #changed(key: string, value: boolean): boolean {
     const before = this.#last.get(key) ?? false
     this.#last.set(key, value)
@@ -129,7 +129,7 @@ export class Changes {
     }
   }
 
-  /** The first leader of a cell is no news. */
+  /** The first leader of a cell is not reported. */
   *#leaders({ running }: LocalMesh): Generator<string> {
     for (const { name, leader } of cellsOf(running)) {
       if (leader === null) continue
