@@ -1,4 +1,4 @@
-/** Of a whole epoch, encoded; a proposer that makes a longer one is refused. */
+/** The size limit of a whole encoded epoch. A larger proposal is refused. */
 export const MAX_BLOCK_BYTES = 1_048_576
 export const MAX_HEADER_BYTES = 2048
 /** All of a state's lists at their limits take less. */
