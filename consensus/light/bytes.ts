@@ -1,4 +1,6 @@
-/** Byte strings compared as memory is, shorter before longer: the order of keys everywhere in the chain. */
+/**
+ * Compares byte strings bytewise, with a prefix before a longer string. Keys have this order everywhere in the chain.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
