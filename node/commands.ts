@@ -3,7 +3,7 @@ import { FEATURES } from './features.ts'
 
 const modules = await Promise.all(FEATURES.map(({ commands }) => commands?.() ?? { COMMANDS: [] }))
 
-/** All that a cell can agree on, with the commands of features; the same on every node of a release, whatever its role. */
+/** Every command that a cell can agree on, including those of features. All nodes of a release have the same table. */
 export const COMMANDS = createCommandTable<AnyDefinition>([
   ...CORE_COMMANDS,
   ...modules.flatMap(({ COMMANDS }) => COMMANDS),

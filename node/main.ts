@@ -17,5 +17,5 @@ const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'inter
 process.once('SIGINT', interrupt)
 const code = await runCommand(process.argv.slice(2), process, interrupted.signal)
 process.off('SIGINT', interrupt)
-// A write of nothing comes after all others: nothing printed is lost.
+// An empty write completes after all earlier ones, so no output is lost.
 process.stdout.write('', () => process.exit(code))

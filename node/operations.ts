@@ -92,9 +92,8 @@ export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './query/rou
 export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './status/schemas.ts'
 
 /**
- * What a running node can be asked, whoever asks: the HTTP API, the local mesh, a test. One method
- * per verb of the command line; the documents are the ones that `--json` prints. Errors are
- * `CodedError`s.
+ * The operations of a running node, as used by the HTTP API, the local mesh and tests. One method per verb of the
+ * command line; the documents are the ones that `--json` prints. Errors are `CodedError`s.
  */
 export interface Operations {
   id(): NodeDocument
@@ -134,9 +133,9 @@ export interface LogOperations {
 }
 
 /**
- * Nothing is decided here: every answer is put together from the services.
+ * Assembles every answer from the services, and decides nothing itself.
  *
- * @param features - those that run, also later: `doctor` asks each of them
+ * @param features - the running features, including those that start later; `doctor` asks each of them
  * @param wakeForQuery - starts the feature of a query's topic if it is loaded on demand
  */
 export function createOperations(
@@ -146,7 +145,7 @@ export function createOperations(
 ): Operations {
   const { membership, network, coherence, pool, history, content, pins, events, log } = parts
   const started = performance.now()
-  /** A name becomes its peer id; what is none stays, such as an address. */
+  /** Converts a name to its peer id. Other text, such as an address, is left unchanged. */
   const meant = (text: string): string => peerIdNamed(membership.members(), text) ?? text
   const operations: Operations = {
     id: () => identityOf(parts),

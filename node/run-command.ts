@@ -40,10 +40,10 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
   }
 }
 
-/** The longest that a timer can wait, 24 days; a longer one would ring at once. */
+/** The longest that a timer can wait, 24 days; a longer one would fire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1
 
-/** Loads the verb that was called; all of them for help, completion, and a name that is none. */
+/** Loads the verb that was called. Help, completion and an unknown verb load all of them. */
 async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void> {
   const alone = Object.hasOwn(VERBS, verb) && verb !== 'completion' ? VERBS[verb] : undefined
   const load = alone === undefined ? Object.values(VERBS) : [alone]
@@ -81,7 +81,7 @@ function tooLate(seconds: number): CodedError {
   return new CodedError('E_TIMEOUT', `not done within ${seconds} s`, { hint })
 }
 
-/** An abort surfaces as many errors, by where it hit; its reason is the one to show. */
+/** An abort causes different errors depending on where it hits, so its reason is shown instead. */
 function failureOf(error: unknown, signal: AbortSignal): unknown {
   return signal.aborted ? signal.reason : error
 }
