@@ -1,6 +1,6 @@
 /**
- * What the node last said, kept by the browser for when the page is opened without its node. Rooms name what is worth it;
- * text alone, and gone when this browser is signed out.
+ * Stores the node's last answers in the browser, for when the page is opened without its node. Rooms choose what to
+ * store. Only text is stored, and it is deleted when this browser is signed out.
  */
 
 import { storedAs } from './address.ts'

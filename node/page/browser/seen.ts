@@ -1,4 +1,4 @@
-/** A page that nobody looks at gives its connections back: a browser has only six to a node. */
+/** A hidden page releases its connections after this time, because a browser allows only six per node. */
 export const UNSEEN_MS = 20_000
 
 /** Calls `pause` when the tab has been hidden for a while, and `resume` whenever it is shown. */

@@ -1,4 +1,4 @@
-/** Written by the build: what this page is made of, and what changes with any of it. */
+/** The build inserts the list of the page's files, and a value that changes when any of them does. */
 declare const FILES: readonly string[]
 declare const BUILD: string
 

@@ -1,7 +1,7 @@
 /**
- * Text however a program has saved it: UTF-16, as some on Windows write it, has a mark or a zero beside each letter.
+ * Decodes text in any common encoding. UTF-16 from Windows programs has a byte order mark or a zero beside each letter.
  *
- * @returns undefined for what is no text
+ * @returns undefined if the bytes are not text
  */
 export function textOf(bytes: Uint8Array): string | undefined {
   const [first, second] = bytes

@@ -1,4 +1,4 @@
-/** The DHT tells by it who a message is from; a browser asks others and is sent none. */
+/** The DHT uses this to tell who sent a message. A browser only sends requests and receives none. */
 export class AsyncLocalStorage<T> {
   run<R, A extends unknown[]>(_store: T, work: (...details: A) => R, ...details: A): R {
     return work(...details)

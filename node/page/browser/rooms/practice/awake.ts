@@ -1,7 +1,7 @@
 /**
- * Keeps the screen on, since nobody touches it while breathing. A browser that cannot, or does not want to, lets it go dark.
+ * Keeps the screen on, since nobody touches it while breathing. The browser may not support this, or may refuse.
  *
- * @returns what ends it
+ * @returns a function that releases the lock
  */
 export function stayAwake(): () => void {
   const ended = new AbortController()

@@ -1,4 +1,4 @@
-/** What a strap tells at a time. */
+/** One measurement from a heart-rate strap. */
 export interface Measurement {
   /**
    * The intervals between beats in ms. It is empty if there was no new beat, or if the strap does not report intervals.
