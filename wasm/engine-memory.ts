@@ -18,7 +18,7 @@ export class EngineMemory {
   readonly #memory: WebAssembly.Memory
   #bytes: Uint8Array<ArrayBuffer>
 
-  /** @param refusal - thrown for an input that the engine makes no room for */
+  /** @param refusal - thrown for an input that is too large for the engine */
   constructor(glue: EngineGlue, memory: WebAssembly.Memory, refusal: () => Error) {
     this.#glue = glue
     this.#memory = memory
@@ -30,7 +30,7 @@ export class EngineMemory {
     })
   }
 
-  /** Of the last input, until the next. */
+  /** The effects of the last input. They are valid until the next input. */
   get effects(): ByteReader {
     return this.#reader.begin(this.#now, this.#glue.effects())
   }

@@ -13,7 +13,7 @@ export type { KernelFault } from './coherence/store.ts'
 export type { GoertzelBankParams } from './coherence/twin/goertzel.ts'
 export type { Form, LeakyBankParams } from './coherence/twin/leaky.ts'
 export type { Agreement, QuantisedT, ReportColumns, Standing } from './coherence/twin/agreement.ts'
-// Bit-identical everywhere, so those who agree on a few values need no memory in wasm for them.
+// These are bit-identical everywhere, so callers that aggregate a few values need no wasm memory.
 export {
   agreement,
   geometricMedian,
@@ -24,7 +24,7 @@ export {
   weightedSum,
   WEISZFELD_STEPS,
 } from './coherence/twin/agreement.ts'
-// A recording longer than memory is summed piece by piece; the kernel for whole matrices gives no sums, only their size.
+// A recording larger than memory is summed in pieces. The matrix kernel returns only magnitudes, and not the sums.
 export { pairSum } from './coherence/twin/phase-locking.ts'
 export { phaseStep } from './coherence/twin/synthesis.ts'
 export { GOLDEN_ANGLE } from './coherence/twin/fields.ts'

@@ -31,15 +31,15 @@ export async function instantiate<Glue extends AnyGlue>(
   return { glue: loaded, memory }
 }
 
-/** Worked out only when it is needed: a page's bundle need not know where it lies. */
+/** This is computed only when needed, because a page's bundle may not know its own location. */
 function modulesHere(): URL {
   const here = import.meta.url
   return new URL('./modules/', here)
 }
 
-/** In a page's bundle this file lies elsewhere than its glue, which then is where the module is. */
+/** In a page's bundle this file is not next to its glue, so the glue is loaded from the module's folder. */
 async function importGlue<Glue>(file: string, modules: URL): Promise<Glue> {
-  // The glue keeps its instance in its own scope: one evaluation an instance, told apart by the query.
+  // The glue keeps its instance in its module scope, so each instance imports it under a different query.
   shared[INSTANCES] = (shared[INSTANCES] ?? 0) + 1
   const name = `${file}?instance=${shared[INSTANCES]}`
   // The comments tell bundlers that there is nothing to look for when they run.

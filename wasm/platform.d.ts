@@ -1,5 +1,6 @@
 /**
- * What every host of ours (Node, browsers) has of WebAssembly and of buffers, and TypeScript declares only together with the whole DOM.
+ * The parts of WebAssembly and buffers that both Node and browsers have, but TypeScript declares only with the whole
+ * DOM.
  */
 declare namespace WebAssembly {
   interface Memory {

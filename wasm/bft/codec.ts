@@ -30,7 +30,7 @@ export function encodeInput(input: EngineInput, writer = new ByteWriter(4096)): 
       writer.byte(3).whole(input.round).bytes(input.value)
       break
     case 'block':
-      // Of the earlier round one more than it is, so that none is zero.
+      // The earlier round is written plus one, so that zero stands for none.
       writer
         .byte(4)
         .whole(input.round)

@@ -1,5 +1,5 @@
 const HIGH = 2 ** 32
-/** Rounds are below: as signed numbers they have room for `none`. */
+/** Rounds stay below this, so that a signed number has room for `none`. */
 const MAX_ROUND = 2 ** 31 - 1
 
 /** Fields of a message, big-endian, as `crates/bft/src/message.rs` reads them. */
@@ -33,7 +33,7 @@ export class FieldWriter {
       .u32(round)
   }
 
-  /** @throws {RangeError} when they are not so many */
+  /** @throws {RangeError} if the value has another length */
   raw(value: Uint8Array, length: number): this {
     if (value.length !== length) throw new RangeError(`${value.length} bytes where ${length} must be`)
     this.#bytes.set(value, this.#at)

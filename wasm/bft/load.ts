@@ -34,7 +34,8 @@ export interface LoadOptions {
 }
 
 /**
- * An instance of the engine's module: a trap spoils it for all that it made. The log of a start may take up to 1 GiB.
+ * Instantiates the engine's module. A trap poisons every engine of that instance. The log of a start may take up to 1
+ * GiB.
  *
  * @throws whatever reading, compiling or starting the module throws: there is no agreement without it
  */
@@ -63,7 +64,7 @@ function engines(glue: typeof Glue, memory: WebAssembly.Memory): CreateEngine {
   }
 }
 
-/** What the module shows the host is a view of its memory, which moves. */
+/** The module passes views of its memory to the host. They are copied, because that memory can move. */
 function copying(host: EngineHost): EngineHost {
   return {
     extension: (round, value) => host.extension(round, value.slice()),

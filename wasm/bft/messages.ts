@@ -34,7 +34,7 @@ const KINDS = ['prevote', 'precommit'] as const satisfies VoteKind[]
 const CAUSES = ['precommit', 'skip'] as const satisfies RoundCertificate['cause'][]
 const READERS = [readVote, readProposal, readPolka, readRound] as const
 
-/** Of the longest message but for its extension: a round certificate. */
+/** The size of the longest message without an extension, which is a round certificate. */
 const FIXED_BYTES = 16 + MAX_VALIDATORS * (2 + VALUE_BYTES + KEY_BYTES + SIGNATURE_BYTES)
 
 /** @throws {RangeError} for fields that are out of range */
@@ -58,7 +58,7 @@ export function encodeMessage(message: BftMessage): Uint8Array {
 }
 
 /**
- * Says nothing about signatures, or who may say what.
+ * Checks neither signatures nor who may send the message.
  *
  * @throws {EngineRefusal} E_BFT_MESSAGE for bytes that are no message
  */

@@ -8,26 +8,26 @@ const HIGH = 2 ** 32
 /** Bytes of a height and a round. */
 const PLACE_BYTES = 12
 
-/** Where something is said: of one mesh, at one height, in one round. */
+/** The mesh, height and round that a message belongs to. */
 export interface Place {
   readonly height: number
   readonly round: number
 }
 
-/** What a vote's signature is of. @param mesh - the mesh id, 36 bytes */
+/** Returns the signed bytes of a vote. @param mesh - the mesh id, 36 bytes */
 export function voteBytes(mesh: Uint8Array, vote: Pick<Vote, 'kind' | 'value'> & Place): Uint8Array {
   const kind = Uint8Array.of(vote.kind === 'prevote' ? 1 : 2, Number(vote.value !== undefined))
   return join(domain('vote'), mesh, place(vote), kind, vote.value ?? new Uint8Array(0))
 }
 
-/** What a proposal's signature is of. */
+/** Returns the signed bytes of a proposal. */
 export function proposalBytes(mesh: Uint8Array, proposal: Pick<Proposal, 'polRound' | 'value'> & Place): Uint8Array {
   const polRound = new Uint8Array(4)
   new DataView(polRound.buffer).setInt32(0, proposal.polRound)
   return join(domain('proposal'), mesh, place(proposal), polRound, proposal.value)
 }
 
-/** What the signature of a precommit's extension is of. */
+/** Returns the signed bytes of a precommit's extension. */
 export function extensionBytes(
   mesh: Uint8Array,
   vote: { readonly value: Uint8Array; readonly validator: Uint8Array } & Place,

@@ -1,14 +1,19 @@
-/** CIDv1, dag-cbor, sha2-256, as bytes: 36 of them. A value is the CID of an epoch's header; so is the mesh id of a genesis. */
+/**
+ * The length of a CIDv1 (dag-cbor, sha2-256). A value is the CID of an epoch's header, and a mesh id that of a genesis.
+ */
 export const VALUE_BYTES = 36
 export const KEY_BYTES = 32
 export const SIGNATURE_BYTES = 64
-/** Of one vote extension. */
+/** The size limit of one vote extension. */
 export const MAX_EXTENSION_BYTES = 65_536
-/** Of one message between validators: a round certificate of 64 of them, or a vote with the longest extension. */
+/**
+ * The size limit of a message between validators. It fits a round certificate of 64, or a vote with the longest
+ * extension.
+ */
 export const MAX_MESSAGE_BYTES = 131_072
-/** Of one height: more are refused at the start. */
+/** The limit on validators at one height. An engine refuses to start with more. */
 export const MAX_VALIDATORS = 64
-/** Σ of the powers of a set stays below. */
+/** The total power of a set must stay below this. */
 export const MAX_TOTAL_POWER = 2 ** 33
 
 /** Who votes on epochs, and with how much power. */
@@ -41,7 +46,7 @@ export interface Vote {
   readonly value: Uint8Array | undefined
   readonly validator: Uint8Array
   readonly signature: Uint8Array
-  /** of every precommit for a value, and of nothing else */
+  /** Present in every precommit for a value, and in no other vote. */
   readonly extension: SignedExtension | undefined
 }
 
@@ -70,7 +75,10 @@ export interface RoundCertificate {
   readonly type: 'round'
   readonly height: number
   readonly round: number
-  /** of which the votes are: `precommit` a quorum of any, `skip` more than a third */
+  /**
+   * The kind of proof: `precommit` is a quorum of precommits for any values, and `skip` is more than a third of the
+   * power.
+   */
   readonly cause: 'precommit' | 'skip'
   readonly votes: readonly {
     readonly kind: VoteKind
@@ -91,7 +99,7 @@ export interface CommitCertificate {
   readonly signatures: readonly {
     readonly validator: Uint8Array
     readonly signature: Uint8Array
-    /** absent where only the decision is carried, not what its validators saw */
+    /** Absent if the certificate carries only the decision. */
     readonly extension?: SignedExtension
   }[]
 }
@@ -104,7 +112,7 @@ export type Equivocation =
 export type EngineInput =
   /** the height begins: round 0, or where the log had got to */
   | { readonly type: 'start' }
-  /** of another validator, as it came: refused before work when it is none of this height's */
+  /** Another validator's message as it was received. It is refused early if it is not for this height. */
   | { readonly type: 'message'; readonly bytes: Uint8Array }
   | { readonly type: 'timeout'; readonly timeout: Timeout }
   /** the value asked for by `getValue`; its block is durable */
@@ -137,27 +145,27 @@ export type EngineEffect =
 
 /** What an engine of one height starts from. */
 export interface EngineStart {
-  /** of the mesh, 36 bytes: in everything that is signed */
+  /** The mesh id, 36 bytes. It is part of everything that is signed. */
   readonly mesh: Uint8Array
   readonly height: number
-  /** of this height; the node may be none of them, and then only listens */
+  /** The validators of this height. If this node is not one of them, it only listens. */
   readonly validators: readonly Validator[]
   /** raw ed25519 seed, 32 bytes */
   readonly seed: Uint8Array
-  /** records of this height that the log holds, in order: what they signed is never signed differently again */
+  /** The log's records of this height, in order. The engine never signs anything that contradicts them. */
   readonly log: readonly Uint8Array[]
 }
 
-/** What an engine asks while an input is under way; synchronous, and must not throw. */
+/** The callbacks that an engine calls while it handles an input. They are synchronous and must not throw. */
 export interface EngineHost {
-  /** what this node's precommit says beside its value, ≤ 64 KiB; never asked twice for one (round, value) of a height */
+  /** Returns this node's vote extension, ≤ 64 KiB. It is never called twice for one (round, value) of a height. */
   extension(round: number, value: Uint8Array): Uint8Array
-  /** whether what another's precommit says beside its value is well formed; its signature has been checked */
+  /** Whether another validator's vote extension is well formed. Its signature has already been checked. */
   isExtension(validator: Uint8Array, bytes: Uint8Array): boolean
 }
 
 /**
- * One height of one validator that decides and does nothing else: no clock, no sockets, no disk.
+ * The consensus logic of one validator at one height. It uses no clock, sockets or disk.
  *
  * @throws EngineRefusal for an input it cannot take; it goes on as if the input had not come
  * @throws whatever else: the instance is poisoned and must be made anew from the log

@@ -67,7 +67,7 @@ async function check(): Promise<string> {
 
 /** @returns the folder of the modules, inside the target folder */
 async function build(target: string): Promise<string> {
-  // Before anything is compiled: what is edited meanwhile must not count as built.
+  // The inputs are hashed before compiling, so that a file that is edited meanwhile does not count as built.
   const inputs = inputsNow()
   const modules = join(target, 'modules')
   await rm(modules, { recursive: true, force: true })

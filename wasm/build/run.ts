@@ -4,7 +4,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { condaPrograms } from './conda.ts'
 import { WASM } from './engines.ts'
 
-/** Something that the person at the keyboard can mend; its message is all that is shown. */
+/** An error that the user can fix. Only its message is shown. */
 export class BuildError extends Error {
   override name = 'BuildError'
 }
@@ -70,7 +70,7 @@ function findProtoc(name: string | undefined): string | undefined {
   return path && existsSync(path) ? path : undefined
 }
 
-/** Without the person's own settings that change what the compiler writes, and without installing a toolchain. */
+/** Omits the user's settings that would change the compiler's output, and prevents the installation of a toolchain. */
 function rustEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(RUST(FLAGS|C|DOC)|CARGO_(ENCODED|BUILD|PROFILE|TARGET|INCREMENTAL))/.test(name),
@@ -83,7 +83,7 @@ export function say(text: string): void {
   process.stderr.write(`${text}\n`)
 }
 
-/** Runs a command of the build; what the person can mend is one message, without a stack. */
+/** Runs a command of the build. An error that the user can fix is shown as one message, without a stack. */
 export async function main(name: string, command: () => Promise<void>): Promise<void> {
   try {
     await command()

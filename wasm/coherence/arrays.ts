@@ -1,4 +1,4 @@
-/** The widths that kernels work in; floats where four at a time is faster and their error is stated. */
+/** The float widths of the kernels. Single precision is offered where it is faster, and its error is documented. */
 export type Floats = Float64Array | Float32Array
 
 /**
@@ -17,7 +17,7 @@ export interface KernelArray<A extends Floats | Int32Array> {
   free(): void
 }
 
-/** A whole number of values, 0 or more, that fit every array. */
+/** Whether the length is a whole number, 0 or more, that fits every array. */
 export function fits(length: number, ...arrays: readonly { readonly length: number }[]): boolean {
   if (!Number.isInteger(length) || length < 0) return false
   for (const array of arrays) if (length > array.length) return false

@@ -97,7 +97,7 @@ class StoredLeakyBank implements LeakyBank {
     require(Number.isInteger(steps) && steps >= 0 && steps <= this.#params.maxSteps, 'E_KERNEL_LENGTH')
     this.#store.run(
       () => {
-        // A trap in the middle of a row must not cost the rows before it: the twin starts this call again.
+        // A trap within a row must not lose the earlier rows, so the state is saved for the twin to repeat this call.
         this.#saved.t.set(state.t)
         this.#saved.sums.set(state.sums)
         try {
@@ -140,7 +140,7 @@ export function createGoertzelBank(store: Store, params: GoertzelBankParams, pre
   checkGoertzelBank(params)
   const { angles, maxValues } = params
   require(maxValues <= MAX_VALUES, 'E_KERNEL_MEMORY')
-  // The glue would copy a plain list to where there is no memory for it, and trap.
+  // The glue would copy a plain list itself, and trap if there were no memory for it.
   const listed = store.allocate('f64', angles.length)
   try {
     listed.values.set(angles)

@@ -26,7 +26,7 @@ export function require(holds: boolean, code: KernelErrorCode): asserts holds {
   if (!holds) throw new KernelError(code)
 }
 
-/** Whether what came out of wasm is a refusal; anything else that is thrown there is a fault of ours. */
+/** Whether a value thrown by wasm is a refusal. Anything else is a bug in the kernels. */
 export function isRefusal(thrown: unknown): thrown is KernelErrorCode {
   return typeof thrown === 'string' && Object.hasOwn(MESSAGES, thrown)
 }

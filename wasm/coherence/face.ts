@@ -17,7 +17,7 @@ type I32 = KernelArray<Int32Array>
 /** Wasm's object for an array of any width; all of its array classes look alike. */
 type Handle = Glue.F64Array
 
-/** The kernels over a store: wasm while it stands, TypeScript otherwise, on the same arrays. */
+/** The kernels over a store. They use wasm while it works, and otherwise TypeScript on the same arrays. */
 export class Kernels implements CoherenceKernels {
   readonly #store: Store
   /** what a kernel returns besides a number */

@@ -6,7 +6,7 @@ import type { LeakyBankParams } from './twin/leaky.ts'
 /** What does the work: wasm with 128-bit registers, wasm without, or TypeScript. */
 export type EngineName = 'simd' | 'plain' | 'typescript'
 
-/** Of a bank: floats are faster, their errors stated at the kernel. */
+/** The precision of a bank. Floats are faster, and each kernel documents their error. */
 export type Precision = 'f64' | 'f32'
 
 /** Reports as arrays of these kernels. */
@@ -79,7 +79,7 @@ export interface CoherenceKernels {
   /**
    * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/coherence.md P7, P11).
    *
-   * @returns 0 when nobody of weight reports
+   * @returns 0 when no report has weight
    * @throws KernelError E_REPORT_RANGE
    */
   weightedSum(reports: ReportArrays, length?: number): QuantisedT

@@ -9,7 +9,7 @@ export interface LoadOptions {
   readonly engine?: EngineName
   /** folder of the modules, a URL that ends in a slash; default beside this file. A bundled page serves `dist/wasm/modules` of the package and names it here */
   readonly modules?: URL
-  /** told once: of a module that does not load, or of the trap that ended its work; default a warning on the console */
+  /** Called once if a module fails to load or traps. The default prints a warning on the console. */
   readonly onFault?: (fault: KernelFault) => void
 }
 

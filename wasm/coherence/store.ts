@@ -19,7 +19,7 @@ export interface Handle {
   free(): void
 }
 
-/** What went wrong below the kernels; TypeScript works on from here. */
+/** A failure of wasm, after which TypeScript takes over. */
 export interface KernelFault {
   readonly kind: 'load' | 'trap'
   readonly engine: Engine['name']
@@ -56,7 +56,7 @@ export class Store {
     }
   }
 
-  /** Keeps an object of wasm's until it is freed: were it collected, views of its memory would be of someone else's. */
+  /** Keeps a wasm object alive until it is freed. If it were collected, views of its memory would show other data. */
   hold<H extends Handle>(handle: H): H {
     this.#handles.add(handle)
     return handle
@@ -70,7 +70,7 @@ export class Store {
     )
   }
 
-  // The glue's own unregistering: collected later, the objects would call into the instance that trapped.
+  // Unregisters the objects from the glue. Otherwise their later collection would call into the instance that trapped.
   #abandon(): void {
     for (const handle of this.#handles) (handle as unknown as { __destroy_into_raw(): number }).__destroy_into_raw()
     this.#handles.clear()

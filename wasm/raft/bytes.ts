@@ -1,6 +1,6 @@
 const HIGH = 2 ** 32
 
-/** Makes room for so many bytes, in which what was written stays. @returns the memory, and where in it the room is */
+/** Grows the buffer to at least this size, and keeps its contents. @returns the memory, and where in it the room is */
 export type Grow = (least: number) => { readonly bytes: Uint8Array; readonly at: number; readonly capacity: number }
 
 /** Little-endian fields in a fixed order, as `crates/wire` reads them. */
@@ -137,7 +137,7 @@ export class ByteReader {
     return this.byte() === 1 ? read(this) : undefined
   }
 
-  /** Of the items of a list, which follow. */
+  /** Reads the number of items in the list that follows. */
   count(): number {
     const value = this.#view.getUint32(this.#at, true)
     this.#at += 4

@@ -135,7 +135,7 @@ export function decodeEffects(reader: ByteReader): EngineEffects {
 
 function readStatus(reader: ByteReader): EngineEffects['status'] {
   const role = ROLES[reader.byte()] ?? 'follower'
-  // A list of four: its length says nothing.
+  // The list always has four items, so its length is skipped.
   reader.count()
   const [leader, term, commit, lastIndex] = [reader.whole(), reader.whole(), reader.whole(), reader.whole()]
   return { role, leader, term, commit, lastIndex, progress: reader.list(readProgress) }

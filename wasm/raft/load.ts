@@ -14,8 +14,8 @@ const MESSAGES: Record<EngineRefusalCode, string> = {
 const REFUSALS = ['E_RAFT_INPUT', 'E_RAFT_MESSAGE', 'E_RAFT_DROPPED'] as const
 
 /**
- * An instance of the engine's module, for the members of one cell: a trap spoils it for all that it made. The log that
- * follows a start may take up to 1 GiB.
+ * Instantiates the engine's module for the members of one cell. A trap poisons every engine of that instance. The log
+ * that follows a start may take up to 1 GiB.
  *
  * @throws whatever reading, compiling or starting the module throws: there is no cell without it
  */

@@ -12,7 +12,7 @@ export function isUrgent(message: Uint8Array): boolean {
 
 const APPEND = 3
 const [PROPOSE, READ_INDEX] = [2, 15]
-/** Fields of eraftpb's Message, as their tags: those before are numbers. */
+/** The tags of two fields of eraftpb's Message. All fields before them are numbers. */
 const [ENTRIES_TAG, COMMIT_TAG] = [0x3a, 0x40]
 
 /** Whether a message only tells what is committed: an append without entries. The next append tells it, too. */
@@ -27,7 +27,7 @@ export function isCommitNotice(message: Uint8Array): boolean {
   return false
 }
 
-/** Whether a member hands on what its own clients want: it waits to hear that it was committed. */
+/** Whether the message forwards a member's own proposals. That member is waiting to hear that they were committed. */
 export function isForwarded(message: Uint8Array): boolean {
   return message[0] === TYPE_FIELD && (message[1] === PROPOSE || message[1] === READ_INDEX)
 }
@@ -42,7 +42,7 @@ export interface Numbers {
   readonly commit: number
 }
 
-/** @returns zeros for what is not said; a message that is none is left to the engine */
+/** @returns zeros for absent fields; a malformed message is left for the engine to refuse */
 export function numbersOf(message: Uint8Array): Numbers {
   const found = new Map<number, number>()
   for (const { tag, value } of fieldsOf(message)) found.set(tag, value)
@@ -64,7 +64,7 @@ export function withCommit(message: Uint8Array, commit: number): Uint8Array {
   ])
 }
 
-/** The numbers at the beginning of a message, up to the first field that is none. */
+/** Yields the numeric fields at the beginning of a message, up to the first field of another type. */
 function* fieldsOf(message: Uint8Array): Generator<{ tag: number; value: number; from: number; to: number }> {
   for (let at = 0; at < message.length;) {
     const from = at

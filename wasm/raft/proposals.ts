@@ -4,7 +4,10 @@ const PROPOSE = 2
 const [ENTRIES_TAG, DATA_TAG] = [0x3a, 0x22]
 const [VARINT, LENGTH] = [0, 2]
 
-/** The commands that a member hands on to its leader; none in any other message. A message that ends early gives fewer. */
+/**
+ * Returns the commands that a member forwards to its leader, or none for other messages. A truncated message yields
+ * fewer.
+ */
 export function proposedIn(message: Uint8Array): Uint8Array[] {
   if (message[0] !== TYPE_FIELD || message[1] !== PROPOSE) return []
   return fieldsOf(message, ENTRIES_TAG).flatMap((entry) => fieldsOf(entry, DATA_TAG))

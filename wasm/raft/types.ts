@@ -50,7 +50,7 @@ export interface Change {
 export interface OutMessage {
   readonly to: number
   readonly bytes: Uint8Array
-  /** of a message that offers a snapshot */
+  /** Set if the message offers a snapshot. */
   readonly snapshot: SnapshotMeta | undefined
 }
 
@@ -59,13 +59,13 @@ export interface InMessage {
   /** raft id of who sent it */
   readonly from: number
   readonly bytes: Uint8Array
-  /** of a message that offers a snapshot, whose blocks are here */
+  /** Set if the message offers a snapshot, whose blocks have already been fetched. */
   readonly snapshot: Pick<SnapshotMeta, 'index' | 'root'> | undefined
 }
 
 export type EngineInput =
   | { readonly type: 'tick' }
-  /** a message that is none, not for this node, or not what its envelope says is counted in `refused` */
+  /** A message that is malformed, is for another node or contradicts its envelope is counted in `refused`. */
   | { readonly type: 'step'; readonly messages: readonly InMessage[] }
   | { readonly type: 'propose'; readonly commands: readonly Uint8Array[] }
   /** several changes at once are joint; `context` comes back with the entry */
@@ -87,7 +87,7 @@ export type EngineInput =
 
 /** What the host has to do, in this order: send, persist, (when durable) send the rest, apply, answer reads. */
 export interface EngineEffects {
-  /** of the last ready among these, for `persisted`; 0 when there was none */
+  /** The number of the last ready among these, to be passed to `persisted`; 0 if there was none. */
   readonly number: number
   /** to be sent at once */
   readonly messages: readonly OutMessage[]
@@ -115,7 +115,9 @@ export interface EngineStatus {
   readonly term: number
   readonly commit: number
   readonly lastIndex: number
-  /** of every member, on the leader only: the greatest index it is known to hold durably, and whether it answers */
+  /**
+   * On the leader only: for each member, the greatest index that it is known to hold durably, and whether it answers.
+   */
   readonly progress: readonly { readonly id: number; readonly match: number; readonly active: boolean }[]
 }
 
@@ -132,12 +134,12 @@ export interface EngineStart {
   readonly applied: number
   readonly electionTicks: number
   readonly heartbeatTicks: number
-  /** of everything random (election timeouts), a whole number under 2^53: from the system, or of a simulation */
+  /** Seeds the election timeouts. It is a whole number under 2^53, from the system or from a simulation. */
   readonly seed: number
 }
 
 /**
- * A Raft node that decides and does nothing else: no clock, no sockets, no disk.
+ * The logic of one Raft node. It uses no clock, sockets or disk.
  *
  * @throws EngineRefusal for an input it cannot take; it goes on as if the input had not come
  * @throws whatever else: the instance is poisoned and must be made anew from the log

@@ -53,7 +53,7 @@ export function quantiseAll(values: Float64Array, quantised: Int32Array, length:
  * T_global = ⌊Σ w·T / Σw⌋ in Q1.30 (docs/coherence.md P7, P11); over nodes |T| is the Kuramoto order parameter.
  * Integers only, so every node has the same bits. Liars of weight β move it by at most 2β.
  *
- * @returns T_global in Q1.30, 0 when nobody of weight reports
+ * @returns T_global in Q1.30, 0 when no report has weight
  * @throws KernelError E_REPORT_RANGE, E_KERNEL_LENGTH
  */
 export function weightedSum(reports: ReportColumns, length = reports.weights.length): QuantisedT {
@@ -81,7 +81,7 @@ function floorDivide(dividend: bigint, divisor: bigint): bigint {
  * Weighted geometric median of the reports, by 64 Weiszfeld steps in f64 from the weighted mean, in the order given,
  * with + - * / and sqrt only: exact in IEEE 754, so every node has the same bits (docs/coherence.md P8, P11).
  *
- * @returns the median in Q1.30, 0 when nobody of weight reports
+ * @returns the median in Q1.30, 0 when no report has weight
  * @throws KernelError E_REPORT_RANGE, E_KERNEL_LENGTH
  */
 export function geometricMedian(reports: ReportColumns, length = reports.weights.length): QuantisedT {
@@ -122,7 +122,7 @@ export type Standing = 0 | 1 | 2
 /** The reports that carry a global collapse. */
 export interface Agreement {
   readonly median: QuantisedT
-  /** of the reports of standing 2 */
+  /** The total weight of the reports with standing 2. */
   readonly agreeingWeight: number
 }
 

@@ -16,7 +16,7 @@ export function breathing(times: Float64Array, depths: Float64Array, length: num
   for (let k = 0; k < length; k++) depths[k] = Number.isFinite(times[k]) ? breathAt(times[k]!) : 0
 }
 
-// Out is in played on from the full breath: the cosine's second half turn.
+// Breathing out continues from the full breath, as the second half turn of the cosine.
 function breathAt(time: number): number {
   const within = time - BREATH_S * Math.floor(time / BREATH_S)
   const inhaled = Math.PI * (within / INHALE_S)

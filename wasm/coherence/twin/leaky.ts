@@ -35,7 +35,7 @@ export interface LeakyBankState {
   readonly sums: Floats
 }
 
-/** Samples of a run: S starts from zero at each, and T takes it in at its end. */
+/** The number of samples in a run. S starts from zero in each run, and is added to T at its end. */
 const RUN = 16
 const MAX_STREAMS = 2 ** 20
 const MAX_COUNT = 2 ** 53

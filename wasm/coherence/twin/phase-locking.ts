@@ -56,7 +56,7 @@ export function pairSum(
   let sumRe = 0
   let sumIm = 0
   for (let k = 0; k < length; k++) {
-    // Four constants: an array taken apart costs eight times the arithmetic.
+    // These are four constants because destructuring an array costs eight times as much as the arithmetic.
     const aRe = re[a + k]!
     const aIm = im[a + k]!
     const bRe = re[b + k]!
