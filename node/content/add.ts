@@ -35,7 +35,7 @@ export async function* addEntries(
   options: AddOptions,
   target: AddTarget,
 ): AsyncGenerator<AddRow & { root: CID }> {
-  // 3 MB that an idle node does without.
+  // These are loaded on demand, which saves an idle node 3 MB.
   const [{ unixfs }, { directoriesFromBelow }] = await Promise.all([
     import('@helia/unixfs'),
     import('./directories.ts'),

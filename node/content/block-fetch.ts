@@ -27,8 +27,9 @@ interface Ask {
 }
 
 /**
- * One block from whoever sends it first. The least busy holder is asked; the next one, and at last everybody, when it
- * has the block not, fails, or is silent: so a slow peer's wants go to others. All that is still asked is then taken back.
+ * Fetches one block from the first peer that sends it. It asks the least busy holder first. If that one lacks the
+ * block, fails or is silent, it asks the next, and finally everybody, so a slow peer's wants move to others. The
+ * remaining requests are cancelled once the block arrives.
  */
 export class BlockFetch {
   readonly #init: BlockFetchInit
@@ -111,7 +112,7 @@ export class BlockFetch {
     }
   }
 
-  /** At once: the next block of the same turn sees what this one wants of whom. */
+  /** Starts synchronously, so that the next block of the same turn sees which peer this one has asked. */
   #start(holder: Holder | undefined, work: (signal: AbortSignal) => Promise<Outcome>): void {
     const cancel = new AbortController()
     const { promise, resolve, reject } = Promise.withResolvers<Outcome>()
@@ -138,7 +139,7 @@ export class BlockFetch {
         const bytes = await client.want(holder.peer, cid, { take, signal })
         return bytes === undefined ? 'nothing' : { bytes }
       } catch (error) {
-        // Ours, of the disk or the quota: no other peer would help.
+        // This is a local error of the disk or the quota, so no other peer would help.
         if (ours !== undefined) throw ours.error
         if (this.#isEnded || this.#init.signal.aborted) throw error
         this.#blame(holder, error)
@@ -156,7 +157,7 @@ export class BlockFetch {
     if (code === 'E_BLOCKS_WRONG') holders.remove(holder.peer)
   }
 
-  /** Everybody is asked, once; but one search at a time in an operation: whoever it finds is asked first. */
+  /** Asks everybody, once. An operation runs one search at a time, and asks the peer that it finds first. */
   #lookAround(): void {
     if ([...this.#asks].some(({ holder }) => holder === undefined)) return
     const { holders, search } = this.#init

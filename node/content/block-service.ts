@@ -23,13 +23,13 @@ export interface MemberPorts {
   judge(peer: PeerId, verdict: Verdict): void
   /** A stream was refused: E_BLOCKS_*, or what storing failed with; for counting. */
   refused?(peer: PeerId, code: string): void
-  /** Blocks have come because they were wanted or pushed, or have left because they were wanted; for counting. */
+  /** Reports blocks that were received or sent, for the metrics. */
   transferred?(what: Transfer, blocks: number, bytes: number): void
 }
 
 export type Transfer = 'fetched' | 'pushed' | 'served'
 
-/** Whoever has no gc to fear, and no cell. */
+/** The default for a node without gc and without a cell. */
 const NO_MEMBERS: MemberPorts = {
   mayPush: () => false,
   lease: () => ({ add: () => undefined, release: () => undefined }),
@@ -39,11 +39,11 @@ const NO_MEMBERS: MemberPorts = {
 export interface BlockService extends Service {
   readonly client: BlocksClient
   pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
-  /** A pin is whole, or gone. */
+  /** Called when a pin is complete or has been removed. */
   settled(root: CID): void
 }
 
-/** Our protocol of blocks on this node's store, both ends. */
+/** The client and the server of our block protocol, on this node's store. */
 export function createBlockService(init: {
   libp2p: Libp2p
   store: BlockStore

@@ -30,7 +30,7 @@ export class Chunker {
     if (leaves === 0 || rest.byteLength > 0) yield rest.subarray()
   }
 
-  /** Nobody reads this block any more. One that lies in somebody else's buffer is left alone. */
+  /** Recycles a block that nobody reads any more. A block in a foreign buffer is ignored. */
   recycle(block: Uint8Array): void {
     if (this.#lent.delete(block)) this.#free.push(block)
   }

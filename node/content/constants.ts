@@ -8,16 +8,19 @@ export const MAX_BROADCASTS = 32
 export const MAX_WANTS_PER_PEER = 2 * MAX_BROADCASTS
 /** Bytes that one operation fetches ahead of its reader, by the size of the blocks that it had last. */
 export const READ_AHEAD_BYTES = 16 * 1_048_576
-/** In blocks; never less than so many, however large they are, nor more, however small. */
+/** The bounds of the read-ahead in blocks, whatever their size. */
 export const MIN_READ_AHEAD_BLOCKS = 16
 export const MAX_READ_AHEAD_BLOCKS = 256
-/** Blocks of one operation that are asked for or held are this many times what is fetched ahead, when parts of a directory come before its further entries. */
+/**
+ * An operation may request or hold this many times its read-ahead, because the parts of a directory can come before its
+ * remaining entries.
+ */
 export const MAX_STARTED_FACTOR = 3
 /** When nobody answers over bitswap in this time, all are asked again; the time doubles. */
 export const REASK_MS = 2_000
-/** A peer that was asked and sent nothing for so long: another holder is asked, too, and if there is none, everybody. */
+/** If a peer sends nothing for this long, another holder is asked too, or everybody if there is no other. */
 export const SILENT_HEDGE_MS = 2_000
-/** A block that is so late goes to another holder, too, if that has nothing to do. */
+/** A block that is this late is also requested from another holder, if one is idle. */
 export const IDLE_HEDGE_MS = 5_000
 /** A peer that was asked and sent nothing for so long is given up for the block. */
 export const PEER_SILENCE_MS = 20_000

@@ -185,7 +185,8 @@ class ContentService implements Content {
       put: async (cid: CID, bytes: Uint8Array): Promise<CID> => {
         const stored = this.put(cid, bytes, lease)
         stored.catch(() => undefined)
-        // In the order of the blocks, however they are stored: who gets copies takes the last for the root.
+        // Blocks are reported in order, whatever order they are stored in, because receivers take the last one for the
+        // root.
         const turn = told.then(() => stored).then(() => hooks.onBlock?.(cid, bytes))
         told = turn.catch(() => undefined)
         await turn

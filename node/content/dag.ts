@@ -26,7 +26,7 @@ export interface Visited<Context, Output> {
   children: Visit<Context>[]
 }
 
-/** Pure: what a block means for this traversal. A throw ends the traversal with that error. */
+/** A pure function that interprets a block for this traversal. If it throws, the traversal ends with that error. */
 export type Visitor<Context, Output> = (bytes: Uint8Array, visit: Visit<Context>) => Visited<Context, Output>
 
 interface Pending<Context> extends Visit<Context> {

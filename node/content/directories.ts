@@ -10,9 +10,9 @@ type Imported = Parameters<TreeBuilder>[0] extends AsyncIterable<infer T> ? T : 
 type Directory = Map<string, Packed | Directory>
 
 /**
- * Writes directories from the leaves up, each when all that is in it is written. The importer's own builder decides
- * before that whether a directory is to be sharded, and counts its subdirectories as nothing: many of them would leave
- * the profile, and very many not fit into a block.
+ * Writes directories from the leaves up, each when all that is in it is written. The importer's own builder decides on
+ * sharding earlier, and counts subdirectories as empty. Many of them would then violate the profile, and very many
+ * would not fit into a block.
  */
 export function directoriesFromBelow(isWrapped: boolean, layout: Layout): TreeBuilder {
   return async function* build(source, sink) {

@@ -1,6 +1,6 @@
 import { CodedError } from '../../protocols/shared/errors.ts'
 
-/** A source whose failures are said in our codes. */
+/** Wraps a source so that its failures have our error codes. */
 export async function* coded<T>(signal: AbortSignal, source: AsyncIterable<T>): AsyncGenerator<T> {
   try {
     yield* source
@@ -9,7 +9,7 @@ export async function* coded<T>(signal: AbortSignal, source: AsyncIterable<T>): 
   }
 }
 
-/** What a cancelled or late operation throws is its signal's reason: said in our codes. */
+/** A cancelled or timed-out operation throws its signal's reason. This converts it to one of our codes. */
 export function inOurCodes(signal: AbortSignal, error: unknown): unknown {
   if (error instanceof CodedError || !signal.aborted) return error
   const isTimeout = signal.reason instanceof Error && signal.reason.name === 'TimeoutError'

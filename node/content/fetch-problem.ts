@@ -6,7 +6,7 @@ export interface FetchProblem {
   message: string
   /** CID of the block that is waited for. */
   missing: string
-  /** Since the operation got a block; absent when it got none. */
+  /** The time since the operation last got a block; absent if it got none. */
   lastBlockSecondsAgo?: number
 }
 

@@ -35,15 +35,15 @@ export interface FetchOptions {
   holders?: Iterable<PeerId>
   /** Whether the store is left out: for blocks that are damaged there. */
   isRemote?: boolean
-  /** Something holds up a block; called again whenever it changes. */
+  /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
 }
 
 /**
  * Gets blocks: from the store, else from the mesh.
  *
- * Bitswap itself asks everybody for everything, and gets a block from each holder. So only what no known holder has is
- * asked of all over it (first of all, a root); the peer that answers is then asked alone for the rest of that operation,
+ * Bitswap itself asks everybody for everything, and gets a block from each holder. It is therefore used only for blocks
+ * that no known holder has, such as a root; the peer that answers is then asked alone for the rest of that operation,
  * over our own protocol. Every request ends: by the caller's signal, by the silence of the peer, or by the block's
  * timeout, since bitswap itself never gives up a want (docs/dependencies.md, "Bitswap").
  */
@@ -77,7 +77,7 @@ export class Fetcher {
     this.#stored.emit(keyOf(cid.multihash.bytes))
   }
 
-  /** A way to get blocks that remembers, for one operation, who holds them. What it gives is stored. */
+  /** Returns a block getter for one operation. It remembers who holds the blocks, and stores what it fetches. */
   operation(options: FetchOptions = {}): GetBlock {
     const operation = new Operation(this.#facts, options)
     const get: GetBlock = async (cid, signal) => {
@@ -98,7 +98,7 @@ export class Fetcher {
 
   /** Frees the memory now. Left to V8, every 32 MiB of blocks would cost a full garbage collection. */
   readonly #release = (bytes: Uint8Array): void => {
-    // A turn later: by then all who joined its fetch have got it.
+    // Wait one turn, so that all callers that shared this fetch have received the block.
     if (this.#unshared.has(bytes))
       setImmediate(() => this.#unshared.delete(bytes) && (bytes.buffer as ArrayBuffer).transfer(0))
   }
@@ -109,7 +109,7 @@ export class Fetcher {
 
   async #local(cid: CID): Promise<Uint8Array | undefined> {
     if (cid.multihash.code === 0) return cid.multihash.digest
-    // What is not here is told by one look at the index; `get` looks again, in its turn.
+    // One index lookup detects a missing block. `get` checks again during the block's turn.
     if ((await this.#init.store.sizeOf(cid)) === undefined) return undefined
     try {
       const bytes = await collect(this.#init.store.get(cid))

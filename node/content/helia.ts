@@ -8,7 +8,7 @@ import { libp2pForBitswap } from './bitswap-libp2p.ts'
 import { MAX_MESSAGE_BYTES, MAX_WANTS_PER_PEER } from './constants.ts'
 
 type HeliaOnLibp2p = Parameters<typeof withBitswap>[0]
-/** Two that the options do not name: `maxWantlistSize` is inert, the code reads this one. */
+/** Two options that the type lacks. `maxWantlistSize` has no effect, because the code reads the one declared here. */
 type BitswapOptions = NonNullable<Parameters<typeof withBitswap>[1]> & { maxWantListSize: number }
 
 const BITSWAP: BitswapOptions = {

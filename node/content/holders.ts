@@ -29,8 +29,8 @@ export class Holders {
   }
 
   /**
-   * Settles, without an error, when the search under way has ended: whoever it finds is then asked for the other
-   * blocks, too. Nothing to wait for when who was found cannot be asked.
+   * Settles without an error when the current search ends. The peer that it finds is then asked for the other blocks
+   * too. There is nothing to wait for if the peer that was found cannot be asked.
    */
   get search(): Promise<void> | undefined {
     return [...this.#holders.values()].some(({ isMute }) => isMute) ? undefined : this.#search
@@ -58,7 +58,7 @@ export class Holders {
     this.#holders.delete(peer.toString())
   }
 
-  /** Of the holders that were not yet tried for a block and pass the test, the near one with the least to do. */
+  /** Returns the least busy near holder among those that pass the test and have not been tried for this block. */
   next(tried: ReadonlySet<Holder>, isWanted: (holder: Holder) => boolean = () => true): Holder | undefined {
     const left = [...this.#holders.values()].filter(
       (holder) => !tried.has(holder) && !holder.isMute && isWanted(holder),

@@ -3,18 +3,20 @@ import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { BlockStore } from './blocks/index.ts'
 
-/** Of blocks on their way to the disk: enough to keep it busy. */
+/** The limit on bytes that are being written. It is enough to keep the disk busy. */
 const MAX_BYTES = 33_554_432
 /** A pending write takes far more memory than a small block, and a large directory has tens of thousands of those. */
 const MAX_WRITES = 512
-/** A file takes a dozen turns of the event loop to write: were large blocks hashed in a row, the disk would wait. */
+/**
+ * Writing a file takes a dozen turns of the event loop, so hashing large blocks back to back would leave the disk idle.
+ */
 const YIELD_FROM_BYTES = 262_144
 /** Rows whose blocks are not stored yet. */
 const MAX_ROWS = 256
 
 /**
- * Blocks on their way to a store, so that who makes them goes on meanwhile. The importer would wait for the disk with each
- * small file, and after each few blocks of a large one.
+ * Blocks on their way to a store, so that their producer can continue meanwhile. The importer would wait for the disk
+ * with each small file, and after each few blocks of a large one.
  */
 export class InFlight {
   readonly #store: Pick<BlockStore, 'put'>
@@ -50,7 +52,7 @@ export class InFlight {
         this.#ended = Promise.withResolvers()
       })
     this.#stored = Promise.all([this.#stored, write]).then(() => undefined)
-    // Thrown by the next one, and with the rows.
+    // The error is thrown by the next `put`, and by the rows.
     this.#stored.catch(() => undefined)
     while (this.#bytes > MAX_BYTES || this.#writes > MAX_WRITES) await this.#ended.promise
     if (bytes.byteLength >= YIELD_FROM_BYTES) await nextTurn()
@@ -62,7 +64,7 @@ export class InFlight {
     const source = rows[Symbol.asyncIterator]()
     const read = (): Promise<IteratorResult<Row>> => {
       const row = source.next()
-      // Thrown in its turn: while many rows wait, nobody else listens.
+      // The error is thrown when this row is reached. While many rows are queued, nothing else handles it.
       row.catch(() => undefined)
       return row
     }
@@ -81,10 +83,10 @@ export class InFlight {
         }
       }
     } finally {
-      // The importer is not waited for, which may be waiting for its input: what it still puts is refused.
+      // The importer is not awaited, because it may be waiting for input. Any block that it still puts is refused.
       this.#failure ??= { error: new CodedError('E_ABORTED', 'nobody waits for these blocks any more') }
       if (next !== undefined) source.return?.().catch(() => undefined)
-      // One that fails ends no other, and none may come into the store after who holds them has let go.
+      // A failed write does not cancel the others, and none may reach the store after the lease has been released.
       while (this.#writes > 0) await this.#ended.promise
     }
   }

@@ -9,24 +9,24 @@ import { temporaryParent } from '../storage/temporary.ts'
 import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
 import type { TarEntry } from './tar/write.ts'
 
-/** Names that are told one by one of what is left out. */
+/** This many skipped files are named individually. */
 const MAX_NAMED = 5
 
 export interface FilesOptions {
   recursive: boolean
-  /** All lie in one directory then. */
+  /** Wraps all paths in one directory. */
   wrap: boolean
-  /** Also names that begin with a dot, below the paths given; as in kubo, not unless told. */
+  /** Includes names below the given paths that begin with a dot. As in Kubo, this is off by default. */
   hidden: boolean
-  /** What symbolic links lead to in place of the links. */
+  /** Adds the targets of symbolic links instead of the links. */
   dereference: boolean
   /** Ends the wait for a pipe. */
   signal?: AbortSignal
-  /** Hears of what is left out. */
+  /** Reports what is left out. */
   note(text: string): void
 }
 
-/** What is no content, by what it is called. */
+/** The files that cannot be added as content, by kind. */
 type Others = Map<string, string[]>
 
 /**

@@ -8,7 +8,7 @@ export interface RepoInit {
   pins: Pick<LocalPins, 'gc' | 'verify' | 'stat'>
   path: string
   quotaBytes: number
-  /** A way to get blocks that does not read the store. */
+  /** Returns a block getter that bypasses the store. */
   fetch: () => GetBlock
   /** Undefined on a node that pins no epochs. */
   epochs?: () => Promise<Awaited<ReturnType<YieldingContent['usage']>> | undefined>

@@ -7,12 +7,12 @@ interface Shared<T> {
   waiting: number
 }
 
-/** Made once: an `abort` without a reason makes an error, with its stack, for every block. */
+/** This is created once, because `abort` without a reason would create an error with a stack for every block. */
 const LEFT = new CodedError('E_ABORTED', 'nobody waits for it any more')
 
 /**
- * One run of a task for all that ask for the same key at the same time. It is cancelled only when
- * the last of them has left; whoever asks then waits until it has wound up, and starts anew.
+ * Runs a task once for all concurrent callers with the same key. It is cancelled only when the last caller has left. A
+ * caller that arrives after that waits until the task has ended, and starts it again.
  */
 export class SharedTasks<T> {
   readonly #tasks = new Map<string, Shared<T>>()

@@ -15,11 +15,11 @@ import type { Lease, LocalPins } from './pins/index.ts'
 import type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './schemas.ts'
 
 export interface ContentInit {
-  /** Running, and started again only with this service. */
+  /** A running libp2p, which is restarted only together with this service. */
   libp2p: Libp2p
   datastore: Datastore
   blocksPath: string
-  /** Of the index of what is pinned here alone. */
+  /** The sublevel for the index of local pins. */
   pinIndex: Sublevel
   /** Holds the records of the roots that this node has built. */
   builtIndex: Sublevel
@@ -49,15 +49,15 @@ export interface ContentLimits {
 }
 
 export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'onProblem'> {
-  /** Peer ids of who is likely to have it: who is connected is asked before it is sought. */
+  /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
   members?: readonly string[]
 }
 
-/** What else becomes of the blocks that an `add` makes. */
+/** Hooks for the blocks that an `add` creates. */
 export interface AddHooks {
   /** Keeps them from gc for longer than the add takes. */
   lease?: Lease
-  /** Of each new one, once it is durable here; the add waits for it. */
+  /** Called for each new block once it is durable here. The add waits for it. */
   onBlock?: (cid: CID, bytes: Uint8Array) => Promise<void>
 }
 
@@ -95,9 +95,11 @@ export interface Content extends Service, ContentOperations {
   has(cid: CID): Promise<boolean>
   /** Whether this peer sends the block when it is asked. A failure counts as no. */
   isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
-  /** Of the store alone: nothing is fetched. A `checksum` finds damage at a fraction of the cost of the hash. */
+  /**
+   * Reads only from the store, and fetches nothing. A `checksum` finds damage at a fraction of the cost of the hash.
+   */
   stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
-  /** For blocks that are pinned: within the quota, and on the disk. */
+  /** The space for pinned blocks, limited by both the quota and the disk. */
   space(): Promise<{ freeBytes: number; totalBytes: number }>
   /** A way to get blocks for one operation: from the store, else from the mesh, and then they are stored. */
   fetching(options?: FetchOptions): GetBlock
@@ -131,9 +133,12 @@ export interface AddEntry {
   mode?: number
 }
 
-/** Content of which what is added may be pinned in the same step. */
+/** Content operations whose `add` can also pin. */
 export interface PinningContentOperations extends Omit<ContentOperations, 'add'> {
-  /** After the rows, where `options.pin` is there, what became of the pin of each root: of each path that has no `/`. */
+  /**
+   * If `options.pin` is set, the rows are followed by the outcome of the pin of each root, which is each path without
+   * `/`.
+   */
   add(
     entries: AsyncIterable<AddEntry>,
     options: PinningAddOptions,

@@ -19,7 +19,7 @@ const MAX_WRITES = 16
 /** Where an unfinished file lies; emptied when the store opens. */
 const UNFINISHED = 'unfinished'
 const SHARD = /^[A-Z2-7]{2}$/
-/** What blockstore-fs, which wrote older stores, leaves of a write that was cut off. */
+/** Matches the files that blockstore-fs, which wrote older stores, leaves after an interrupted write. */
 const OLD_UNFINISHED = /^\..*\.tmp$/
 
 /**
@@ -102,7 +102,7 @@ export class BlockFiles {
     }
   }
 
-  /** Resolves when a file that an earlier run left has its name for good. */
+  /** Resolves when the name of a file that an earlier run left is durable. */
   async settle(multihash: MultihashDigest): Promise<void> {
     const { directory, file } = this.#place(multihash)
     const settled = this.#settled.get(directory) ?? this.#syncs.sync(directory).catch(syncFailed)
@@ -114,7 +114,7 @@ export class BlockFiles {
     }
   }
 
-  /** Resolves when the file is gone for good. */
+  /** Resolves when the removal is durable. */
   async remove(multihash: MultihashDigest): Promise<void> {
     const { directory, file } = this.#place(multihash)
     try {
@@ -175,7 +175,7 @@ export class BlockFiles {
 }
 
 async function readWhole(handle: FileHandle, size: number): Promise<Uint8Array | null> {
-  // One byte more than it should have tells a longer file without another call.
+  // Reading one extra byte detects a longer file without another call.
   const buffer = Buffer.allocUnsafeSlow(size + 1)
   let at = 0
   while (at < size) {
@@ -195,7 +195,7 @@ function decodeName(name: string): MultihashDigest | undefined {
   }
 }
 
-/** After a failed sync the kernel has dropped what it could not write: no later sync tells of it. */
+/** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
 function syncFailed(cause: unknown): never {
   throw new CodedError('E_STORAGE_SYNC', `the disk did not keep what was written: ${messageOf(cause)}`, {
     hint: 'check the disk and the system log, then start the node again',

@@ -4,7 +4,7 @@ import { openDatabase, type Database } from '../../storage/database.ts'
 import type { Sublevel, Write } from '../../storage/sublevel.ts'
 import { decodeRow, encodeRow, type Row } from './row.ts'
 
-/** Beside the files; two letters are a shard, so this name is never one. */
+/** The index lies beside the files. Shards have two-letter names, so this name cannot collide with one. */
 export const INDEX_DIRECTORY = 'index'
 const MIB = 1_048_576
 /** An idle node keeps this much in memory at most, and maps 38 table files of 2 MiB. */
@@ -16,8 +16,8 @@ export interface Totals {
 }
 
 /**
- * `adopting`: files are being taken in that may have no row, so the totals are not whole;
- * `open`: whole but for what a crash left between a file and its row; `closed`: whole.
+ * `adopting`: files that may have no row are being indexed, so the totals are incomplete. `open`: the index is
+ * complete, except for a file whose row a crash prevented. `closed`: the index is complete.
  */
 export type State = 'adopting' | 'open' | 'closed'
 
@@ -37,12 +37,12 @@ export interface BlockIndexInit {
 
 export interface Change {
   key: Uint8Array
-  /** undefined: the row goes. */
+  /** Undefined deletes the row. */
   row: Row | undefined
   before: Row | undefined
   /** The block itself, when the row says that it is packed. */
   bytes?: Uint8Array
-  /** Of the file, when it has just been written. */
+  /** The checksum of the file, if it has just been written. */
   checksum?: Uint8Array
 }
 
@@ -55,7 +55,7 @@ export class BlockIndex {
   readonly #init: BlockIndexInit
   #opened: Promise<Opened>
   #totals: Totals = { bytes: 0, blocks: 0 }
-  /** Of what is on disk for sure. */
+  /** The totals that are known to be on disk. */
   #durable: Totals = this.#totals
   /** The last write found the disk full; the database can still be read. */
   #isFull = false
@@ -69,12 +69,12 @@ export class BlockIndex {
     this.#opened.catch(() => undefined)
   }
 
-  /** Of all that is written or waits to be. */
+  /** The totals including pending writes. */
   get totals(): Readonly<Totals> {
     return this.#totals
   }
 
-  /** @returns how it was left; nothing for a new one */
+  /** @returns the state in which the index was left; undefined for a new index */
   async state(): Promise<State | undefined> {
     const { meta } = await this.#readable()
     const state = await meta.get('state')
@@ -134,7 +134,7 @@ export class BlockIndex {
     } catch (error) {
       const isFull = error instanceof CodedError && error.code === 'E_DISK_FULL'
       if (!isFull || !(await this.#init.canReopen())) throw error
-      // What failed may have been earlier, in the background, and the disk has room by now.
+      // The failure may have been an earlier one in the background, and the disk may have room by now.
       await this.#write(await this.#missing(changes))
     }
   }
@@ -153,7 +153,7 @@ export class BlockIndex {
       ])
       this.#durable = totals
     } catch (error) {
-      // All that came after it fails, too.
+      // All later writes fail too.
       this.#totals = this.#durable
       throw error
     }
@@ -197,8 +197,8 @@ export class BlockIndex {
   }
 
   /**
-   * After a full disk the log of the database ends in a torn record, behind which nothing may be
-   * written: opening it again begins a new log, and brings the totals that are on disk.
+   * After a full disk, the database's log ends in a torn record, and nothing may be written after it. Reopening starts
+   * a new log and reloads the totals from disk.
    */
   #writable(): Promise<Opened> {
     if (this.#isFull || this.#isLost) {

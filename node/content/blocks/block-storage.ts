@@ -28,7 +28,7 @@ export interface BlockStoreInit {
   quotaBytes: number
   /** Called when a block does not fit into the quota. @returns whether there is more room now */
   makeRoom?: () => Promise<boolean>
-  /** Of new ones; ≤ 2 MiB. */
+  /** The size limit of new blocks, at most 2 MiB. */
   maxBlockBytes: number
   /** Called once a new block can be read, not before. */
   onStored: (cid: CID) => void
@@ -50,10 +50,10 @@ interface Keeping {
 }
 
 /**
- * Files and index together, one block at a time: all that changes a block waits its turn.
+ * Keeps the files and the index consistent. All changes to one block are serialised.
  *
- * A file without a row (of a crash, or of a store before there was an index) is taken in after
- * `open`, in the background or when somebody asks for it; a row whose file is gone goes at `get`.
+ * A file without a row (after a crash, or from a store that had no index) is indexed after `open`, in the background or
+ * on request. A row whose file is gone is removed by `get`.
  */
 export class BlockStorage {
   readonly #init: BlockStoreInit
@@ -116,7 +116,7 @@ export class BlockStorage {
     return this.#opened().totals
   }
 
-  /** Resolves when the totals are whole: at once, but for a store whose files are being taken in. */
+  /** Resolves when the totals are complete. That is immediate, unless the store's files are still being indexed. */
   async counted(): Promise<void> {
     if (this.#state === 'adopting') await this.#adopt()
   }
@@ -136,7 +136,7 @@ export class BlockStorage {
     await this.#write([cid], () => this.#store(cid, bytes))
   }
 
-  /** @param check - `checksum`: a file that has the one noted with it is not hashed */
+  /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
   async get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
     return (await this.#sound(cid, check)) ?? this.#queue.run(textOf(cid.multihash), () => this.#examine(cid))
   }
@@ -209,7 +209,7 @@ export class BlockStorage {
       await this.#opened().commit([change], release)
       this.#recent.set(textOf(multihash), row)
     } catch (error) {
-      // The row may be there or not: the next start looks, and until then it is asked of the files.
+      // The row may or may not exist. The next start checks, and until then the files are consulted.
       this.#isAdopted = false
       throw error
     }
@@ -250,12 +250,15 @@ export class BlockStorage {
 
   async #file(multihash: MultihashDigest): Promise<Uint8Array | undefined | null> {
     const row = await this.#opened().row(multihash.bytes)
-    // A too large block came past `put`; sending it would hang bitswap. The setting is for new ones alone.
+    // An oversized block has bypassed `put`, and sending it would hang bitswap. The setting applies only to new blocks.
     if (row === undefined || row.packed || row.bytes > MAX_BLOCK_BYTES) return undefined
     return this.#files.read(multihash, row.bytes)
   }
 
-  /** Looks again when nobody else writes or removes it; of many readers one removes a damaged block. */
+  /**
+   * Rechecks the block while nobody else writes or removes it, so that only one of many readers removes a damaged
+   * block.
+   */
   async #examine(cid: CID): Promise<Uint8Array> {
     const row = await this.#row(cid.multihash)
     if (row === undefined) throw absent(cid)
@@ -266,7 +269,9 @@ export class BlockStorage {
     throw damaged(cid)
   }
 
-  /** The row first: what a crash leaves is a file without a row, of a removal that nobody was told of. */
+  /**
+   * Removes the row first. A crash then leaves only a file without a row, from a removal that was never acknowledged.
+   */
   async #discard(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<void> {
     for (const { multihash } of blocks) this.#recent.delete(textOf(multihash))
     await this.#opened().commit(
@@ -275,7 +280,7 @@ export class BlockStorage {
     await Promise.all(blocks.map(({ multihash, row }) => (row.packed ? undefined : this.#files.remove(multihash))))
   }
 
-  /** Only in its turn. */
+  /** Must be called only during the block's turn. */
   async #row(multihash: MultihashDigest): Promise<Row | undefined> {
     const row = await this.#opened().row(multihash.bytes)
     if (this.#isAdopted) return row

@@ -20,7 +20,7 @@ export interface ListedBlock {
 
 type Bytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
-/** Of blocks being written; who comes later waits. */
+/** The limit on bytes that are being written. Further writers wait. */
 const IN_FLIGHT_BYTES = 32 * 1_048_576
 const IN_FLIGHT_BLOCKS = 256
 const PAGE = 256
@@ -48,17 +48,20 @@ export class BlockStore implements Blockstore {
     return this.#shelf.open()
   }
 
-  /** A new index may stand for one that was damaged or deleted. Runs `check` after each `open` until it has finished once. */
+  /**
+   * A new index may have replaced one that was damaged or deleted. Runs `check` after each `open` until it has finished
+   * once.
+   */
   checkIfNew(check: () => Promise<void>): Promise<void> {
     return this.#shelf.checkIfNew(check)
   }
 
-  /** Resolves when all that was called has ended. */
+  /** Resolves when all pending calls have ended. */
   close(): Promise<void> {
     return this.#shelf.close()
   }
 
-  /** Bytes of all blocks; of a store that is being taken in, when that is done. */
+  /** The total size of all blocks. If the store is still being indexed, this waits until that is done. */
   async usedBytes(): Promise<number> {
     await this.#shelf.counted()
     return this.#shelf.totals.bytes
@@ -141,7 +144,7 @@ export class BlockStore implements Blockstore {
     for await (const cid of source) yield { cid, bytes: this.get(cid, options) }
   }
 
-  /** Resolves when no power cut brings the block back. */
+  /** Resolves when the deletion is durable. */
   async delete(cid: CID, options?: AbortOptions): Promise<void> {
     options?.signal?.throwIfAborted()
     if (isIdentity(cid)) return

@@ -1,6 +1,6 @@
 import { syncDirectory } from '../../storage/files.ts'
 
-/** All that is renamed in a directory while its sync runs shares the next one. */
+/** All renames that happen in a directory while it is being synced share the next sync. */
 export class DirectorySyncs {
   readonly #running = new Map<string, Promise<void>>()
   readonly #next = new Map<string, Promise<void>>()

@@ -1,10 +1,10 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** Left for the databases of this node: what content does not fill, they need to go on. */
+/** Content leaves this much space free, because the node's databases need it to keep working. */
 const RESERVE_BYTES = 64 * 1_048_576
-/** Of a small disk this part is enough. */
+/** On a small disk, this share is a sufficient reserve. */
 const RESERVE_SHARE = 1 / 4
-/** Others use the disk, too. */
+/** The free space is measured again after this time, because other programs use the disk too. */
 const LOOK_AGAIN_MS = 1_000
 
 /** Refuses a block before it is written when the disk is nearly full. */
@@ -41,7 +41,7 @@ export class DiskRoom {
     return free >= reserve / 4
   }
 
-  /** One look for all that wait for it. */
+  /** All waiting callers share one measurement. */
   #lookAgain(): Promise<void> {
     this.#looking ??= this.#measure()
       .then(({ free, reserve }) => {

@@ -4,7 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 
 const SHA256 = 0x12
-/** A smaller block is hashed in less time than its way to the thread pool takes. */
+/** Hashing a smaller block takes less time than handing it to the thread pool. */
 const POOLED_FROM_BYTES = 131_072
 
 /** Code of the multicodec table → name in OpenSSL and bytes of the digest. */
@@ -34,7 +34,7 @@ const DOUBLE_SHA256 = 0x56
 const BLAKE2B = 0xb200
 const BLAKE2S = 0xb240
 const BLAKE2_END = 0xb260
-/** A shorter digest can be met by search; the same bound as in Kubo (boxo/verifcid). */
+/** A shorter digest could be matched by brute force. Kubo has the same bound (boxo/verifcid). */
 const MIN_DIGEST_BYTES = 20
 const MAX_BLAKE3_BYTES = 128
 
@@ -87,7 +87,7 @@ function digestBytes(code: number, length: number): number | undefined {
   return NATIVE.get(code)?.[1]
 }
 
-/** Those that OpenSSL has not; loaded when the first such block comes. */
+/** Computes the hashes that OpenSSL lacks. Their code is loaded when the first such block arrives. */
 async function digestOf({ multihash: { code, digest } }: CID, bytes: Uint8Array): Promise<Uint8Array> {
   const dkLen = digest.byteLength
   if (code === DOUBLE_SHA256) {

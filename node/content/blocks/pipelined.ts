@@ -22,7 +22,7 @@ export async function* pipelined<Item, Result>(
   try {
     for await (const item of source) {
       const started = { result: task(item), weight: limits.weightOf(item) }
-      // Thrown in its turn.
+      // The error is thrown when the reader reaches this result.
       started.result.catch(() => undefined)
       running.push(started)
       weight += started.weight

@@ -3,8 +3,8 @@ import type { Row } from './row.ts'
 const MAX_ROWS = 1024
 
 /**
- * Rows of packed blocks that were made durable a moment ago: who puts such a block again (a pin does, to be sure of it)
- * need not ask the database. Of files nobody can be sure without a look: somebody may remove them by hand.
+ * Caches the rows of packed blocks that were just made durable, so that putting such a block again, as a pin does,
+ * needs no database read. Blocks in files are not cached, because somebody may delete a file by hand.
  */
 export class RecentRows {
   readonly #rows = new Map<string, Row>()
@@ -13,7 +13,7 @@ export class RecentRows {
     return this.#rows.get(key)
   }
 
-  /** Once the row and its block are on disk. */
+  /** Call this once the row and its block are on disk. */
   set(key: string, row: Row): void {
     this.#rows.delete(key)
     if (!row.packed) return
@@ -25,7 +25,7 @@ export class RecentRows {
     }
   }
 
-  /** Before either goes. */
+  /** Call this before the row or its block is removed. */
   delete(key: string): void {
     this.#rows.delete(key)
   }

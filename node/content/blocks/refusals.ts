@@ -25,7 +25,7 @@ function notFound(code: string, message: string): CodedError {
   const error = new CodedError(code, message, {
     hint: 'the block is fetched from a peer that has it; if no peer does, add it again',
   })
-  // What bitswap takes for "do not have"; any other error leaves the whole batch of a peer unsent.
+  // Bitswap takes this name for "do not have". Any other error leaves a peer's whole batch unsent.
   error.name = 'NotFoundError'
   return error
 }

@@ -8,7 +8,7 @@ export interface Row {
   bytes: number
   /** In the index's own database; else in a file. */
   packed: boolean
-  /** Codecs under which it was put, the first first; none when only its file was found. */
+  /** The codecs under which the block was put, earliest first. It is empty if only its file was found. */
   codecs: readonly number[]
 }
 

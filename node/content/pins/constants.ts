@@ -1,16 +1,18 @@
 /** Bytes of one pin that are fetched at once, by the size of the blocks that it had last. */
 export const PIN_AHEAD_BYTES = 33_554_432
-/** Of the blocks that all pins together have under way. */
+/** The limit on bytes that all pins together have in flight. */
 export const PIN_ROOM_BYTES = 100_663_296
-/** A block that has not come for so long takes none of that room: there are always some that nobody sends. */
+/** A block that has not arrived after this time stops counting against that limit, because some never arrive. */
 export const PIN_ROOM_STALL_MS = 1_000
-/** In blocks: never less, however large they are, nor more, however small. Many share a sync of the disk. */
+/** The bounds in blocks, whatever their size. Many blocks share one sync of the disk. */
 export const MIN_PIN_CONCURRENCY = 32
 export const MAX_PIN_CONCURRENCY = 128
 /** A pin in the background takes so many blocks at a time, and rests after each: at most 200 a second. */
 export const BACKGROUND_PIN_CONCURRENCY = 8
 export const BACKGROUND_PIN_REST_MS = 40
-/** Links from the root to a block. The walk needs no memory for depth; an endless chain needs an end. */
+/**
+ * The limit on links from the root to a block. Depth costs the walk no memory, but an endless chain must be stopped.
+ */
 export const MAX_DAG_DEPTH = 1024
 /** Links that one pin follows, repeated ones too, so its blocks and its rows on disk are fewer than this. */
 export const MAX_DAG_LINKS = 16_777_216
@@ -30,9 +32,9 @@ export const MAX_BATCH_WRITES = 8192
 export const MAX_BATCH_STEPS = 512
 /** Rows that are read at once; more would keep the readers of blocks waiting. */
 export const READS_AT_ONCE = 16
-/** Blocks that gc looks at before it rests as long as that took: half of the time is for readers alone. */
+/** After this many blocks, gc pauses for as long as they took, so that readers have the disk half of the time. */
 export const GC_PAGE_BLOCKS = 64
-/** The same while others read: a larger page holds them up for longer. */
+/** The page size while others are reading, because a larger page delays them for longer. */
 export const GC_PAGE_BLOCKS_BUSY = 8
 /** Blocks under leases, of all leases together (about 100 bytes each); a lease beyond it holds every block. */
 export const MAX_LEASED_BLOCKS = 262_144

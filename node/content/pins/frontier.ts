@@ -10,8 +10,8 @@ export interface Wanted {
 }
 
 /**
- * The blocks that a walk wants yet. All of them are rows on disk, so that a crash forgets none; some
- * wait in memory, too, so that a usual walk hardly reads those rows.
+ * The blocks that a walk still needs. All are rows on disk, so that a crash loses none. Some are also queued in memory,
+ * so that a typical walk rarely reads those rows.
  */
 export class Frontier {
   readonly #sublevel: Sublevel
@@ -21,7 +21,7 @@ export class Frontier {
   readonly #taken = new Set<string>()
   /** Where the reading of rows goes on; undefined when there is no row but those taken. */
   #from: Uint8Array | undefined
-  /** Whether rows came that memory had no room for, perhaps behind the place of reading. */
+  /** Whether rows were added that did not fit into memory, possibly before the read position. */
   #again = false
 
   /** @param isNew - no row is on disk yet: what the walk wants first is added, and nothing need be read */
@@ -51,7 +51,7 @@ export class Frontier {
     return this.#waiting.shift()
   }
 
-  /** Of one whose row is gone. */
+  /** Called for a block whose row has been deleted. */
   done({ cid }: Wanted): void {
     this.#taken.delete(keyOf(cid.bytes))
   }

@@ -6,15 +6,15 @@ import { isLeaf, linksOf } from './links.ts'
 import { asV1 } from './records.ts'
 import type { PinStore } from './types.ts'
 
-/** What says that a block has no links that could be here; a failure of the disk is none of these. */
+/** Error codes that mean that a block has no links to follow here. A disk failure is not among them. */
 const NO_LINKS = /^E_(BLOCK_CORRUPT|CONTENT_|CODEC_|DAG_|HASH_)/
 
-/** Roots that are to be pinned: what of them is here is no garbage, though nothing counts it yet. */
+/** Roots that are about to be pinned. Their stored blocks are not garbage, although no pin counts them yet. */
 export class ExpectedRoots {
   readonly #roots = new Set<string>()
   #version = 0
 
-  /** Other than before when a root has come. */
+  /** Changes whenever a root is added. */
   get version(): number {
     return this.#version
   }
@@ -29,7 +29,7 @@ export class ExpectedRoots {
     this.#roots.delete(root.toString())
   }
 
-  /** @returns those that are not in a set, which has them then */
+  /** @returns the roots that are not in the set, after adding them to it */
   unseen(seen: Set<string>): string[] {
     const unseen = [...this.#roots].filter((root) => !seen.has(root))
     for (const root of unseen) seen.add(root)
@@ -44,7 +44,7 @@ export interface SparingInit {
   signal: AbortSignal
 }
 
-/** During one sweep: leases what is here of all that is expected. */
+/** Leases the stored blocks of all expected roots for the duration of one sweep. */
 export class Sparing {
   readonly #init: SparingInit
   readonly #seen = new Set<string>()
@@ -54,7 +54,7 @@ export class Sparing {
     this.#init = init
   }
 
-  /** Whether nothing is expected that is not leased. */
+  /** Whether every expected root has been leased. */
   get isCurrent(): boolean {
     return this.#version === this.#init.expected.version
   }

@@ -3,7 +3,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { GcRow } from '../schemas.ts'
 import type { PinStore } from './types.ts'
 
-/** Writers that wait for room go on after so many bytes, while the sweep goes on, too. */
+/** Writers that wait for room resume after this many bytes are freed, while the sweep continues. */
 const ENOUGH_BYTES = 16 * 1_048_576
 /** After a sweep that found nothing, the next one waits this many times as long, but a minute at most. */
 const REST_FACTOR = 4
@@ -14,7 +14,7 @@ const RUNNING_MS = 500
 export interface GcWhenFullInit {
   gc: () => AsyncIterable<GcRow>
   store: Pick<PinStore, 'usedBytes'>
-  /** Of what pins hold. */
+  /** Returns the size of the pinned blocks. */
   stat: () => Promise<{ bytes: number }>
   /** Aborts when the store closes. */
   signal: () => AbortSignal
@@ -65,7 +65,7 @@ export class GcWhenFull {
         this.#tell(true)
       }
     } catch (error) {
-      // That one makes room, too.
+      // The running sweep also makes room.
       if (codeOf(error) === 'E_GC_RUNNING') {
         await rest(RUNNING_MS)
         return this.#end(true)
@@ -76,7 +76,7 @@ export class GcWhenFull {
     this.#end(freed > told)
   }
 
-  /** Whoever comes from now on waits for another one. */
+  /** Later callers wait for the next sweep. */
   #end(isRoom: boolean): void {
     this.#running = undefined
     this.#tell(isRoom)

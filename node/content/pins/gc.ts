@@ -15,7 +15,7 @@ const MAX_ATTEMPTS = 8
 export interface GcInit {
   sublevel: Sublevel
   leases: Leases
-  /** Of this sweep. */
+  /** The blocks that this sweep must spare. */
   sparing: Sparing
   store: PinStore
   signal: AbortSignal
@@ -24,9 +24,9 @@ export interface GcInit {
 type Listed = Awaited<ReturnType<PinStore['list']>>[number]
 
 /**
- * Deletes what no pin counts, none is to count, and no lease holds, page by page over the store. Nothing is locked but
- * the few blocks that are being decided about, and only for those who want to pin or lease it
- * ({@link Leases} says why that is enough). A crash leaves a store that the next run goes on with.
+ * Goes through the store page by page, and deletes the blocks that no pin counts or expects and no lease holds. Nothing
+ * is locked but the few blocks that are being decided about, and only for those who want to pin or lease it ({@link
+ * Leases} says why that is enough). A crash leaves a store that the next run goes on with.
  */
 export async function* collectGarbage(init: GcInit): AsyncGenerator<GcRow> {
   const row: GcRow = { done: false, examined: 0, removed: 0, freedBytes: 0, spared: 0, sparedBytes: 0 }
@@ -79,8 +79,8 @@ export async function take<Block extends { cid: CID }>(
 }
 
 /**
- * Multihashes of a page that are counted, by one reading of the rows between its ends. It spares the
- * many a closer look; one that it misses is seen by that.
+ * Finds the counted multihashes of a page with one range read. This spares most blocks an individual check, which still
+ * catches any that are missed here.
  */
 async function countedOf(page: readonly Listed[], sublevel: Sublevel): Promise<Set<string>> {
   const keys = page.map(({ cid }) => countKey(cid.multihash.bytes)).toSorted(Buffer.compare)

@@ -12,9 +12,9 @@ export interface HeldBlock {
   bytes: number
   /** Links to follow, at this depth; absent in mode direct. */
   links?: { cids: CID[]; depth: number }
-  /** Of the root of a pin. */
+  /** Set only for the root of a pin. */
   totalBytes?: number | null
-  /** Milliseconds since 1970, of a pin that has no block but this one: it is pinned with it. */
+  /** Set if this is the pin's only block, so that the pin completes with it. It is in milliseconds since 1970. */
   pinnedAt?: number
 }
 
@@ -32,7 +32,7 @@ export function releaseReads(root: Uint8Array, multihashes: readonly Uint8Array[
   return [...readsOf(root), ...multihashes.map((multihash) => rows.countKey(multihash))]
 }
 
-/** Writes the root record before anything else of a pin; of one that is as wanted it changes nothing. */
+/** Writes a pin's root record before its other rows. It changes nothing if the pin is already as requested. */
 export async function begin(tx: Transaction, root: CID, mode: PinMode, since: number): Promise<PinRecord> {
   const before = await readPin(tx, root.bytes)
   if (before?.mode === mode && before.state === 'pinned') return before
@@ -111,7 +111,7 @@ export async function lose(
   return true
 }
 
-/** From here on it is no pin; its rows follow by `release`, also after a crash. */
+/** Ends the pin. `release` then removes its rows, even after a crash. */
 export async function leave(tx: Transaction, root: Uint8Array): Promise<void> {
   const before = await readPin(tx, root)
   if (before === undefined) return
@@ -119,7 +119,7 @@ export async function leave(tx: Transaction, root: Uint8Array): Promise<void> {
   await writePin(tx, root, before, undefined)
 }
 
-/** Takes the rows of these blocks, which are there, off a root; the blocks themselves are for gc. */
+/** Removes these blocks' existing rows from a root. The blocks themselves are left to gc. */
 export async function release(tx: Transaction, root: Uint8Array, multihashes: readonly Uint8Array[]): Promise<void> {
   const before = await readPin(tx, root)
   const record = before === undefined ? undefined : { ...before }

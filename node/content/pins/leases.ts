@@ -4,7 +4,7 @@ import { MAX_LEASED_BLOCKS } from './constants.ts'
 import type { Lease } from './types.ts'
 
 export interface OwnLease extends Lease {
-  /** It went beyond the limit: until it is released, every block is held. */
+  /** Whether the lease has exceeded the limit. It then holds every block until it is released. */
   isOfAll(): boolean
 }
 

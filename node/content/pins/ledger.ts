@@ -19,10 +19,9 @@ interface Waiting {
 }
 
 /**
- * The only writer of the index. Steps run one after the other, each on what those before have
- * written, so that a count is read and written by one at a time; all that wait while a batch is
- * being synced go into the next one. A step is on disk whole or not at all, and the database is
- * the only state: what memory lost, nobody misses.
+ * The only writer of the index. Steps run one after the other, each on what those before have written, so that a count
+ * is read and written by one at a time; all that wait while a batch is being synced go into the next one. A step is on
+ * disk whole or not at all, and the database is the only state: nothing depends on memory.
  */
 export class Ledger {
   readonly #sublevel: Sublevel
@@ -81,7 +80,7 @@ export class Ledger {
       await this.#sublevel.batch(batch.writes())
       for (const resolve of resolvers) resolve()
     } catch (error) {
-      // Those that are told already are told in vain.
+      // Rejecting a step that has already settled has no effect.
       for (const { reject } of ready.splice(0)) reject(error)
     }
     this.#waiting.unshift(...ready.slice(taken))

@@ -29,7 +29,9 @@ export function isLeaf(cid: CID): boolean {
   return CODECS.get(cid.code) === none
 }
 
-/** @throws {CodedError} E_CODEC_UNSUPPORTED, E_HASH_UNSUPPORTED: what need not be fetched to be refused */
+/**
+ * @throws {CodedError} E_CODEC_UNSUPPORTED, E_HASH_UNSUPPORTED: if the CID alone shows that the block must be refused
+ */
 export function checkWalkable(cid: CID): void {
   if (!CODECS.has(cid.code)) {
     throw new CodedError('E_CODEC_UNSUPPORTED', `${cid} has codec 0x${cid.code.toString(16)}, its links are unknown`, {
@@ -95,7 +97,7 @@ export function writtenLinksOf(cid: CID, bytes: Uint8Array): CID[] {
   return [...found.values()]
 }
 
-/** Bytes below and with a root, as it states them; null where it does not, or not all. */
+/** Returns the total size of a DAG as its root states it; null if the root states none or only a part. */
 export function statedBytes(cid: CID, bytes: Uint8Array): number | null {
   if (isLeaf(cid)) return bytes.byteLength
   if (cid.code !== dagPb.code) return null
@@ -113,7 +115,10 @@ function decodeLinks(cid: CID, bytes: Uint8Array): CID[] {
   }
 }
 
-/** Every link in a value; by a stack of our own, since an author may nest more deeply than ours goes. */
+/**
+ * Returns every link in a value. It uses an explicit stack, because the nesting may be deeper than the call stack
+ * allows.
+ */
 function linksIn(value: unknown, asLink: (value: object) => CID | null | undefined): CID[] {
   const links: CID[] = []
   const waiting = [value]

@@ -26,7 +26,7 @@ import { pagesOf, verifyBlocks } from './verify.ts'
 import { holdBlock, walk, type WalkInit, type WalkLimits } from './walk.ts'
 
 export interface LocalPinsInit {
-  /** Of this index alone. */
+  /** The sublevel that only this index uses. */
   sublevel: Sublevel
   store: PinStore
   /** A pin has become whole, or is gone. */
@@ -228,7 +228,7 @@ class PinIndex implements LocalPins {
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
     const begun = this.#ledger.run(begin, steps.readsOf(cid.bytes))
-    // Its failure is told below; while the root is fetched nobody listens to it.
+    // Its failure is reported below. Nothing awaits it while the root is being fetched.
     begun.catch(() => {})
     try {
       // Before all other rows of a new pin; but its root is fetched while that row is on its way to the disk.
@@ -242,7 +242,7 @@ class PinIndex implements LocalPins {
       options.signal.throwIfAborted()
       const reason = { code: codeOf(error), message: messageOf(error) }
       const failed = { state: 'failed' as const, since: this.#now(), error: reason }
-      // The first failure is the one to tell; the database tells its own to the node.
+      // The first failure is the one to report. The database reports its own failures to the node.
       await this.#ledger.run((tx) => steps.end(tx, cid.bytes, failed)).catch(() => {})
       throw error
     }
@@ -323,7 +323,7 @@ class PinIndex implements LocalPins {
       const range = after === undefined ? all : beginAfter(all, rows.countKey(after))
       return (await keysOf(this.#sublevel, { ...range, limit })).map((key) => rows.cidOf(rows.keyEnd(key)))
     })
-    // First what is counted and yet no block of the store: reading takes a damaged one away.
+    // First find blocks that are counted but not stored, because reading removes a damaged block.
     for await (const page of counted) {
       const lost: CID[] = []
       for (const cid of page) if (!(await this.#store.has(cid))) lost.push(cid)

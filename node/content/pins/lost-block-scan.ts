@@ -17,13 +17,13 @@ export interface LostBlockScanInit {
   turns: KeyedLock
   store: Pick<PinStore, 'has'>
   now: () => number
-  /** A pin is not whole any more: pinned again, it fetches what it lacks. */
+  /** Called when a pin has lost a block. Pinning it again fetches what is missing. */
   onLost: (root: CID) => void
 }
 
 /**
- * Counted blocks that are gone. There is no row from a block to its pins: this is rare, and such rows would make each pin
- * larger. So all pins are looked through until as many are found as count the block.
+ * Finds the pins of counted blocks that are gone. There is no index from a block to its pins, because this is rare and
+ * such rows would enlarge every pin. All pins are scanned until as many are found as the block's count says.
  */
 export class LostBlockScan {
   readonly #init: LostBlockScanInit

@@ -1,19 +1,19 @@
 import { PIN_ROOM_BYTES, PIN_ROOM_STALL_MS } from './constants.ts'
 
-/** Bytes that one block takes of the room. */
+/** One block's reservation in the budget. */
 export interface Place {
-  /** It turned out to have so many; nobody waits for that. */
+  /** Corrects the reservation to the block's real size, without waiting. */
   resize(bytes: number): void
   release(): void
 }
 
 export interface MemoryBudgetInit {
   bytes: number
-  /** A place whose block has not come for so long takes none: what nobody sends keeps no other from being fetched. */
+  /** A reservation stops counting after this time, so that a block that never arrives does not block others. */
   stallMs: number
 }
 
-/** Memory for the blocks that are under way, of all pins together: who comes when it is full waits, in order. */
+/** The memory budget for blocks in flight, shared by all pins. Callers queue in order when it is full. */
 export class MemoryBudget {
   readonly #stallMs: number
   readonly #waiting = new Set<{ bytes: number; admit: () => void }>()

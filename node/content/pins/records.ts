@@ -82,7 +82,7 @@ export function decodeVarints(bytes: Uint8Array): number[] {
 /** Blocks are the same in both versions; rows know them by version 1. */
 export const asV1 = (cid: CID): CID => cid.toV1()
 
-/** The CID of a row's block; of one whose codec no row has, as raw bytes. */
+/** Returns the CID of a row's block. The codec is `raw` if no row has one. */
 export function cidOf(multihash: Uint8Array, codec: number = raw.code): CID {
   return CID.createV1(codec, Digest.decode(multihash))
 }

@@ -13,9 +13,9 @@ export interface PinStore {
   /** Resolves when the block is durable, also when it was there. */
   put(cid: CID, bytes: Uint8Array): Promise<unknown>
   delete(cid: CID): Promise<void>
-  /** Of all blocks; where it is absent, none makes room for a pin. */
+  /** The total size of all blocks. Without this method, no room is made for a pin. */
   usedBytes?(): Promise<number>
-  /** Each once; those that are not there do not matter. */
+  /** Each CID must appear once. Missing blocks are ignored. */
   deleteAll(cids: readonly CID[]): Promise<void>
   /** A page in a stable order (by multihash, for speed alone), after the block with this multihash. */
   list(page: { after?: Uint8Array; limit: number }): Promise<{ cid: CID; bytes: number }[]>
@@ -34,7 +34,7 @@ export interface LocalPin {
   bytes: number
   /** Milliseconds since 1970 when `state` was entered. */
   since: number
-  /** Of `failed`. */
+  /** Set in the state `failed`. */
   error?: { code: string; message: string }
 }
 
@@ -48,7 +48,7 @@ export interface PinWalkProgress {
 }
 
 export interface PinWalkOptions {
-  /** Nobody waits for it: few blocks at a time, so that it holds up nothing else. */
+  /** Nobody waits for this pin, so it fetches few blocks at a time and delays nothing else. */
   isBackground?: boolean | undefined
   mode: PinMode
   /** Fetches what is missing; ends when its signal aborts. */
@@ -64,7 +64,7 @@ export interface VerifyOptions {
   signal: AbortSignal
 }
 
-/** Keeps blocks from gc until it is released. It is memory: a crash drops it. */
+/** Keeps blocks from gc until it is released. It exists only in memory, so a crash drops it. */
 export interface Lease {
   /** Resolves when gc cannot take the block any more: await it before the block is put or looked for. */
   add(cid: CID): Promise<void>
@@ -85,16 +85,18 @@ export interface LocalPins {
   /** Ends what runs; a pin that was under way stays `pinning`. Idempotent. */
   close(): Promise<void>
   /**
-   * Resolves when every block is durable here, counted, and `pinned` is on disk. Again after a crash
-   * or a failure, it goes on where it stopped; of a pinned one it returns at once.
+   * Resolves when every block is durable here, counted, and `pinned` is on disk. Again after a crash or a failure, it
+   * goes on where it stopped; for a complete pin it returns at once.
    *
    * @throws {CodedError} E_CODEC_UNSUPPORTED, E_DAG_TOO_LARGE, E_CONTENT_MALFORMED, E_HASH_UNSUPPORTED, and what `get`
    *   and the store throw; then the state is `failed`, and what is here stays held until `unpin`
    */
   pin(cid: CID, options: PinWalkOptions): Promise<LocalPin>
-  /** Stops a `pin` of it that is under way. Never reads a block. Of an unknown pin it does nothing. */
+  /** Stops a running `pin` of the same CID, and never reads a block. It does nothing for an unknown pin. */
   unpin(cid: CID): Promise<void>
-  /** It is to be pinned, sooner or later: until it is, or is unpinned, gc spares what of it is here. It is memory. */
+  /**
+   * Announces a future pin. Until it is pinned or unpinned, gc spares its stored blocks. This is kept only in memory.
+   */
   expect(cid: string): void
   get(cid: CID): Promise<LocalPin | undefined>
   /** In the order of the CIDs' bytes. */
@@ -110,15 +112,20 @@ export interface LocalPins {
   hold(): Lease
   /** To be called by the store for each new block: gc spares what came after it began. */
   stored(cid: CID): void
-  /** To be called by the store for each block that is gone since it was damaged: no pin that needs it is whole now. */
+  /**
+   * The store calls this for each block that it removed as damaged. Every pin that needs the block is then incomplete.
+   */
   damaged(cid: CID): void
   /** Before the first `pin`: fails each pin that lacks a block in the store. @returns how many */
   recheck(): Promise<number>
   /** Every gc waits for `isKnown`, and fails with it: nothing is collected while it is in doubt what must be kept. */
   guardGc(isKnown: () => Promise<void>): void
-  /** Told of each pin that is not whole any more, and `failed`: pinned again, it fetches what it lacks. */
+  /**
+   * Calls the listener for each pin that has lost a block and is now `failed`. Pinning it again fetches what is
+   * missing.
+   */
   onLost(listener: (root: CID) => void): void
-  /** Told of each root after this node has unpinned it. */
+  /** Calls the listener for each root after this node has unpinned it. */
   onUnpinned(listener: (root: CID) => void): void
   /** Removes blocks that nothing holds, for a writer that found the store full. @returns whether there is more room */
   makeRoom(): Promise<boolean>
@@ -126,7 +133,10 @@ export interface LocalPins {
   discard(roots: readonly CID[]): Promise<void>
   /** @throws {CodedError} E_GC_RUNNING */
   gc(signal: AbortSignal): AsyncGenerator<GcRow>
-  /** Of one pin, or of the whole store and all that is held; what is found missing is as `damaged`. @throws {CodedError} E_PIN_UNKNOWN */
+  /**
+   * Verifies one pin, or the whole store and all pins. A missing block is handled as by `damaged`.
+   * @throws {CodedError} E_PIN_UNKNOWN
+   */
   verify(cid: CID | undefined, options: VerifyOptions): AsyncGenerator<VerifyRow>
   stat(): Promise<HeldStat>
 }

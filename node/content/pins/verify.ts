@@ -8,7 +8,7 @@ import type { PinStore, VerifyOptions } from './types.ts'
 export interface VerifyInit {
   store: PinStore
   leases: Leases
-  /** Whether a pin holds it; of another one it does not matter when it is gone. */
+  /** Whether a pin holds the block. The loss of an unpinned block does not matter. */
   isPinned: (cid: CID) => Promise<boolean>
   /** A pin counts it, and it is not here. */
   onMissing: (cid: CID) => void
@@ -49,7 +49,7 @@ export async function* verifyBlocks(
   yield { type: 'end', ...seen }
 }
 
-/** Pages of what a function gives after the last one. */
+/** Yields pages from a function that returns the page after a given item. */
 export async function* pagesOf(
   read: (page: { after?: Uint8Array; limit: number }) => Promise<CID[]>,
 ): AsyncGenerator<CID[]> {

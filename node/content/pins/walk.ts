@@ -38,7 +38,7 @@ export interface WalkInit {
   signal: AbortSignal
   isBackground?: boolean | undefined
   now: () => number
-  /** Of all walks. */
+  /** The budget that all walks share. */
   room: MemoryBudget
   /** How large the next block is likely to be; as large as any can be when absent. */
   blockBytes?: () => number
@@ -71,7 +71,7 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
 async function storedBlock(cid: CID, place: Place, init: WalkInit): Promise<Uint8Array> {
   const bytes = await init.get(cid, init.signal)
   place.resize(bytes.byteLength)
-  // Also for one that `get` found here: only `put` says that it is durable.
+  // This is needed even if `get` found the block here, because only `put` guarantees that it is durable.
   await init.store.put(cid, bytes)
   return bytes
 }

@@ -17,7 +17,7 @@ export interface TarHeader extends FileAttributes {
   /** `0` file, `2` symbolic link, `5` directory, `x` pax record, `L` and `K` GNU long names, and others. */
   type: string
   size: number
-  /** Where a link leads; empty for what is none. */
+  /** The target of a link; empty for other entries. */
   link: string
 }
 

@@ -1,7 +1,7 @@
 import { BLOCK_BYTES, decodeHeader, decodePax, nameOf, paddingOf, tarError, type TarHeader } from './header.ts'
 import type { TarEntry } from './write.ts'
 
-/** Of names and extended attributes of one entry; Linux keeps at most 64 KiB of the latter. */
+/** The limit on the names and extended attributes of one entry. Linux keeps at most 64 KiB of attributes. */
 const MAX_RECORD_BYTES = 1_048_576
 const RECORDS = 'xgLK'
 
