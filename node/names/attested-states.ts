@@ -4,7 +4,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import type { AttestingState } from '../cell/index.ts'
 import { names, type Versions } from './commands.ts'
 
-/** Who asks may be some epochs behind. States share what has not changed; of a cell that writes much each is some MB. */
+/** An asker may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
 const KEPT = 4
 
 /** The states that this node's cell has attested of late: other cells know their roots. */
@@ -16,7 +16,7 @@ export class AttestedStates {
     this.#cell = cell
   }
 
-  /** @returns what ends it */
+  /** @returns a function that stops it */
   start(): () => void {
     this.#keep()
     return this.#cell.subscribe(

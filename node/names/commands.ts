@@ -9,7 +9,7 @@ import {
 
 /** Also part of a key of the state: no letters that look alike, nothing to escape in a shell or a path. */
 export const NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
-/** Versions of one name, with the newest. */
+/** The limit on versions of one name, including the newest. */
 export const MAX_VERSIONS = 10
 
 export const nameSchema = z.string().regex(NAME)
@@ -22,7 +22,7 @@ const versionsSchema = z.array(versionSchema).min(1).max(MAX_VERSIONS)
 /** The newest first. */
 export type Versions = readonly [Version, ...Version[]]
 
-/** A number of its own: every release must do the same, whatever becomes of the limits for features. */
+/** This limit is separate, because every release must apply the same one even if the limits for features change. */
 export const MAX_BYTES = 33_554_432
 
 /** By name. */
@@ -31,7 +31,7 @@ export const names = defineFeatureMap<Version[]>('names', versionsSchema, {
   maxBytes: MAX_BYTES,
 })
 
-/** Earlier versions are kept until a quarter of the room is taken: in the rest there is place for 100 000 names. */
+/** Earlier versions are kept until a quarter of the room is taken. The rest has room for 100 000 names. */
 const MAX_BYTES_WITH_PAST = MAX_BYTES / 4
 
 /**

@@ -15,7 +15,7 @@ import type { Log } from '../telemetry/log.ts'
 import type { PublicGate } from './public-gate.ts'
 
 const EVERY_MS = 2_000
-/** Another cell is asked for one of its names so often; names of the own cell are at hand. */
+/** Another cell is asked for a name this often. The names of this node's cell are known locally. */
 const FOREIGN_MS = 10_000
 /** An IPNS name may lead through blocks that nobody has: the other pins do not wait for them. */
 const LONGEST_STEP_MS = 10_000
@@ -31,7 +31,7 @@ interface FollowerInit {
   log: Log
 }
 
-/** Has pins follow their names, on the leader of the cell: the version before is kept until the newest is held. */
+/** Moves pins along with their names, on the cell's leader. The previous version is kept until the newest is held. */
 export class Follower {
   readonly #init: FollowerInit
   readonly task: PeriodicTask = { name: 'followed names', everyMs: EVERY_MS, run: (signal) => this.run(signal) }

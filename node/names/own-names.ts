@@ -6,9 +6,9 @@ import { editClaims, pinCidOfText, timeOf, follows } from '../pins/index.ts'
 import { nameRemove, names, nameSet, type Version, type Versions } from './commands.ts'
 import type { NameExportRow, NameImportDocument } from './schemas.ts'
 
-/** Names that are compared with one that there is not: this node has other things to do. */
+/** At most this many names are compared with an unknown one, to bound the work of a suggestion. */
 const MAX_COMPARED = 1_000
-/** Edits after which another name is no longer what was meant. */
+/** The edit distance beyond which a name is not suggested. */
 const FARTHEST = 3
 
 /** The names that the cell of this node agrees on. */
@@ -162,7 +162,7 @@ export class OwnNames {
     })
   }
 
-  /** Among those that begin alike, else among the first that there are. */
+  /** Searches the names with the same beginning, or else the first names in order. */
   #nearest(asked: string): string | undefined {
     for (const start of [asked.slice(0, Math.ceil(asked.length / 2)), asked.slice(0, 1), '']) {
       const found = nearestOf(asked, names.keys(this.#cell.tree, start).take(MAX_COMPARED))

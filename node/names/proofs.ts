@@ -21,7 +21,7 @@ const PATIENCE_MS = 5_000
 /** How long a proof waits for the chain to attest a change, and how often it looks. */
 const ATTESTED_MS = 15_000
 const LOOK_MS = 250
-/** In one row: as base64 it fits with room to spare. */
+/** The bytes of a proof per row. As base64 they fit with room to spare. */
 const PART_BYTES = 36_000
 /** A few blocks, each of a few KiB. */
 const MAX_PATH_BYTES = 4_194_304
@@ -56,7 +56,7 @@ type ProofNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
 interface Question {
   cell: string
   name: string
-  /** of the state that the cell has attested */
+  /** The root of the state that the cell has attested. */
   root: Uint8Array
 }
 

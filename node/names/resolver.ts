@@ -100,7 +100,7 @@ export class Resolver {
   }
 }
 
-/** Spaces around a name that was pasted mean nothing; those of a path below it belong to a file. */
+/** Spaces around a pasted name are ignored, but spaces in a path below it are part of a file's name. */
 function trimmed(text: string): string[] {
   const [first = '', ...rest] = text.trimStart().slice(1).split('/')
   return [first.trimEnd(), ...rest]

@@ -8,7 +8,7 @@ export function plainName(text: string): string {
   return text.replace(/^@/, '')
 }
 
-/** Of a name that is given; one that is asked for may be any text, and is unknown then. */
+/** The schema of a name that is being set. A name that is looked up may be any text, and is then simply unknown. */
 export const givenName = z
   .string()
   .regex(NAME, 'must be 1 to 64 of a–z, 0–9, ".", "_" and "-", and begin with a letter or digit')

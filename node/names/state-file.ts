@@ -11,7 +11,7 @@ const LINE_END = /\r\n|\r|\n/
 /** A longer line holds pins of Kubo, which writes all into one. */
 const MAX_LINE_BYTES = 65_536
 
-/** None from a node that takes no part in a cell, or knows no names yet: it has pins all the same. */
+/** Yields nothing for a node that is in no cell or does not support names. Its pins are still exported. */
 export async function* exportedNames(client: Client): AsyncGenerator<NameExportRow> {
   try {
     yield* client.rows(exportNames)
@@ -39,7 +39,7 @@ export class NameImport {
     // As latin1 each byte is a letter, and comes out as it was.
     for await (const chunk of utf8Of(file)) {
       const text = rest + Buffer.from(chunk).toString('latin1')
-      // A line end of two letters is not parted.
+      // A CRLF is never split.
       const end = Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r', text.length - 2)) + 1
       const isWhole = end > 0 || text.length > MAX_LINE_BYTES
       rest = isWhole && end > 0 ? text.slice(end) : isWhole ? '' : text

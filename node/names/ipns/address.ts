@@ -28,7 +28,7 @@ export function keyIn(text: string): PeerId {
   })
 }
 
-/** Of the short form there may be a cell that is called ipns, so it is taken only where a key follows. */
+/** The short form could also name a cell called ipns, so it is accepted only if a key follows. */
 const PATH = /^\s*@?(?:\/ipns\/|ipns:\/\/|ipns\/(?=k[0-9a-z]{50}))(.*)$/s
 
 /** @returns the parts of `/ipns/KEY[/path]`, `ipns://KEY[/path]` or `ipns/KEY`; undefined where the text is none */

@@ -3,7 +3,7 @@ import { timeOf } from '../../pins/index.ts'
 import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { imports, publications } from './commands.ts'
 
-/** Records are looked for every minute, and each hour that is noted. */
+/** Records are looked up every minute, and the result is recorded once an hour. */
 const LONGEST_UNSEEN_MS = 3 * 3_600_000
 
 /**

@@ -24,7 +24,7 @@ export const secrets = defineFeatureMap<Uint8Array>('name-secret', boxSchema, {
   maxBytes: 65_536,
 })
 
-/** `isFirst`: where there is a secret already, nothing is changed. `null`: of one that is a member no more. */
+/** With `isFirst`, nothing changes if there is a secret already. `null` removes the box of a former member. */
 export const secretShare = defineCommand({
   type: 'name-secret',
   since: 4,
@@ -46,7 +46,7 @@ export const secretShare = defineCommand({
   },
 })
 
-/** `key`: sealed, where it was brought along from elsewhere. */
+/** `key` is the sealed key, if it was imported from elsewhere. */
 const publicationSchema = z.strictObject({
   address: addressSchema,
   cid: pinCidSchema,

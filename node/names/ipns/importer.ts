@@ -9,7 +9,7 @@ import { addressOf, keyIn } from './address.ts'
 import { imports, nameImport, nameImportEnd, type Import } from './commands.ts'
 import { refuseUnknownAddress, type IpnsResolver } from './resolver.ts'
 
-/** How exactly `seen` tells when a record was last found: each time is an entry in the log of the cell. */
+/** The precision of `seen`. It is coarse because each update is an entry in the cell's log. */
 const SEEN_MS = 3_600_000
 /** What a record says may lead through blocks that nobody has: the other names do not wait for them. */
 const LONGEST_STEP_MS = 10_000
@@ -55,7 +55,7 @@ export class IpnsImporter {
     // Somebody has set or removed the name.
     if (this.#cidOf(name) !== cid) return this.end(name)
     const record = await this.#resolver.find(keyIn(address), signal)
-    // Those that had the newest may be gone, and older ones be there still.
+    // The nodes that had the newest record may be gone, while older records remain.
     if (record === undefined || record.sequence < BigInt(sequence)) return
     const isNews = record.sequence > BigInt(sequence) || this.#now() - seen > SEEN_MS
     if (isNews) await this.import(name, address, cid, signal)

@@ -9,10 +9,10 @@ import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsea
 /** How long a first use waits until a new cell has recorded its founder. */
 const FOUNDING_MS = 5000
 
-/** For a member; null for one that has gone. */
+/** A member's sealed secret; null for a former member. */
 type Box = [peerId: string, box: Uint8Array<ArrayBuffer> | null]
 
-/** The keys that sign for the names of the cell: every member has them, so that none is missed. */
+/** The keys that sign the cell's names. Every member has them, so that any member may be lost. */
 export class NameKeys {
   readonly #cell: CellState
   readonly #self: string

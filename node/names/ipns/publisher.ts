@@ -11,9 +11,9 @@ import type { IpnsResolver } from './resolver.ts'
 import type { NameKeys } from './keys.ts'
 import { signRecord, type IpnsRecord } from './record.ts'
 
-/** As Kubo does: nodes come and go, and with them those that keep the record. */
+/** Records are renewed as in Kubo, because the nodes that keep them come and go. */
 const RENEW_MS = 4 * 3_600_000
-/** When no other node took it. */
+/** The delay before a retry if no other node accepted the record. */
 const AGAIN_MS = 30_000
 /** Sequence numbers that are skipped after a recovery, beside one for each millisecond that was lost. */
 const SKIPPED_SEQUENCES = 1_000_000
@@ -46,7 +46,7 @@ export class IpnsPublisher {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    // Who leads may be a new member that does not have the secret yet.
+    // The leader may be a new member that does not have the secret yet.
     await this.#keys.share()
     if (!this.#cell.isLeader) return this.#due.clear()
     for (const name of this.#due.keys())
@@ -126,7 +126,7 @@ export class IpnsPublisher {
   }
 }
 
-/** Whoever has the key can publish so: a member that was removed, too. */
+/** Anybody who has the key can publish such a record, including a removed member. */
 function lastOf(address: string): CodedError {
   return new CodedError(
     'E_INVALID_INPUT',

@@ -2,9 +2,9 @@ import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { DhtNamespace } from '../../network/index.ts'
 
-/** As the reference has it: whoever does not hear of a record again drops it after two days. */
+/** As in the reference implementation, a node drops a record that is not renewed within two days. */
 const LIFETIME_MS = 48 * 3_600_000
-/** Of the specification: a longer one is valid nowhere. */
+/** The specification's limit. No node accepts a longer record. */
 export const MAX_RECORD_BYTES = 10_240
 const PREFIX = Buffer.from('/ipns/')
 
@@ -21,7 +21,7 @@ export interface IpnsRecord {
   readonly bytes: Uint8Array
 }
 
-/** Under which a DHT has the record. */
+/** Returns the DHT key of the record. */
 export function recordKey(key: PeerId): Uint8Array {
   return Buffer.concat([PREFIX, key.toMultihash().bytes])
 }
@@ -82,7 +82,7 @@ async function decode(bytes: Uint8Array): Promise<IpnsRecord> {
   const { unmarshalIPNSRecord } = await import('ipns')
   const { value, sequence, validity, ttl = 0n } = unmarshalIPNSRecord(bytes)
   const expires = Date.parse(validity)
-  // The library reads years that a date does not have.
+  // The library accepts years that a Date cannot represent.
   if (Number.isNaN(expires)) throw new RangeError(`no date: ${validity}`)
   return { value, sequence, expires, ttlS: Number(ttl / 1_000_000_000n), bytes }
 }

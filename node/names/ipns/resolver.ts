@@ -8,12 +8,12 @@ import { pinCidOf } from '../../pins/index.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { isNewer, readRecord, recordKey, type IpnsRecord } from './record.ts'
 
-/** The mesh is asked again after this, where a record was found and where none was. */
+/** The mesh is asked again after this time, whether or not a record was found. */
 const FRESH_MS = 60_000
 const MISSING_MS = 5_000
-/** A cell publishes 1024 names and follows as many, one after the other: were there less room, none would be found here. */
+/** A cell publishes up to 1024 names and follows as many, in turn. A smaller cache would never have a hit. */
 const MAX_KNOWN = 4096
-/** IPNS names that stand for IPNS names. */
+/** The limit on a chain of IPNS names that point to each other. */
 const MAX_STEPS = 8
 
 interface FindOptions {
@@ -35,7 +35,7 @@ export class IpnsResolver {
   /** By address; those found last are at the end. */
   readonly #known = new Map<string, Known>()
 
-  /** @param own - the CID of a name that this node's cell publishes: that it knows by itself */
+  /** @param own - returns the CID of a name that this node's cell publishes, which needs no lookup */
   constructor(
     records: Network['records'],
     content: Pick<Content, 'resolve'>,
@@ -105,7 +105,7 @@ export class IpnsResolver {
   }
 }
 
-/** Whoever signs a record writes what he likes into it: nothing but content is taken. @throws {CodedError} E_CID_INVALID */
+/** A record's value is untrusted, so only a path to content is accepted. @throws {CodedError} E_CID_INVALID */
 function contentIn(value: string): string {
   const { root, segments } = parsePath(value)
   return [root, ...segments].join('/')

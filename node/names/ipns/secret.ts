@@ -4,12 +4,12 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { ed25519, x25519 } from '@noble/curves/ed25519.js'
 import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto'
 
-/** What only this box has, then what is sealed, then its tag. */
+/** A box holds its unique part, the sealed data, and its tag, in this order. */
 type Box = Uint8Array<ArrayBuffer>
 const HALF_BYTES = 32
 const TAG_BYTES = 16
 export const BOX_BYTES = 2 * HALF_BYTES + TAG_BYTES
-/** Of the cell's secret. */
+/** The length of the cell's secret. */
 export const SECRET_BYTES = HALF_BYTES
 
 const CIPHER = 'aes-256-gcm'
@@ -34,7 +34,7 @@ export function unseal(box: Uint8Array, { raw }: Ed25519PrivateKey): Uint8Array 
   return open(x25519.getSharedSecret(ours, box.subarray(0, HALF_BYTES)), FOR_MEMBER, box)
 }
 
-/** The key of a name: each member makes the same, today and when the name is published again. */
+/** Derives the key of a name. Every member derives the same key, also when the name is published again later. */
 export function nameKey(secret: Uint8Array, name: string): Promise<Ed25519PrivateKey> {
   return generateKeyPairFromSeed('Ed25519', derive(secret, new Uint8Array(), `kairos: key of the name ${name}`))
 }

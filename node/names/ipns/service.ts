@@ -28,7 +28,7 @@ export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewin
   readonly resolver: IpnsResolver
   readonly lookup: IpnsNames
   readonly handlers: Handler[]
-  /** Of a name of the cell: under which IPNS name it is published, and which it follows. */
+  /** Returns the IPNS name under which a name of the cell is published, and the one that it follows. */
   about(name: string): { ipns: string | null; follows: { ipns: string; sequence: string; seen: string } | null }
   /** A name that is set by hand follows nobody any more. */
   onSet(name: string): Promise<void>
