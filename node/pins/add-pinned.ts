@@ -73,7 +73,7 @@ async function* addPinned(
     yield* pinAll(pins, roots, { pin: placed, wait }, signal)
   } finally {
     pushes.abort()
-    // Held until the tracker has them: it begins with the commit, and gc spares what a pin counts.
+    // The lease lasts until the tracker has the blocks. It starts at the commit, and gc spares what a pin counts.
     lease.release()
   }
 }

@@ -5,7 +5,7 @@ import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, TAR_TYPE } from '../
 import { markRights } from './mark-rights.ts'
 import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
 
-/** After the rows of what was added, where `pin` is set, what became of the pin of each root. */
+/** If `pin` is set, the rows of the added files are followed by the outcome of each root's pin. */
 export const addContent = defineRoute({
   method: 'POST',
   path: '/api/v1/add',

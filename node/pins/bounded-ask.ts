@@ -31,14 +31,17 @@ async function* untilNotBusy(ask: () => AsyncIterable<unknown>, signal: AbortSig
       yield* ask()
       return
     } catch (error) {
-      // Said in place of an answer, so no row was given twice.
+      // The refusal comes instead of an answer, so a retry repeats no row.
       if (codeOf(error) !== 'E_QUERY_BUSY') throw error
     }
     await delay(waitMs, undefined, { signal })
   }
 }
 
-/** @returns what gives the place to the next. @throws the signal's reason */
+/**
+ * @returns a function that releases the place.
+ * @throws the signal's reason
+ */
 async function enter(peers: Map<string, Asked>, peer: string, signal: AbortSignal): Promise<() => void> {
   const asked = peers.get(peer) ?? { underWay: 0, waiting: [] }
   peers.set(peer, asked)

@@ -5,7 +5,7 @@ import { claimantOf, isImplied, OWNER, type PinRequest } from './claims.ts'
 import { givenMetadata } from './marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
-/** What all of a pin that people see. */
+/** Builds the document of a pin that users see. */
 export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (peerId: string) => string): PinDocument {
   return {
     cid: pin.cid,

@@ -5,8 +5,8 @@ import { defineCommand, defineFeatureMap, pinCidSchema, unpin, type Draft } from
 export const followedSchema = z.string().regex(/^([a-z0-9-]{1,32}\/)?[a-z0-9._-]{1,64}$/)
 
 /**
- * What a pin that follows a name has got to. `held`: the version that is kept until the next is; `isOurs`: it was pinned
- * for this, so it goes with it; `next`: the version that is being pinned for it.
+ * The progress of a pin that follows a name. `held` is the version that is kept until the next is complete. `isOurs`
+ * means that it was pinned for the name, and is unpinned with it. `next` is the version that is being pinned.
  */
 export const followSchema = z.strictObject({ held: pinCidSchema, isOurs: z.boolean(), next: pinCidSchema.nullable() })
 export type Follow = z.output<typeof followSchema>
@@ -52,7 +52,7 @@ export const nameUnfollow = defineCommand({
   },
 })
 
-/** Unpins what was pinned for a name and is needed by none now. */
+/** Unpins content that was pinned for a name, if no name needs it any more. */
 function release(draft: Draft, before: Follow): void {
   const needed = [...follows.entries(draft.tree)].flatMap(([, { held, next }]) => [held, next])
   for (const cid of pinnedFor(before)) if (cid !== null && !needed.includes(cid)) unpin(draft, cid)

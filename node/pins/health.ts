@@ -20,15 +20,17 @@ const MAX_LOOKED_AT = 20_000
 /** Pins that are planned for before other work gets its turn. */
 const BATCH = 256
 
-/** Of the pins that a node is to hold and does not. */
+/** The health of the pins that a node is to hold but does not hold yet. */
 export interface TrackedHealth {
-  /** That have failed; the first one with its reason. */
+  /** The number of failed pins, and the first one with its reason. */
   failed: { count: number; first: { cid: string; reason: PinReason | null } | undefined }
-  /** That wait or move, and how long it is, ms, since the one that did so last has moved; undefined where none does. */
+  /**
+   * The number of queued or running pins, and the ms since any of them last made progress; undefined if there are none.
+   */
   underWay: { count: number; idleMs: number | undefined }
 }
 
-/** Of the pinset of a cell, as one of its nodes sees it. */
+/** The health of a cell's pinset, as one of its nodes sees it. */
 export interface CellPinHealth {
   agreed: number
   short: Short

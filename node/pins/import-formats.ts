@@ -60,7 +60,7 @@ function ofKubo({ Cid: cid, Type: type, Name: name }: Fields): Fields | 'indirec
   return { cid, ...(type !== undefined && { mode: type }), ...(typeof name === 'string' && name !== '' && { name }) }
 }
 
-/** Its peers are none of ours, so it is allocated anew. */
+/** The entry names another cluster's peers, so the pin is allocated anew. */
 function ofCluster(pin: Fields): Fields {
   const { cid, name, type, metadata, origins, replication_factor_min: min, replication_factor_max: max } = pin
   if (type !== undefined && type !== 'pin' && type !== 2)

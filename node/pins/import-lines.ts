@@ -11,7 +11,7 @@ const parseRow = parserOf(pinExportRow)
 const MAX_LINE_BYTES = 16 * 1024 * 1024
 const [LF, CR] = [10, 13]
 
-/** What a list of pins held that is no pin by itself. */
+/** Counts the entries of a list that are not pins themselves. */
 export interface LeftOut {
   /** Kubo lists the blocks below a pin too. */
   indirect: number
@@ -102,7 +102,7 @@ async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Line>
   if (held.length > 0) yield held.end(line)
 }
 
-/** What has come of a line. */
+/** The part of a line that has arrived so far. */
 class HeldLine {
   length = 0
   #parts: Uint8Array[] = []

@@ -5,14 +5,13 @@ import type { GivenParams } from '../http/route.ts'
 import { listPins } from './routes.ts'
 import type { PinDocument } from './schemas.ts'
 
-/** Letters of a CID without which nobody can mean one: most begin with the same seven. */
+/** The shortest accepted prefix of a CID. Most CIDs begin with the same seven characters. */
 const LEAST_OF_CID = 10
 const MAX_OF_NAME = 255
 const MAX_NAMED = 3
 
 /**
- * What a person means where a CID is asked for: also the name of a pin, or how the CID of a pin begins, as tables show
- * it.
+ * Resolves what a user typed for a CID. It may also be a pin's name, or a prefix of a pin's CID as tables show it.
  *
  * @returns what the API takes: `CID[/path]`, or `@NAME[/path]`
  * @throws {CodedError} E_CID_INVALID, E_INVALID_INPUT where several pins are meant
@@ -40,7 +39,7 @@ async function beginning(client: Client, start: string): Promise<string[]> {
   return pins.map(({ cid }) => cid).filter((cid) => cid.startsWith(start))
 }
 
-/** None where this node cannot tell: then the text is no CID, and that is what matters. */
+/** Returns no pins if this node cannot list them. The error that matters then is that the text is not a CID. */
 async function pinsOf(client: Client, page: GivenParams<typeof listPins>): Promise<PinDocument[]> {
   try {
     return (await client.ask(listPins, page)).pins

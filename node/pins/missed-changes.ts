@@ -10,7 +10,7 @@ const NOTHING = new Uint8Array()
  */
 export class MissedChanges {
   readonly #store: Sublevel
-  /** `whole`: nothing but what has a row must be looked at; `noting`: the same as soon as `looked` is called */
+  /** `whole`: only pins that have a row need to be checked. `noting`: that becomes true once `looked` is called. */
   #state: 'unknown' | 'noting' | 'whole' = 'unknown'
 
   constructor(store: Sublevel) {
@@ -21,9 +21,12 @@ export class MissedChanges {
     return this.#state === 'whole'
   }
 
-  /** A state is there. @param isWhole - whether it is the one of the last clean stop, which left all of its rows */
+  /**
+   * Called when a state is loaded.
+   * @param isWhole - whether it is the state of the last clean stop, which left all rows
+   */
   begin(isWhole: boolean): void {
-    // Of a state that took the place of another nobody says what it changed.
+    // If one state has replaced another, the changes between them are unknown.
     this.#state = isWhole ? 'whole' : 'unknown'
   }
 
@@ -42,7 +45,7 @@ export class MissedChanges {
     this.#state = 'noting'
   }
 
-  /** All pins had been looked at when noting began, but for these. */
+  /** Records that all pins except these had been checked when noting began. */
   async looked(open: readonly string[]): Promise<void> {
     await this.#store.batch(rowsOf(open))
     if (this.#state === 'noting') this.#state = 'whole'

@@ -60,11 +60,11 @@ export interface PinService extends Service {
   summary(): Promise<PinSummary>
   /** For `doctor`. */
   health(): Promise<PinHealth>
-  /** Peer ids of who is likely to be given a copy of something new. */
+  /** The peer ids of the members that are likely to get a copy of new content. */
   placement(options: PinOptions): readonly string[]
-  /** Of a full node: aborts when its own copy is complete. @returns undefined if no copy is under way */
+  /** On a full node, aborts when its own copy is complete. @returns undefined if no copy is under way */
   doneSignal?(cid: string): AbortSignal | undefined
-  /** Of a full node: has its copies moved elsewhere, then leaves. @see drainAndLeave */
+  /** On a full node, has its copies moved elsewhere, then leaves. @see drainAndLeave */
   drain?(how: Drain, signal: AbortSignal): AsyncIterable<number>
   /** Collects garbage, but nothing that is to be pinned here. @throws {CodedError} E_NO_QUORUM */
   gc(signal: AbortSignal): AsyncIterable<GcRow>

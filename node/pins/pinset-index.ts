@@ -7,7 +7,7 @@ import type { PinCell } from './ports.ts'
 
 const PREFIX = 'pin/'
 const AT_KEY = '\u0000at'
-/** The same number where the missed changes were whole by then. */
+/** Holds the same number if the record of missed changes was complete at that point. */
 const LOOKED_KEY = '\u0000looked'
 const NOTHING = new Uint8Array()
 /** Rows that are written before other work gets its turn. */
@@ -43,7 +43,7 @@ export class PinsetIndex {
   readonly #store: Sublevel
   readonly #missed: MissedChanges
   #queue: Promise<void> = Promise.resolve()
-  /** somebody is told of each change and looks at it */
+  /** Whether a watcher is told of each change and checks it. */
   #isWatched = false
 
   constructor(store: Sublevel) {
@@ -96,7 +96,7 @@ export class PinsetIndex {
     this.#enqueue(async () => this.#missed.begunNoting())
   }
 
-  /** Of who has watched, and looked at everything. @param open - what must be looked at again */
+  /** Called by the watcher once it has checked everything. @param open - the pins that must be checked again */
   looked(open: readonly string[]): void {
     this.#enqueue(() => this.#missed.looked(open))
   }
@@ -110,7 +110,7 @@ export class PinsetIndex {
     await this.#queue
   }
 
-  /** After entries were applied. @param changed - keys of the state, of whatever */
+  /** Called after entries were applied. @param changed - the state's keys that changed, of any kind */
   update(changed: Iterable<string>, tree: Tree): void {
     const cids = [...changed].filter((key) => key.startsWith(PREFIX)).map((key) => key.slice(PREFIX.length))
     if (cids.length === 0) return
@@ -140,11 +140,11 @@ export class PinsetIndex {
 
   #enqueue(work: () => Promise<void>): void {
     this.#queue = this.#queue.then(work)
-    // The database tells its failures to the node; who waits for the index is told here.
+    // The database reports its failures to the node. Callers that wait for the index get them from the queue.
     this.#queue.catch(() => undefined)
   }
 
-  /** Both in the order of the CIDs: read side by side, each once. */
+  /** Both lists are ordered by CID, so they are read side by side in one pass. */
   async #compare(tree: Tree): Promise<void> {
     let writes: Write[] = []
     for await (const [cid, stored, pin] of sideBySide(this.#rows(), pins(tree))) {
@@ -180,7 +180,7 @@ async function* sideBySide(
   }
 }
 
-/** What makes the rows of a pin those that it is to have. */
+/** Returns the writes that bring a pin's rows up to date. */
 function changeOf(cid: string, stored: Uint8Array | undefined, pin: AgreedPin | undefined): Write[] {
   const wanted = pin && facts.encode(factsOf(pin))
   if (stored === undefined ? wanted === undefined : wanted !== undefined && Buffer.compare(stored, wanted) === 0)
@@ -230,7 +230,7 @@ function within(prefix: string): { gte: string; lt: string } {
   return { gte: `${prefix}\u0000`, lt: `${prefix}\u0001` }
 }
 
-/** Behind every key that begins so: no UTF-8 has this byte. */
+/** Returns a bound after every key with this prefix. The byte that it appends never occurs in UTF-8. */
 function afterAll(prefix: string): Uint8Array {
   return Buffer.concat([Buffer.from(prefix), Buffer.of(0xff)])
 }

@@ -73,7 +73,7 @@ export class AgreedPins {
     return this.#document(await this.pin(path, signal))
   }
 
-  /** After all that was agreed before. @throws {CodedError} E_PIN_UNKNOWN, E_NO_QUORUM */
+  /** Reads the pin after everything that was agreed before the call. @throws {CodedError} E_PIN_UNKNOWN, E_NO_QUORUM */
   async pin(path: string, signal: AbortSignal): Promise<AgreedPin> {
     const cid = await this.cidOf(path, signal)
     await this.#init.cell.read()

@@ -11,12 +11,12 @@ export interface PinContent {
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /**
-   * A way to get blocks that remembers who has them.
+   * Returns a block getter that remembers who has the blocks.
    *
    * @param origins - multiaddresses to connect first
-   * @param options.members - peer ids of who is likely to have it, asked before it is sought
+   * @param options.members - peer ids of likely holders, which are asked before a search
    * @param options.isRemote - the store is left out: for blocks that are damaged there
-   * @param options.onProblem - told of what holds up a block, whenever that changes
+   * @param options.onProblem - called with the cause that holds up a block, whenever that changes
    */
   fetch(
     origins: readonly string[],

@@ -17,7 +17,7 @@ const ASKED_AT_ONCE = 64
 /** Between two looks at a copy on its way out; doubled each time. */
 const FIRST_WAIT_MS = 2_000
 const LAST_WAIT_MS = 300_000
-/** Of these copies, how many one call goes through, due or not. */
+/** The number of these copies that one call goes through, whether they are due or not. */
 const LOOKED_AT = 4_096
 
 export interface HoldingInit {
@@ -85,7 +85,7 @@ export class Reconciler {
     }
   }
 
-  /** A pin has changed, or gone: it is looked at in its own time. */
+  /** Queues a pin that has changed or was removed, to be checked later. */
   changed(cid: string): void {
     const done = this.follow(cid)
       .catch((error: unknown) => this.#init.onFailed?.(cid, error))

@@ -16,7 +16,7 @@ import type { PinFilter, PinPage } from './routes.ts'
 import type { PinOperations, PinReads } from './types.ts'
 import { untilPinned } from './wait.ts'
 
-/** Of one page that is asked of a full node. */
+/** The limit on rows in one page that is requested from a full node. */
 const MAX_ROWS = 100
 
 export interface GuestInit {
@@ -146,7 +146,7 @@ export class GuestPins implements PinOperations {
   }
 }
 
-/** What this node keeps itself is not taken for what its cell has agreed on. */
+/** Pins that this node keeps itself must not be mistaken for pins that its cell has agreed on. */
 function notHere(what: string): CodedError {
   return new CodedError('E_NOT_IN_ROLE', `a light node does not have ${what}`, {
     hint: 'ask a full node of the cell; `kairos pin ls --local` lists what this node keeps itself',

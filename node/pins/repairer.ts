@@ -8,7 +8,7 @@ import type { PinCell, PinMesh, Proofs } from './ports.ts'
 
 /** Pins that are looked at in one step. */
 const PAGE = 512
-/** Pins whose holders are asked in one step, for each move that is allowed: not every one of them needs a move. */
+/** For each allowed move, the holders of this many pins are asked in one step, because not every pin needs a move. */
 const ASKED_PER_MOVE = 2
 /** Moves that a plan shows. */
 const MAX_SHOWN = 1_000
@@ -112,7 +112,7 @@ export class Repairer {
     }
   }
 
-  /** The beginning of a page, with no more pins to move than its holders are to be asked about. */
+  /** Cuts a page so that it has no more pins to move than one step may ask the holders about. */
   #affordable(page: readonly AgreedPin[]): readonly AgreedPin[] {
     const { moves } = this.#planned(page, (pin) => pin.allocations)
     const beyond = moves[Math.ceil(this.#allowance) * ASKED_PER_MOVE]

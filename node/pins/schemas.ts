@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../http/shapes.ts'
 
-/** Bounds of what a caller may send; what the state takes of it is for the cell to say. */
+/** The bounds of what a caller may send. The cell decides what its state accepts. */
 export const pinName = lineOfText(255)
 const copies = z
   .number()
@@ -33,7 +33,7 @@ interface Replication {
   replicationMax?: number | undefined
 }
 
-/** For a schema with both: min above max is a mistake that no cell is needed to see. */
+/** For a schema with both bounds. A min above max can be refused without asking the cell. */
 export const replicationOrder = [
   ({ replicationMin: min, replicationMax: max }: Replication) =>
     min === undefined || max === undefined || max === -1 || (min !== -1 && min <= max),
@@ -51,7 +51,7 @@ export const pinOptions = {
   origins: origins.exactOptional(),
   priority: priority.exactOptional(),
 }
-/** Of a light node alone: nobody else's pins are concerned. */
+/** Options that only a light node has. They concern only its own pins. */
 export const ownPinOptions = {
   ...pinOptions,
   local: z.boolean().exactOptional().describe('On a light node, pin on that node only instead of in its cell'),
@@ -196,7 +196,7 @@ export const pinSummary = z
 /** The pins of a node in its status. */
 export type PinSummary = z.output<typeof pinSummary>
 
-/** The words of IPFS Cluster. */
+/** The status names of IPFS Cluster. */
 export const pinStatus = z.enum([
   'pinned',
   'pinning',
@@ -305,7 +305,7 @@ export const repairPlanDocument = repairPlan.extend({ names, stale: staleMark })
 
 const someClaims = z.array(pinClaim).max(128).exactOptional()
 
-/** Of one line of `state export`. */
+/** The schema of one line of `state export`. */
 export const pinExportRow = z
   .strictObject({
     cid: z.string().min(1).max(256),

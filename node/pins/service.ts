@@ -99,7 +99,7 @@ export class NodePins implements PinOperations, Service {
   #comparing: Promise<void> = Promise.resolve()
   #isCompared = false
   #hasRead = false
-  /** changed, and could not be compared with what is held here */
+  /** Pins that have changed but could not be compared with what is held here. */
   readonly #unlooked = new Set<string>()
 
   constructor(init: NodePinsInit) {
@@ -183,7 +183,7 @@ export class NodePins implements PinOperations, Service {
     return { ...trackedHealth(this.#tracker, this.#init.system?.()), cell }
   }
 
-  /** Peer ids of who is likely to be given a copy of something new; the cell decides. */
+  /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
   placement(options: PinOptions): string[] {
     return placementOf(this.#init.cell.tree, options, this.#init.mesh)
   }
@@ -366,8 +366,9 @@ export class NodePins implements PinOperations, Service {
 }
 
 /**
- * Who would now get a copy of something new, by the rules of the cell. This node comes first: it has the bytes. Unless
- * the user names holders, members that are away or in quarantine are left out if the others can hold the minimum.
+ * Returns the members that would get a copy of new content now, by the cell's rules. This node comes first: it has the
+ * bytes. Unless the user names holders, members that are away or in quarantine are left out if the others can hold the
+ * minimum.
  */
 function placementOf(
   tree: Tree,

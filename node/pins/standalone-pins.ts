@@ -51,7 +51,7 @@ export interface OwnPinsInit {
   mesh: Pick<PinMesh, 'self' | 'nameOf'>
   content: PinContent
   local: LocalPins
-  /** Of these pins alone. */
+  /** The sublevel that only these pins use. */
   store: Sublevel
   /** The time by which pins expire; the machine's clock unless told. */
   now?: () => number
@@ -261,7 +261,7 @@ export class OwnPins implements PinOperations, Service {
     this.#tracker.drop(cid)
   }
 
-  /** One that is not whole any more. */
+  /** Fetches a pin again after it has lost a block. */
   async #wantAgain(cid: string): Promise<void> {
     const pin = await this.#find(cid)
     if (pin !== undefined) this.#want(cid, pin)

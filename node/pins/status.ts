@@ -27,7 +27,7 @@ const MAX_LOOKED_AT = 10_000
 const ASK_MS = 5_000
 /** Pins whose holders are asked at the same time. */
 const ASKED_AT_ONCE = 16
-/** Of a page that another node asks for. */
+/** The default size of a page that another node requests. */
 const DEFAULT_ROWS = 100
 const MAX_ROWS = 1000
 
@@ -145,7 +145,7 @@ export class Observer {
     return this.#document(pin, copies)
   }
 
-  /** Of many pins, some at a time. */
+  /** Observes many pins, a few at a time. */
   async statuses(found: readonly AgreedPin[], options: { local: boolean }, signal: AbortSignal) {
     const documents: PinStatusDocument[] = []
     for (let at = 0; at < found.length; at += ASKED_AT_ONCE) {

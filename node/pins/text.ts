@@ -19,7 +19,7 @@ export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary)
   return agreed === null ? here : `${agreed} agreed; here ${here}`
 }
 
-/** Of one line. */
+/** The limit on holders that are named in one line. */
 const MAX_SHOWN_HOLDERS = 3
 const LIST_HEADER = ['CID', 'NAME', 'MODE', 'COPIES', 'AT', 'EXPIRES', 'CREATED', 'METADATA']
 

@@ -19,8 +19,8 @@ import type {
 } from './schemas.ts'
 
 /**
- * What the pinset of a node can be asked. On a full node that is the agreed pinset of its cell; on a node that is in no
- * cell (light, witness) it is what that node itself keeps, and `replication` does not apply.
+ * The operations on a node's pinset. On a full node that is the agreed pinset of its cell; on a node that is in no cell
+ * (light, witness) it is what that node itself keeps, and `replication` does not apply.
  *
  * `pins` tell what was agreed; a status tells what was observed, and is never part of the agreement.
  */
@@ -40,7 +40,7 @@ export interface PinOperations {
   update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument>
   /** One page in the order that was asked for; never loads all. */
   list(filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument>
-  /** Of one pin. @throws {CodedError} E_PIN_UNKNOWN */
+  /** Returns one pin. @throws {CodedError} E_PIN_UNKNOWN */
   get(path: string, signal: AbortSignal): Promise<PinDocument>
   /** Observed status of one pin at every node that it is allocated to; with `local` at this node alone. */
   status(path: string, options: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument>

@@ -65,7 +65,7 @@ function hasMinimum({ pinned, replicationMin }: PinStatusDocument): boolean {
   return replicationMin > 0 && pinned >= replicationMin
 }
 
-/** Copies that count as one domain are one, however many are pinned. */
+/** Copies in one failure domain count as one, however many are pinned. */
 function refuseTooMany({ cid, pinned, copies }: PinStatusDocument, wanted: number | undefined): void {
   if (wanted === undefined || copies.length === 0) return
   const isWhole = copies.every(({ status }) => status === 'pinned')

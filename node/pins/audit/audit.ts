@@ -19,7 +19,7 @@ import { readerOf } from './sample.ts'
 import type { AuditInit } from './types.ts'
 
 const PIN_PREFIX = 'pin/'
-/** Pins come and go while the next visit is waited for. */
+/** Pins can change during the wait for the next visit, so the wait is recomputed this often. */
 const LOOK_MS = 10_000
 
 export interface Audit extends Service, Proofs {
@@ -32,7 +32,9 @@ export interface Audit extends Service, Proofs {
   precompute(cid: string | CID, signal: AbortSignal): Promise<void>
 }
 
-/** Has the copies of pins proven, answers for its own, and gathers what the whole cell has found out. */
+/**
+ * Audits the copies of pins, answers challenges for this node's copies, and collects the findings of the whole cell.
+ */
 export function createAudit(init: AuditInit): Audit {
   return new AuditService(init)
 }
@@ -50,7 +52,7 @@ class AuditService implements Audit {
   #stopping = new AbortController()
   #unsubscribe: (() => void) | undefined
   #running: Promise<unknown> = Promise.resolve()
-  /** Of what pins that have changed leave behind. */
+  /** The pending cleanup of data that changed pins leave behind. */
   #tidying: Promise<void> = Promise.resolve()
 
   constructor(given: AuditInit) {
@@ -148,7 +150,7 @@ class AuditService implements Audit {
     })
   }
 
-  /** A failure is told, and costs a while. */
+  /** A failure is logged, and followed by a pause. */
   async #repeat(signal: AbortSignal, turn: () => Promise<void>): Promise<void> {
     while (!signal.aborted) {
       try {

@@ -19,7 +19,7 @@ import { challengedBy } from './ring.ts'
 import { expectationOf, randomBlocks, readerOf, type RandomBytes } from './sample.ts'
 import type { AuditInit } from './types.ts'
 
-/** Pins whose order nobody foresees. */
+/** The number of pins that are shuffled together. */
 const PAGE = 256
 
 export interface AuditorInit extends AuditInit {
@@ -60,7 +60,7 @@ export class Auditor {
     return Math.max(0, free - now(), dueAt - now())
   }
 
-  /** The next pin, or a copy that is due again; in turn where both are. */
+  /** Visits the next pin or retries a copy that is due. It alternates if both are available. */
   async step(signal: AbortSignal): Promise<void> {
     const { now } = this.#init
     const isVisit = this.#isRetried && now() >= (await this.#visitAt())
@@ -103,12 +103,12 @@ export class Auditor {
     for (const peerId of challengedBy(self, pin.allocations, Math.floor(now() / periodMs))) {
       signal.throwIfAborted()
       const copy = { cid: pin.cid, peerId, blocks: undefined }
-      // By luck, others than those that were not proven would clear it.
+      // The retry uses the blocks that failed, because other blocks could clear the copy by luck.
       await this.#challenge(pin, this.#retries.delete(copy) ?? copy, signal)
     }
   }
 
-  /** All pins one after the other, and what there are precomputed challenges for. */
+  /** Goes through all pins in turn, including those that have precomputed challenges. */
   async #next(): Promise<string | undefined> {
     const next = this.#page.pop()
     if (next !== undefined) return next
@@ -121,7 +121,7 @@ export class Auditor {
     return this.#page.length === 0 && after !== '' ? this.#next() : this.#page.pop()
   }
 
-  /** Anywhere: else who is started often would never come to the last of many. */
+  /** Starts at a random pin. Otherwise a node that restarts often would never reach the last of many pins. */
   async #start(): Promise<string> {
     const { local, random } = this.#init
     if ((await local.stat()).pins.pinned <= PAGE) return ''
@@ -155,7 +155,7 @@ export class Auditor {
     return expected && { salt, ...expected }
   }
 
-  /** Of a pin that is held by one node, and not by this one. */
+  /** Returns a precomputed challenge for a pin whose only holder is another node. */
   async #prepared({ cid, mode, allocations }: AgreedPin): Promise<Prepared | undefined> {
     const { precomputed, log } = this.#init
     // They were made from the whole DAG.
@@ -201,7 +201,7 @@ export class Auditor {
     return Buffer.from(this.#init.random(4)).readUInt32BE() / 2 ** 32
   }
 
-  /** In an order that nobody foresees, and which is the same each time: so no pin waits longer than a period. */
+  /** Shuffles the pins into an unpredictable but repeatable order, so that no pin waits longer than a period. */
   #mixed(cids: readonly string[]): string[] {
     const key = (cid: string): Buffer => createHash('sha256').update(this.#secret).update(cid).digest()
     const keyed = cids.map((cid) => ({ cid, key: key(cid) }))

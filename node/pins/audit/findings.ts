@@ -55,7 +55,7 @@ export class Findings implements Proofs {
     // Nobody vouches for itself.
     if (finder === peerId) return
     const pin = pinOf(this.#init.cell.tree, cid)
-    // One that is not known is agreed on and not applied here yet, or gone: then it is forgotten with the oldest.
+    // An unknown pin is either agreed but not applied here yet, or gone. If it is gone, it is dropped with the oldest.
     if (pin !== undefined && !pin.allocations.includes(peerId)) return
     const finding = this.#finding(cid, peerId)
     if (isProven) {
@@ -65,7 +65,7 @@ export class Findings implements Proofs {
     this.#makeRoom()
   }
 
-  /** Of a pin that has changed. @param holders - who is to have a copy now */
+  /** Called for a pin that has changed. @param holders - the nodes that are now to have a copy */
   keep(cid: string, holders: readonly string[]): void {
     const copies = this.#pins.get(cid)
     if (copies === undefined) return

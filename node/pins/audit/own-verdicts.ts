@@ -34,15 +34,15 @@ export interface OwnVerdictsInit {
 }
 
 /**
- * What this node has found out itself. It is in memory, and written behind, without a sync: what a power cut takes is
- * found out again.
+ * This node's own verdicts. They are kept in memory and written later without a sync, because audits rediscover what a
+ * power cut loses.
  */
 export class OwnVerdicts {
   readonly #init: OwnVerdictsInit
   readonly #limit: number
   /** by copy, the one that was changed last is last */
   readonly #entries = new Map<string, Entry>()
-  /** of the copies, by CID */
+  /** The holders of the copies, by CID. */
   readonly #peers = new Map<string, Set<string>>()
   #last = 0
 
@@ -81,7 +81,10 @@ export class OwnVerdicts {
     return { cid, peerId, isProven, at }
   }
 
-  /** There was no valid answer. @returns that the copy is bad, when it was too often so */
+  /**
+   * Records a challenge without a valid answer.
+   * @returns a verdict that the copy is bad, if that has happened too often
+   */
   async miss(cid: string, peerId: string): Promise<Verdict | undefined> {
     const { now, periodMs } = this.#init
     const at = now()
@@ -100,7 +103,7 @@ export class OwnVerdicts {
     return this.#peers.has(cid)
   }
 
-  /** Of a pin that has changed. @param holders - who is to have a copy now */
+  /** Called for a pin that has changed. @param holders - the nodes that are now to have a copy */
   async keep(cid: string, holders: readonly string[]): Promise<void> {
     const gone = [...(this.#peers.get(cid) ?? [])].filter((peerId) => !holders.includes(peerId))
     await this.#forget(gone.map((peerId) => nameOf(cid, peerId)))
@@ -127,7 +130,7 @@ export class OwnVerdicts {
   }
 
   async #set(cid: string, peerId: string, state: Omit<State, 's'>): Promise<void> {
-    // After a restart, too: what others have read of this node is always behind.
+    // The cursor also grows across restarts, so that it is always ahead of what others have read from this node.
     this.#last = Math.max(this.#last + 1, this.#init.now())
     const entry = { ...state, s: this.#last }
     this.#keep({ cid, peerId, ...entry })

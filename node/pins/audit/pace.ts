@@ -11,12 +11,12 @@ export function intervalMs({ periodMs, pins, chance }: { periodMs: number; pins:
 }
 
 /**
- * However much is due: from one step to the next, milliseconds.
+ * Returns the minimum time between steps in milliseconds, however much is due.
  *
  * @param bytes - read for the step before
  */
 export function fastestMs({ periodMs, bytes }: { periodMs: number; bytes: number }): number {
-  // A period that is shorter than all these limits is one of a test.
+  // Only tests use a period that is shorter than these limits.
   const apart = Math.min(60_000 / VISITS_PER_MINUTE, periodMs / 100)
   return Math.max(apart, (bytes * 60_000) / READ_BYTES_PER_MINUTE)
 }

@@ -86,7 +86,7 @@ export class Precomputed {
     return true
   }
 
-  /** It is used up before anybody has seen it. */
+  /** A challenge is marked as used before anybody sees it. */
   async take(cid: string): Promise<Prepared | undefined> {
     for await (const [key, value] of this.#init.store.entries({ ...rangeOf(cid), limit: 1 })) {
       await this.#init.store.del(key)

@@ -17,7 +17,7 @@ export class Retries {
     if (this.#waiting.size < MAX_RETRIES) this.#waiting.set(nameOf(retry), { ...retry, at })
   }
 
-  /** It waits no more: it was proven, or is challenged now. @returns what was to be tried again */
+  /** Removes a copy that was proven or is being challenged now. @returns the retry that was queued */
   delete(copy: Pick<Retry, 'cid' | 'peerId'>): Retry | undefined {
     const retry = this.#waiting.get(nameOf(copy))
     this.#waiting.delete(nameOf(copy))
@@ -29,7 +29,7 @@ export class Retries {
     return undefined
   }
 
-  /** @returns what is due; it waits no more */
+  /** Removes and returns a retry that is due. @returns what is due; it waits no more */
   take(now: number): Retry | undefined {
     for (const retry of this.#waiting.values()) return retry.at > now ? undefined : this.delete(retry)
     return undefined

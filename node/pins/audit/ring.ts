@@ -1,11 +1,11 @@
 import { CHALLENGED_AT_ONCE } from './constants.ts'
 
 /**
- * Whose copies a holder challenges in a round: some of those that come after it in the ring of all holders, others in
- * each round. So in every round each copy is challenged by as many as any other, whatever their number.
+ * Returns the holders that one holder challenges in a round. They follow it in the ring of all holders, and differ from
+ * round to round. In each round, every copy is therefore challenged equally often, however many holders there are.
  *
- * @param holders - peer ids; also without `self`, who then challenges as if it stood among them
- * @param round - ≥ 0, the same at all of them
+ * @param holders - peer ids; if `self` is missing, it challenges as if it were among them
+ * @param round - ≥ 0, the same on all holders
  */
 export function challengedBy(self: string, holders: readonly string[], round: number): string[] {
   const ring = holders.filter((peerId) => peerId !== self).toSorted()

@@ -25,13 +25,13 @@ export async function randomBlocks(pins: Pick<LocalPins, 'blocksOf'>, cid: CID, 
 }
 
 export interface Expectation {
-  /** that are here to compare with; multihashes */
+  /** The multihashes of the blocks that are here to compare with. */
   readonly blocks: Uint8Array[]
   readonly bytes: number
   readonly digest: Uint8Array
 }
 
-/** What a right answer to a challenge is made of. @returns undefined where none of the blocks is here */
+/** Computes the expected answer to a challenge. @returns undefined where none of the blocks is here */
 export async function expectationOf(
   salt: Uint8Array,
   asked: Iterable<Uint8Array>,

@@ -15,13 +15,13 @@ export interface AuditInit {
   /** Peer id as text. */
   self: string
   local: Pick<LocalPins, 'get' | 'list' | 'blocksOf' | 'stat'>
-  /** Of the own store; checks the hash and never fetches. */
+  /** Reads from this node's store. It checks the hash and never fetches. */
   readBlock: ReadBlock
-  /** Of the audit alone. */
+  /** The sublevel that only the audit uses. */
   store: Sublevel
   isOfCell(peer: PeerId): boolean
   log: Log
-  /** In which each copy is challenged about once; 12 h unless told. */
+  /** The period in which each copy is challenged about once. The default is 12 h. */
   periodMs?: number
   /** How long a holder has to answer a challenge of this size. The default is the protocol's deadline. */
   deadlineOf?: (size: { blocks: number; bytes: number }) => number
@@ -30,8 +30,8 @@ export interface AuditInit {
   onRefused?: (peer: PeerId, code: string) => void
   judge?: (peer: PeerId, verdict: PeerVerdict) => void
   /**
-   * Whether a node tells those who ask for the status that it has pinned. Where it is not given, a node that claims nothing
-   * when it is challenged is not blamed.
+   * Whether a node's status says that it has pinned the content. Without this function, a node that claims nothing when
+   * it is challenged is not blamed.
    */
   claims?: (cid: string, peerId: string, signal: AbortSignal) => Promise<boolean>
   /** Unix milliseconds. */

@@ -4,7 +4,7 @@ import type { Tracked, Wanted } from './types.ts'
 
 export type Aim = 'pin' | 'unpin'
 
-/** One pin on its way to be held, or to be held no more. */
+/** A pin that is being pinned or unpinned. */
 export interface Task {
   /** made when somebody waits for it */
   done?: AbortController
@@ -15,7 +15,7 @@ export interface Task {
   since: number
   attempts: number
   failure: PinReason | undefined
-  /** Unix milliseconds; undefined for what only a person can mend */
+  /** When to retry, in Unix milliseconds; undefined if only the user can fix the failure. */
   retryAt: number | undefined
   running: Running | undefined
 }
@@ -26,7 +26,7 @@ export interface Running {
   startedAt: number
   /** when the last block came */
   movedAt: number
-  /** has given its place to the next */
+  /** Whether the task has stalled and given its slot to the next one. */
   isPatient: boolean
   progress: PinWalkProgress | undefined
   /** what holds up a block since the last one came */

@@ -9,11 +9,11 @@ import { TRACKER_LIMITS, type Tracked, type TrackerInit, type TrackerLimits, typ
 const LOOK_MS = 500
 
 /**
- * Brings what this node holds to what it is to hold: fetches and pins, unpins, tries again later.
+ * Brings this node's pins to their wanted state. It fetches and pins, unpins, and retries later.
  *
- * Only what is not yet as it should be is in memory. New pins come before those that have failed, which have few places;
- * a pin to which no block comes gives its place to the next and goes on waiting, up to a number: then the one that has
- * waited longest ends and is tried again later. So however much cannot be had, what can be is fetched.
+ * Only pins that are not yet in their wanted state are in memory. New pins come before failed ones, which have few
+ * slots. A pin that gets no blocks gives its slot to the next and keeps waiting. If too many wait, the one that has
+ * waited longest ends and is retried later. Unavailable content therefore never blocks content that is available.
  */
 export class Tracker {
   readonly #init: TrackerInit
@@ -35,7 +35,7 @@ export class Tracker {
     this.#now = init.now ?? machineTime
   }
 
-  /** This node is to hold it. Of what it holds already nothing is done. */
+  /** Asks this node to hold a pin. Nothing happens if it already does. */
   want(pin: Wanted): void {
     this.#aim(pin, 'pin')
   }
@@ -45,13 +45,13 @@ export class Tracker {
     this.#aim(this.#tasks.get(cid)?.pin ?? { cid, mode: 'recursive', priority: 0, origins: [] }, 'unpin')
   }
 
-  /** @returns undefined when all is as it was last wanted */
+  /** @returns undefined if the pin is in its wanted state */
   statusOf(cid: string): Tracked | undefined {
     const task = this.#tasks.get(cid)
     return task && trackedOf(task, this.#now())
   }
 
-  /** Aborts when all is as it was last wanted. @returns undefined when it is so already */
+  /** Aborts when the pin reaches its wanted state. @returns undefined if it is in that state already */
   doneSignal(cid: string): AbortSignal | undefined {
     const task = this.#tasks.get(cid)
     return task && (task.done ??= new AbortController()).signal
@@ -85,7 +85,7 @@ export class Tracker {
     return failed.length
   }
 
-  /** Resolves when all that is to be held no more now is, or has failed. */
+  /** Resolves when every pending unpin has completed or failed. */
   async unpinned(): Promise<void> {
     const isDue = ({ aim, state }: Task): boolean => aim === 'unpin' && state !== 'failed'
     const due = [...this.#tasks.values()].filter(isDue)
@@ -203,7 +203,7 @@ export class Tracker {
     }
     task.running = undefined
     this.#running.delete(task)
-    // It may have ended before it heard that it is wanted otherwise.
+    // The task may have ended before it noticed that its aim had changed.
     const isOther = task.aim !== running.aim || (task.aim === 'pin' && task.pin.mode !== mode)
     if (isOther || codeOf(failure?.error) === 'E_ABORTED') this.#enqueue(task)
     else if (failure !== undefined) this.#fail(task, running, failure.error)
@@ -244,7 +244,9 @@ export class Tracker {
     this.#enter(task, 'failed')
   }
 
-  /** Between half of it and all: what failed together does not come back together. */
+  /**
+   * The delay is random, between half and all of the backoff, so that pins that failed together do not retry together.
+   */
   #backoff(attempts: number): number {
     const { firstRetryMs, lastRetryMs } = this.#limits
     const random = this.#init.random ?? Math.random

@@ -9,17 +9,17 @@ export interface Wanted {
   readonly priority: number
   /** multiaddresses of peers that have the content */
   readonly origins: readonly string[]
-  /** peer ids of others that are likely to have it: who asked for it, and who is to hold it, too */
+  /** The peer ids of likely holders: the node that asked for the pin, and its other holders. */
   readonly members?: readonly string[]
   /** nobody waits for it */
   readonly isBackground?: boolean
 }
 
-/** What becomes of a pin that is not yet as it should be. */
+/** The status of a pin that is not yet in its wanted state. */
 export interface Tracked {
   readonly status: Exclude<PinStatus, 'pinned' | 'unpinned' | 'remote' | 'cluster_error' | 'unexpectedly_unpinned'>
   readonly reason: PinReason | null
-  /** that have failed */
+  /** The number of failed attempts. */
   readonly attempts: number
   /** Unix milliseconds */
   readonly since: number
@@ -27,15 +27,15 @@ export interface Tracked {
 }
 
 export interface TrackerLimits {
-  /** pins that are fetched at once and move */
+  /** The limit on pins that are being fetched and make progress. */
   active: number
-  /** of these, pins that have failed before: new ones always find room */
+  /** The limit on retried pins among these, so that new pins always find room. */
   again: number
-  /** pins that move no more and are still waited for, beside the active ones */
+  /** The limit on stalled pins that are still waited for, in addition to the active ones. */
   patient: number
   /** unpins at once */
   unpins: number
-  /** without a block for so long a pin gives its place to the next */
+  /** A pin that gets no block for this long gives its slot to the next. */
   stallMs: number
   /** before the second attempt; doubled for each further one */
   firstRetryMs: number
@@ -57,7 +57,7 @@ export interface TrackerInit {
   /**
    * A way to get the blocks of one pin; it remembers who holds them.
    *
-   * @param onProblem - told of what holds up a block, whenever that changes
+   * @param onProblem - called with the cause that holds up a block, whenever that changes
    */
   fetch: (pin: Wanted, onProblem: (problem: FetchProblem) => void) => GetBlock
   /** A pin has entered another status, or ended. */
