@@ -215,6 +215,7 @@ export class EpochContent implements Service {
 
   async #listed(): Promise<SegmentPin[]> {
     const segments = await this.#pins.list()
+    // A segment that is still leased is counted with the leases, and not a second time here.
     const isLeased = ({ root }: SegmentPin): boolean => this.#unpinned.some((one) => root.equals(one.root))
     this.#pinnedBytes = bytesOf(segments.filter((pin) => !isLeased(pin)))
     return segments
@@ -229,7 +230,7 @@ export class EpochContent implements Service {
     this.#segment = undefined
   }
 
-  /** Set once the cell has agreed on the pin. If the pin is removed later, it is not made again. */
+  /** Deletes the blocks of a segment, except those that a pin holds. */
   #drop({ lease, root, headers }: Segment): void {
     lease.release()
     this.#inBackground(() => this.#init.content.local.discard(root === undefined ? headers : [root]))
