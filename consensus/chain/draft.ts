@@ -6,7 +6,7 @@ import type { MeshState, Motion, Operator, Policy, Revocation } from './types.ts
 /** A state while one epoch is applied to it. */
 export class Draft {
   readonly before: MeshState
-  /** of the epoch that is applied */
+  /** The height of the epoch that is being applied. */
   readonly height: number
   operators: readonly Operator[]
   policy: Policy

@@ -140,7 +140,7 @@ export class Recoverer {
       .sort((a, b) => a.height - b.height)
   }
 
-  /** Of `told`, those that this node has a reason to follow and has not passed. */
+  /** The recoveries in `told` that this node has a reason to follow and has not passed. */
   get accepted(): Told[] {
     const { height } = this.#ports.state()
     return this.told.filter((one) => one.height > height && (this.#isTrusted(one.value) || this.#isVouched(one)))
