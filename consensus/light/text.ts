@@ -51,7 +51,7 @@ export function parseCheckpoint(text: string): Checkpoint {
   })
 }
 
-/** @returns the raw ed25519 key in a peer id; undefined when it is none */
+/** @returns the raw ed25519 key in a peer id; undefined if the text is not such a peer id */
 export function keyOfPeerId(text: string): Uint8Array | undefined {
   // The first byte of a peer id is zero, which base 58 writes as one `1`.
   if (text.length > 64 || !/^1[^1]/.test(text)) return undefined
