@@ -44,7 +44,7 @@ const PLAIN_NAME =
 /** Under these names, a large number is a Unix time or a date. */
 const LIKELY_NAME = /time|date|stamp|epoch|unix|utc|zeit|datum|yymmdd|^ts|^day$|^(?:created|updated|last|recorded)/
 const CLOCK_NAME = /time|zeit|hour|heure|hora|ora$|tijd|tid$|clock|utc|^\d+$/
-/** Of several columns of dates, the first of these is the time of the reading. */
+/** If several columns hold dates, the first name in this list decides which is the time of the reading. */
 const PREFERRED = [
   PLAIN_NAME,
   /^lastchanged$/,

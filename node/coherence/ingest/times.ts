@@ -115,7 +115,7 @@ export class TimeReader {
   }
 
   /**
-   * @param name - of the column, for the message
+   * @param name - the column's name, for the message
    * @returns seconds
    * @throws CodedError E_INPUT_NUMBER, E_INPUT_TIME, without line number
    */
