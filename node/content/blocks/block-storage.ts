@@ -145,7 +145,7 @@ export class BlockStorage {
     return this.deleteAll([cid])
   }
 
-  /** One batch for all. @param cids - of different blocks */
+  /** One batch for all. @param cids - must be distinct blocks */
   async deleteAll(cids: readonly CID[]): Promise<void> {
     await this.#write(cids, async () => {
       const found = await Promise.all(

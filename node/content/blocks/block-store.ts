@@ -151,7 +151,7 @@ export class BlockStore implements Blockstore {
     await this.#inOrder(0, () => this.#shelf.delete(cid))
   }
 
-  /** As `delete`, in one batch. @param cids - of different blocks */
+  /** As `delete`, in one batch. @param cids - must be distinct blocks */
   async deleteAll(cids: readonly CID[]): Promise<void> {
     const stored = cids.filter((cid) => !isIdentity(cid))
     if (stored.length > 0) await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
