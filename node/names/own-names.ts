@@ -19,8 +19,8 @@ export class OwnNames {
   readonly #isCell: (name: string) => boolean
 
   /**
-   * @param nameOf - of a node, for people
-   * @param isCell - whether a cell of the mesh is called so
+   * @param nameOf - returns a node's display name
+   * @param isCell - whether a cell of the mesh has this name
    */
   constructor(cell: CellState, self: string, nameOf: (peerId: string) => string, isCell: (name: string) => boolean) {
     this.#cell = cell

@@ -31,7 +31,7 @@ export function keyIn(text: string): PeerId {
 /** The short form could also name a cell called ipns, so it is accepted only if a key follows. */
 const PATH = /^\s*@?(?:\/ipns\/|ipns:\/\/|ipns\/(?=k[0-9a-z]{50}))(.*)$/s
 
-/** @returns the parts of `/ipns/KEY[/path]`, `ipns://KEY[/path]` or `ipns/KEY`; undefined where the text is none */
+/** @returns the parts of `/ipns/KEY[/path]`, `ipns://KEY[/path]` or `ipns/KEY`; undefined for any other text */
 export function ipnsPath(text: string): [key: string, ...path: string[]] | undefined {
   const [, path] = PATH.exec(text) ?? []
   if (path === undefined) return undefined
