@@ -33,7 +33,7 @@ class LightFetch extends LitElement {
 /**
  * Gets a file from the mesh and hands it to the browser.
  *
- * @param name - of the file; the end of its path where there is none
+ * @param name - the file's name; the default is the end of its path
  * @throws {ApiError} why nobody sent it
  */
 export async function saveFile(path: string, name = ''): Promise<void> {
