@@ -130,7 +130,7 @@ export interface Short {
  * Finds pins that repair could not bring to their min with the members that are connected now. Nobody is asked: a copy
  * counts as held when its member is connected.
  *
- * @param isThere - of a peer id
+ * @param isThere - whether the member with this peer id is connected
  */
 export async function findShort(
   tree: Tree,

@@ -90,7 +90,7 @@ export class PinsetIndex {
     return missed
   }
 
-  /** The caller is told of no more changes; they are noted for who watches next. */
+  /** Stops reporting changes to the caller. They are recorded for the next watcher. */
   unwatch(): void {
     this.#isWatched = false
     this.#enqueue(async () => this.#missed.begunNoting())

@@ -29,7 +29,7 @@ export interface PinMesh {
   readonly self: string
   /** @returns undefined for a peer that is not known */
   nameOf(peerId: string): string
-  /** Of a peer id or a name. @throws {CodedError} E_MEMBER_UNKNOWN */
+  /** Accepts a peer id or a name. @throws {CodedError} E_MEMBER_UNKNOWN */
   peerIdOf(member: string): string
   isConnected(peerId: string): boolean
   /** Rows of the topic `pins` of a peer. @throws {CodedError} as the query */

@@ -242,7 +242,7 @@ export interface MoreRow {
 /**
  * What this node itself observes of its pins, for other nodes: one row per pin (protocols/query/spec.md, `pins`).
  *
- * @param params - of a peer: `cid`, or `after` and `limit`
+ * @param params - the peer's parameters: `cid`, or `after` and `limit`
  * @throws {CodedError} E_CID_INVALID, E_PARAMETER, E_PIN_UNKNOWN
  */
 export async function* localStatuses(

@@ -85,5 +85,5 @@ export interface Named {
   names: Record<string, string>
 }
 
-/** A line of a file, counted from 1: a pin, or why it is none. */
+/** A line of a file, counted from 1. It holds a pin, or the reason why it is not a pin. */
 export type PinImportLine = { type: 'pin'; line: number; pin: PinExportRow } | PinRefusedRow
