@@ -85,7 +85,7 @@ export class Reconciler {
     }
   }
 
-  /** Queues a pin that has changed or was removed, to be checked later. */
+  /** Starts checking a pin that has changed or was removed, without waiting for the result. */
   changed(cid: string): void {
     const done = this.follow(cid)
       .catch((error: unknown) => this.#init.onFailed?.(cid, error))
