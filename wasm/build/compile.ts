@@ -29,7 +29,7 @@ export async function compile(engine: Engine, folders: Folders): Promise<void> {
 async function compileVariant(engine: Engine, variant: Variant, { target, modules }: Folders): Promise<void> {
   const { name } = engine
   say(`${name} (${variant}): cargo, wasm-bindgen, wasm-opt`)
-  // Each variant has its own folder, or cargo would discard one when it builds the other.
+  // A folder for each variant: cargo would forget the one when it builds the other.
   const folder = join(target, variant)
   const crate = ['--package', `kairos-${name}`]
   await rust(
@@ -48,7 +48,7 @@ async function compileVariant(engine: Engine, variant: Variant, { target, module
   await run(process.execPath, [wasmOpt(), ...flags, join(glued, `${name}_bg.wasm`), '-o', output])
 }
 
-/** The caller loads every variant through the same glue, so the glue of all variants must be identical. */
+/** The caller loads either module through the same glue, so that of every variant must be the same. */
 async function copyGlue({ name, variants }: Engine, file: string, { target, modules }: Folders): Promise<void> {
   const paths = variants.map((variant) => join(glueFolder(name, variant, target), file))
   const [first, ...others] = await Promise.all(paths.map((path) => readFile(path)))

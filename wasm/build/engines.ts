@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 
 export interface Engine {
-  /** The name of the modules and of the crate folder `crates/NAME`, whose package is `kairos-NAME`. */
+  /** of the crate folder `crates/NAME`, whose package is `kairos-NAME`, and of its modules */
   name: string
   /** the first gives `NAME.wasm`, another `NAME.VARIANT.wasm`; all share one glue */
   variants: readonly [Variant, ...Variant[]]
