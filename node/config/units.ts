@@ -58,12 +58,25 @@ const RATE = 'a rate such as 1/h'
 
 /** Units by the suffix of a key. A plain number is in the unit that the key names. */
 const UNITS: readonly [ending: RegExp, unit: Unit][] = [
-  [/(?<!_per)_s$/, { example: TIME, read: parseDuration }],
+  [/((?<!_per)_s|_seconds(_per_day)?)$/, { example: TIME, read: secondsIn }],
+  [/_ms$/, { example: 'a time such as 250ms', read: (text) => scaled(secondsIn(text), 1000) }],
+  [/_mib$/, { example: 'a size such as 2GiB', read: mebibytesIn }],
   [/_bytes$/, { example: 'a size such as 10GiB', read: parseSize }],
-  [/_hz$/, { example: RATE, read: parseRate }],
+  [/(_hz|\.requests_per_node)$/, { example: RATE, read: parseRate }],
   [/_per_minute$/, { example: RATE, read: (text) => scaled(parseRate(text), 60) }],
   [/\.(tau_max|witness_interval)$/, { example: TIME, read: (text, scale) => scaled(parseDuration(text), 1 / scale) }],
 ]
+
+/** Some keys allow 0, which is no duration on the command line. */
+function secondsIn(text: string): number | undefined {
+  return /^0 *(ms|[smhdw])$/.test(text.trim()) ? 0 : parseDuration(text)
+}
+
+/** Rounds down, because the keys are limits in whole MiB. */
+function mebibytesIn(text: string): number | undefined {
+  const bytes = parseSize(text)
+  return bytes === undefined ? undefined : Math.floor(bytes / 2 ** 20)
+}
 
 function scaled(value: number | undefined, factor: number): number | undefined {
   return value === undefined ? undefined : value * factor

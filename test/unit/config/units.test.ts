@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { parseDuration, parseRate, parseSize } from '../../../node/config/units.ts'
-import { loadConfig, parseConfigFile } from '../../../node/configuration.ts'
+import { parseDuration, parseRate, parseSize, unitOf } from '../../../node/config/units.ts'
+import { KEYS, loadConfig, parseConfigFile } from '../../../node/configuration.ts'
 
 describe('units', () => {
   it('are times, in seconds, and a number alone is none', () => {
@@ -41,6 +41,21 @@ signal: { rate_hz: 1/3600 }`
     expect(content.quota_bytes).to.equal(20 * 2 ** 30)
     expect(pins).to.include({ repair_grace_s: 3600, repair_moves_per_minute: 600, audit_period_s: 3600 })
     expect([emissary.tau_max, signal.rate_hz]).to.deep.equal([120, 1 / 3600])
+  })
+
+  it('are converted to milliseconds and MiB, and may be zero where the key allows it', () => {
+    const text = `
+time: { host_error_ms: 1.5s, max_jump_s: 0s }
+jobs: { max_memory_mib: 2GB, idle_after_seconds: 5m, guest_seconds_per_day: 1h }`
+    const { time, jobs } = parseConfigFile(text, 'c.yaml').validate()
+    expect(time).to.include({ host_error_ms: 1500, max_jump_s: 0 })
+    expect(jobs).to.include({ max_memory_mib: 1907, idle_after_seconds: 300, guest_seconds_per_day: 3600 })
+  })
+
+  it('are accepted by every key whose name has a unit of time or size', () => {
+    const named = /(?<!_per)_(m?s|seconds|minutes|hours|days|bytes|[kmg]i?b)(_|$)/
+    const bare = KEYS.values().filter(({ key, type }) => type === 'number' && named.test(key) && !unitOf(key))
+    expect(bare).to.deep.equal([])
   })
 
   it('are said in what is allowed', async () => {
