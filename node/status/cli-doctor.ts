@@ -2,7 +2,7 @@ import { EXIT } from '../host/error-kinds.ts'
 import type { Finding } from '../host/findings.ts'
 import { forThisNode, type Io } from '../cli/io.ts'
 import { examples, type Register } from '../cli/program.ts'
-import { folded, printable } from '../cli/text.ts'
+import { counted, folded, printable } from '../cli/text.ts'
 
 /** Below the verdict. */
 const INDENT = 6
@@ -11,8 +11,9 @@ export const register: Register = (program, io) => {
   const command = program
     .command('doctor')
     .description('check this node, running or not, and suggest remedies; exit code 5 if something is wrong')
+    .option('--all', 'on a terminal, also list the checks that passed')
     .option('--bundle <file>', 'also write a support bundle, which contains no secrets')
-    .action(async ({ bundle }: { bundle?: string }) => {
+    .action(async ({ all, bundle }: { all?: true; bundle?: string }) => {
       const [{ examine }, { writeBundle }] = await Promise.all([
         import('./doctor/examine.ts'),
         import('./doctor/bundle.ts'),
@@ -24,9 +25,17 @@ export const register: Register = (program, io) => {
         if (!(await writeBundle(io, bundle, findings))) return
         io.note(`wrote ${bundle}`)
       }
-      await io.document({ healthy, findings }, (width) => report(io, findings, width))
+      await io.document({ healthy, findings }, (width) =>
+        (all || width === undefined ? report : summary)(io, findings, width),
+      )
     })
   examples(command, 'kairos doctor', 'kairos doctor --bundle report.json')
+}
+
+function summary(io: Io, findings: readonly Finding[], width: number | undefined): string {
+  const problems = findings.filter(({ ok, remedy }) => !ok || remedy !== undefined)
+  const passed = `${counted(findings.length - problems.length, 'check')} passed; --all lists them`
+  return `${report(io, problems, width)}\n${passed}`.trimStart()
 }
 
 function report(io: Io, findings: readonly Finding[], width: number | undefined): string {
