@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { shownVerbs } from './help.ts'
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const
 export type Shell = (typeof SHELLS)[number]
@@ -25,8 +26,8 @@ function placesOf(command: Command, path: string, inherited: Place['flags']): Pl
     description,
   }))
   const flags = [...own, ...inherited]
-  const commands = command.commands.map((inner) => ({ name: inner.name(), description: inner.description() }))
-  const below = command.commands.flatMap((inner) => placesOf(inner, `${path} ${inner.name()}`.trim(), flags))
+  const commands = shownVerbs(command).map((inner) => ({ name: inner.name(), description: inner.description() }))
+  const below = shownVerbs(command).flatMap((inner) => placesOf(inner, `${path} ${inner.name()}`.trim(), flags))
   return [{ path, commands, flags: [...flags, { names: ['-h', '--help'], description: 'explain' }] }, ...below]
 }
 

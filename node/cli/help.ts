@@ -1,4 +1,4 @@
-import { Help, type Command } from 'commander'
+import { Help, type Command, type HelpConfiguration } from 'commander'
 import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 
 /**
@@ -22,15 +22,42 @@ const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
   meaning: EXIT_MEANINGS[name as keyof typeof EXIT],
 }))
 
-/** Formats the help of a verb as commander does, and that of the program with every verb, option and exit code. */
-export function fullHelp(command: Command, help: Help): string {
-  if (command.parent !== null) return Help.prototype.formatHelp.call(help, command, help)
+/** Aliases are the spellings of earlier releases, so the help leaves them out. */
+export const HELP: HelpConfiguration = {
+  showGlobalOptions: true,
+  formatHelp: fullHelp,
+  subcommandTerm: (verb) => withoutAlias(verb, Help.prototype.subcommandTerm(verb)),
+  commandUsage: (verb) => withoutAlias(verb, Help.prototype.commandUsage(verb)),
+}
+
+function withoutAlias(verb: Command, text: string): string {
+  return text.replace(`${verb.name()}|${verb.alias()}`, verb.name())
+}
+
+/** The subcommands that are not hidden. */
+export function shownVerbs(group: Command): Command[] {
+  return new Help().visibleCommands(group).filter((verb) => group.commands.includes(verb))
+}
+
+/** commander's layout, with the global options moved behind the subcommands. */
+function verbHelp(verb: Command, help: Help): string {
+  const blocks = Help.prototype.formatHelp.call(help, verb, help).trimEnd().split('\n\n')
+  const isLast = (block: string) => Number(block.startsWith('Global Options:'))
+  return `${blocks.toSorted((a, b) => isLast(a) - isLast(b)).join('\n\n')}\n`
+}
+
+/** Formats the help of a verb, or that of the program with every verb, subcommand, option and exit code. */
+function fullHelp(command: Command, help: Help): string {
+  if (command.parent !== null) return verbHelp(command, help)
   const item = (term: string, text: string) => help.formatItem(term, help.padWidth(command, help), text, help)
-  const verbItem = (verb: Command) => item(help.subcommandTerm(verb), help.subcommandDescription(verb))
+  const verbItems = (verb: Command, before = ''): string[] => [
+    item(`${before}${verb.name()}`, help.subcommandDescription(verb)),
+    ...shownVerbs(verb).flatMap((inner) => verbItems(inner, `${before}${verb.name()} `)),
+  ]
   const options = help.visibleOptions(command).map((option) => item(option.flags, help.optionDescription(option)))
   return paragraphs([
     ...heading(command, help),
-    ...byTopic(command, help).map(([topic, verbs]) => [`${topic}:`, ...verbs.map(verbItem)]),
+    ...byTopic(command).map(([topic, verbs]) => [`${topic}:`, ...verbs.flatMap((verb) => verbItems(verb))]),
     ['Options:', ...options],
     ['Exit codes:', ...EXIT_CODES.map(({ code, meaning }) => `  ${code.padEnd(4)}${meaning}`)],
   ])
@@ -43,7 +70,7 @@ export function useOverview(program: Command): void {
 }
 
 function overview(program: Command, help: Help): string {
-  const topics = byTopic(program, help)
+  const topics = byTopic(program)
   const width = Math.max(...topics.map(([topic]) => topic.length))
   const row = (label: string, words: string[]) => help.formatItem(label, width, words.join(', '), help)
   const names = (verbs: Command[]) => verbs.map((verb) => verb.name())
@@ -64,8 +91,8 @@ function heading(program: Command, help: Help): string[][] {
   return [[`Usage: ${help.commandUsage(program)}`], [program.description()]]
 }
 
-function byTopic(program: Command, help: Help): [string, Command[]][] {
-  const verbs = help.visibleCommands(program).filter((verb) => verb.name() !== 'help')
+function byTopic(program: Command): [string, Command[]][] {
+  const verbs = shownVerbs(program)
   const topicOf = (verb: Command) =>
     verb.helpGroup() || (Object.keys(TOPICS).find((topic) => TOPICS[topic]!.includes(verb.name())) ?? 'Other')
   const listed = Object.values(TOPICS).flat()

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { version } from '../host/version.ts'
-import { fullHelp } from './help.ts'
+import { HELP, shownVerbs } from './help.ts'
 import type { GlobalFlags, Io, Streams } from './io.ts'
 import { parseDuration, parseSize } from '../config/units.ts'
 
@@ -29,7 +29,7 @@ export function createProgram(stdout: Streams['stdout'] = process.stdout): Comma
     .addOption(switchOf('-q, --quiet', 'print only data, without notes', 'KAIROS_QUIET'))
     .addOption(switchOf('--no-progress', 'no progress bar', 'KAIROS_NO_PROGRESS'))
     .addOption(switchOf('--debug', 'show stack traces of errors', 'KAIROS_DEBUG'))
-    .configureHelp({ showGlobalOptions: true, formatHelp: fullHelp })
+    .configureHelp(HELP)
     .configureOutput({
       writeOut: (text) => void stdout.write(text),
       writeErr: () => {},
@@ -71,7 +71,7 @@ export function defaultVerb(group: Command, name: string): Command {
 function complaint(group: Command, verb: string, word: string): string {
   const typed = `kairos ${group.name()}`
   if (group.args[0] === verb) return `'${verb}' takes no arguments\nRun \`${typed} ${verb} --help\`.`
-  const verbs = group.commands.map((command) => command.name())
+  const verbs = shownVerbs(group).map((command) => command.name())
   if (verbs.includes(word)) return `'${word}' comes right after '${group.name()}'\nRun \`${typed} ${word} --help\`.`
   return `unknown command '${word}'\n\`${typed}\` has ${verbs.join(', ')}.`
 }

@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { createIo } from '../../node/cli/io.ts'
 import { createProgram, globalFlags } from '../../node/cli/program.ts'
+import { shownVerbs } from '../../node/cli/help.ts'
 import { VERBS } from '../../node/features.ts'
 import { KEYS } from '../../node/configuration.ts'
 import type { KeyInfo } from '../../node/config/keys.ts'
@@ -38,7 +39,7 @@ async function wholeProgram(): Promise<Command> {
 
 /** Verbs, and the verbs below a verb, in the order of `help`. */
 function leaves(command: Command): Command[] {
-  return command.commands.flatMap((inner) => [inner, ...leaves(inner)])
+  return shownVerbs(command).flatMap((inner) => [inner, ...leaves(inner)])
 }
 
 function fullName(command: Command): string {

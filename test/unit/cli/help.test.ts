@@ -20,6 +20,15 @@ describe('kairos help', () => {
     expect(stdout).to.contain('KAIROS_TOKEN').and.contain('Exit codes:\n  0   done\n')
   })
 
+  it('lists the subcommands of every depth with --all', async () => {
+    const { stdout } = await kairosHere(['help', '--all'])
+    for (const verb of ['pin add', 'kv lease grant']) expect(stdout).to.match(new RegExp(`^  ${verb}  +\\w+`, 'm'))
+  })
+
+  it('lists the subcommands of a group before the global options', async () => {
+    expect((await kairosHere(['help', 'pin'])).stdout).to.match(/\nCommands:\n.*\nGlobal Options:\n.*\nExamples:\n/s)
+  })
+
   it('keeps the capitals of a word such as CID at the start of a description', async () => {
     expect((await kairosHere(['help', 'gateway', 'url'])).stdout).to.match(/cid +CID/)
   })
