@@ -77,10 +77,10 @@ export async function answerCall(parts: Parts, call: Call): Promise<unknown> {
     host.publish(call.event)
     return null
   }
-  const { actor, ready, logs } = await host.own(call.agent)
+  if (call.op === 'logs') return (await host.logsOf(call.agent)).filter(({ cursor }) => cursor > call.after)
+  const { actor, ready } = await host.own(call.agent)
   if (call.op === 'ask') return actor.ask(call)
   if (call.op === 'retry') return actor.retry(call.id, call.isDropped)
-  if (call.op === 'logs') return logs.filter(({ cursor }) => cursor > call.after)
   await ready
   return null
 }

@@ -51,11 +51,26 @@ export const register: Register = (program, io) => {
     examples: ['kairos collective scale jury 64'],
     text: sizeText,
   })
-  routeVerb(group, io, route.stopCollective, {
-    name: 'stop',
-    description: 'stop all members, and delete their state',
+  registerRemoval(group, io)
+}
+
+/** `stop` is the name in earlier releases, and never asks. */
+function registerRemoval(group: Command, io: Io): void {
+  const removal = {
+    description: 'remove all members, and delete their state',
     arguments: ['name'],
-    examples: ['kairos collective stop jury'],
+    examples: ['kairos collective rm jury'],
+  } as const
+  routeVerb(group, io, route.stopCollective, {
+    ...removal,
+    name: 'rm',
+    warning: ({ name }) => printable(`The state of all members of ${name} will be deleted.`),
+    text: ({ name, members }) => `removed ${name} and deleted the state of ${counted(members, 'member')}`,
+  })
+  routeVerb(group, io, route.stopCollective, {
+    ...removal,
+    name: 'stop',
+    isHidden: true,
     text: ({ name, members }) => `stopped ${name} and deleted the state of ${counted(members, 'member')}`,
   })
 }

@@ -28,6 +28,7 @@ export const register: Register = (program, io) => {
   registerViews(agent, io)
   registerLogs(agent, io)
   registerChanges(agent, io)
+  registerRemoval(agent, io)
   registerTest(agent, io)
   registerNew(agent, io)
 }
@@ -154,12 +155,41 @@ function registerChanges(parent: Command, io: Io): void {
     examples: ['kairos agent move counter beta'],
     text: ({ name, node }) => printable(`${name} runs on ${node}`),
   })
-  routeVerb(parent, io, route.stopAgent, {
-    name: 'stop',
-    description: 'stop an agent, and delete its state, timers and messages',
+  routeVerb(parent, io, route.pauseAgent, {
+    name: 'pause',
+    description: 'pause an agent; it keeps its state, and messages wait in its mailbox',
     arguments: ['name'],
-    examples: ['kairos agent stop counter'],
-    text: ({ name, unhandled }) =>
-      `stopped ${name} and deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`,
+    examples: ['kairos agent pause counter'],
+    text: ({ name }) => `paused ${name}`,
+  })
+  routeVerb(parent, io, route.resumeAgent, {
+    name: 'resume',
+    description: 'let a paused agent run again',
+    arguments: ['name'],
+    examples: ['kairos agent resume counter'],
+    text: ({ name }) => `resumed ${name}`,
+  })
+}
+
+/** `stop` is the name in earlier releases, and never asks. */
+function registerRemoval(parent: Command, io: Io): void {
+  const removal = {
+    description: 'remove an agent, and delete its state, timers and messages',
+    arguments: ['name'],
+    examples: ['kairos agent rm counter'],
+  } as const
+  const deleted = (unhandled: number): string =>
+    `deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`
+  routeVerb(parent, io, route.stopAgent, {
+    ...removal,
+    name: 'rm',
+    warning: ({ name }) => printable(`The state, timers and messages of ${name} will be deleted.`),
+    text: ({ name, unhandled }) => `removed ${name} and ${deleted(unhandled)}`,
+  })
+  routeVerb(parent, io, route.stopAgent, {
+    ...removal,
+    name: 'stop',
+    isHidden: true,
+    text: ({ name, unhandled }) => `stopped ${name} and ${deleted(unhandled)}`,
   })
 }

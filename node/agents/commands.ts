@@ -198,6 +198,24 @@ export const agentGranted = defineCommand({
     draft.has(record.grantIndexes.keyOf(name)) ? OK : record.grantIndexes.set(draft, name, index),
 })
 
+/** The new generation refuses the steps that are under way. Entries of removed agents are deleted on the way. */
+export const agentPause = defineCommand({
+  type: 'agent-pause',
+  since: 6,
+  schema: { name: word, isPaused: z.boolean() },
+  grows: ({ isPaused }) => Number(isPaused),
+  apply(draft, { name, isPaused }) {
+    const { pauses } = record
+    const agent = agentRecords.get(draft.tree, name)
+    if (agent === undefined) return UNKNOWN
+    if (record.isPaused(draft.tree, name) === isPaused) return OK
+    const outlived = [...pauses.keys(draft.tree)].filter((key) => !record.isPaused(draft.tree, key))
+    for (const key of outlived.slice(0, MAX_DELETED)) pauses.delete(draft, key)
+    const result = isPaused ? pauses.set(draft, name, agent.born) : pauses.delete(draft, name)
+    return result.ok && change(draft, name, {}) ? OK : undone(draft)
+  },
+})
+
 export const COMMANDS = [
   agentKey,
   agentCode,
@@ -209,6 +227,7 @@ export const COMMANDS = [
   agentSteps,
   agentForget,
   agentGranted,
+  agentPause,
   collectiveScale,
   collectiveFit,
 ]

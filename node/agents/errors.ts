@@ -12,6 +12,7 @@ export const ERRORS: ErrorTable = {
   E_AGENT_REPLY_LOST: refused('A message with this id was already accepted, and the cell has no reply to it.'),
   E_AGENT_MOVED: unhealthy('The agent is moving or being updated; the message was not handled.'),
   E_AGENT_SUSPENDED: refused('The token that started the agent was withdrawn, so the agent waits for an update.'),
+  E_AGENT_PAUSED: refused('The agent is paused, so it answers no questions.'),
   E_AGENT_NO_NODE: unhealthy('No node can run the agent.'),
   E_AGENT_SKILL: invalid('There is no such skill, or it cannot be used in this way.'),
 }

@@ -6,11 +6,11 @@ import type { Caller } from '../http/caller.ts'
 import { mayAccess } from '../http/rights.ts'
 import type { ParamsOf } from '../http/route.ts'
 import { serve, type Handler } from '../http/serve.ts'
-import { agentMove, agentStart, agentStop } from './commands.ts'
+import { agentMove, agentPause, agentStart, agentStop } from './commands.ts'
 import { nameOfMember, type Context } from './context.ts'
-import { suspensionOf } from './grantors.ts'
+import { noteGrantIndexes, suspensionOf } from './grantors.ts'
 import { awaitReady, prepare, update } from './program.ts'
-import { agentRecords, collectives, data, heads, padded } from './records.ts'
+import { agentRecords, collectives, data, heads, isPaused, padded } from './records.ts'
 import * as route from './routes.ts'
 import { checkMethod, settingsOf, smallJson } from './settings.ts'
 import { VERDICT } from './step-commands.ts'
@@ -79,7 +79,8 @@ async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>
   const code = CODE_OF[verdict]
   if (code !== undefined) throw new CodedError(code, `${ERRORS[code]!.meaning} The message to ${name} was not stored.`)
   const record = agentRecords.get(context.cell.tree, name)
-  const suspension = record && suspensionOf(context.cell.tree, context.tokens, name, record)
+  const { tree } = context.cell
+  const suspension = isPaused(tree, name) ? 'paused' : record && suspensionOf(tree, context.tokens, name, record)
   return { name, isRepeated: verdict === VERDICT.repeated, ...(suspension && { suspension }) }
 }
 
@@ -98,6 +99,16 @@ async function move(context: Context, { name, node }: ParamsOf<typeof route.move
   if (obstacle !== undefined) throw new CodedError('E_AGENT_NO_NODE', `${nameOfMember(context, owner)} ${obstacle}`)
   if (owner !== agent.owner) await context.cell.submit(requestOf(agentMove, { moves: [[name, null, owner]] }))
   return placed(context, name, signal)
+}
+
+async function setPaused(context: Context, name: string, wanted: boolean, signal: AbortSignal) {
+  await current(context, name)
+  if (isPaused(context.cell.tree, name) !== wanted) {
+    await noteGrantIndexes(context.cell)
+    await context.cell.submit(requestOf(agentPause, { name, isPaused: wanted }))
+  }
+  if (!wanted) await awaitReady(context, [name], signal)
+  return { name, isPaused: wanted }
 }
 
 async function retry(context: Context, params: ParamsOf<typeof route.retryFailed>, signal: AbortSignal) {
@@ -138,6 +149,8 @@ function changingHandlers(context: Context): Handler[] {
       await cell.submit(requestOf(agentStop, { name }))
       return { name, unhandled }
     }),
+    serve(route.pauseAgent, ({ params, signal }) => setPaused(context, params.name, true, signal)),
+    serve(route.resumeAgent, ({ params, signal }) => setPaused(context, params.name, false, signal)),
     serve(route.moveAgent, ({ params, signal }) => move(context, params, signal)),
     serve(route.retryFailed, ({ params, signal }) => retry(context, params, signal)),
     serve(route.sendToAgent, ({ params, caller, signal }) => send(context, params, caller, signal)),

@@ -2,7 +2,7 @@ import { featureMapKeys } from '../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { Actor } from './actor.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, type AgentRecord } from './records.ts'
+import { agentRecords, isPaused, type AgentRecord } from './records.ts'
 import { moved } from './stepper.ts'
 import type { AgentEvent } from './triggers.ts'
 
@@ -51,6 +51,8 @@ export class Host {
   readonly #init: HostInit
   readonly #residents = new Map<string, Resident>()
   readonly #broken = new Map<string, string>()
+  /** Paused agents have no actor, but keep their logs. */
+  readonly #paused = new Map<string, { born: number; logs: LogLine[] }>()
   #cursor = 0
   #isStopped = false
 
@@ -71,26 +73,33 @@ export class Host {
   update(keys?: readonly string[]): void {
     const { tree } = this.#init.ports.cell
     if (keys === undefined || keys.some((key) => TOKENS.some((start) => key.startsWith(start))))
-      for (const name of new Set([...this.#residents.keys(), ...agentRecords.keys(tree)])) this.#sync(name)
+      for (const name of new Set([...this.#residents.keys(), ...this.#paused.keys(), ...agentRecords.keys(tree)]))
+        this.#sync(name)
     for (const key of keys ?? []) {
       if (key.startsWith(RECORDS)) this.#sync(key.slice(RECORDS.length))
       else if (key.startsWith(MAIL)) this.#residents.get(key.slice(MAIL.length, key.lastIndexOf('/')))?.actor.wake()
     }
   }
 
-  /** Confirms with the cell that this node owns the agent. @throws {CodedError} E_AGENT_MOVED, E_AGENT_SUSPENDED, E_NO_QUORUM */
+  /** Confirms with the cell that this node owns the agent. @throws {CodedError} E_AGENT_MOVED, _PAUSED, _SUSPENDED, E_NO_QUORUM */
   async own(name: string): Promise<Pick<Resident, 'actor' | 'ready' | 'logs'>> {
     await this.#init.ports.barrier()
     const record = agentRecords.get(this.#init.ports.cell.tree, name)
     if (record?.generation !== this.#residents.get(name)?.actor.record.generation) this.#sync(name)
     const resident = this.#residents.get(name)
     if (resident !== undefined) return resident
+    if (isPaused(this.#init.ports.cell.tree, name))
+      throw new CodedError('E_AGENT_PAUSED', `${name} is paused`, { hint: `run \`kairos agent resume ${name}\`` })
     const suspension = record && this.#init.suspensionOf?.(name, record)
     if (suspension === undefined) throw moved(name)
     const [owner, member] = name.split('.')
     throw new CodedError('E_AGENT_SUSPENDED', `${name} is ${suspension}`, {
       hint: `check its script and grants, and run \`kairos ${member ? 'collective' : 'agent'} update ${owner} FILE\` to resume it`,
     })
+  }
+
+  async logsOf(name: string): Promise<LogLine[]> {
+    return (this.#paused.get(name) ?? (await this.own(name))).logs
   }
 
   /** The agents that are not simply asleep. */
@@ -113,6 +122,7 @@ export class Host {
     const resident = this.#residents.get(name)
     this.#residents.delete(name)
     this.#broken.delete(name)
+    this.#paused.delete(name)
     resident?.ended.abort()
     resident?.actor.close()
   }
@@ -123,11 +133,14 @@ export class Host {
     const suspension = record?.owner === this.#init.self ? this.#init.suspensionOf?.(name, record) : undefined
     const isSame = before !== undefined && before.actor.record.generation === record?.generation
     if (isSame && suspension === undefined) return before.actor.wake()
+    const kept = before ? { born: before.actor.record.born, logs: before.logs } : this.#paused.get(name)
     this.#evict(name)
     if (record?.owner !== this.#init.self || this.#isStopped) return
+    const logs = kept?.born === record.born ? kept.logs : []
+    if (isPaused(this.#init.ports.cell.tree, name)) return void this.#paused.set(name, { born: record.born, logs })
     if (suspension !== undefined) return void this.#broken.set(name, suspension)
     try {
-      this.#admit(name, record, before?.actor.record.born === record.born ? before.logs : [])
+      this.#admit(name, record, logs)
     } catch (error) {
       this.#broken.set(name, `this node cannot run it: ${messageOf(error).slice(0, 160)}`)
     }

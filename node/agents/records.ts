@@ -1,6 +1,6 @@
 // The agreed state of agents. Whatever comes from a script is sealed (vault.ts).
 import { z } from 'zod'
-import { defineFeatureMap, MAX_FEATURE_BYTES, MAX_FEATURE_KEYS } from '../../consensus/cell-state/index.ts'
+import { defineFeatureMap, MAX_FEATURE_BYTES, MAX_FEATURE_KEYS, type Tree } from '../../consensus/cell-state/index.ts'
 import { bytes } from '../../protocols/shared/fields.ts'
 import { MAX_AGENTS, MAX_BOX_BYTES, MAX_VALUE_BYTES } from './limits.ts'
 
@@ -41,8 +41,27 @@ export const vaultKeys = defineFeatureMap('agent-key', box, { maxKeys: 1, maxByt
 /** For an agent or collective whose settings name only a token's subject: an index of the log after its last update. */
 export const grantIndexes = defineFeatureMap('agent-grant-indexes', whole, PER_AGENT)
 
+/** The `born` of a paused agent. An entry may outlive its agent, and does not apply to a later one of the same name. */
+export const pauses = defineFeatureMap('agent-pauses', whole, PER_AGENT)
+
+export function isPaused(tree: Tree, name: string): boolean {
+  const born = pauses.get(tree, name)
+  return born !== undefined && born === agentRecords.get(tree, name)?.born
+}
+
 /** All of these are useless without the cell's secret, which opens the key of the vault. */
-export const SEALED_MAPS = [agentRecords, heads, collectives, data, mail, ids, codeParts, vaultKeys, grantIndexes]
+export const SEALED_MAPS = [
+  agentRecords,
+  heads,
+  collectives,
+  data,
+  mail,
+  ids,
+  codeParts,
+  vaultKeys,
+  grantIndexes,
+  pauses,
+]
 
 export const padded = (number: number): string => number.toString(36).padStart(10, '0')
 export const mailKey = (name: string, number: number): string => `${name}/${padded(number)}`

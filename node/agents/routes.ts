@@ -60,7 +60,7 @@ const agentRow = z
   .object({
     name: z.string(),
     node: z.string(),
-    state: z.enum(['awake', 'asleep', 'failing', 'unreachable']),
+    state: z.enum(['awake', 'asleep', 'failing', 'unreachable', 'paused']),
     reason: z.string().nullable(),
     code: z.string().describe('The CID of the packed script'),
     generation: count,
@@ -102,6 +102,24 @@ export const moveAgent = defineRoute({
   summary: 'Gives an agent to another member of the cell.',
   params: z.strictObject({ name: member, node: peer.exactOptional() }),
   answers: { document: placed },
+})
+
+const pausing = {
+  ...changing,
+  params: z.strictObject({ name: member }),
+  answers: { document: z.object({ name: z.string(), isPaused: z.boolean() }) },
+}
+
+export const pauseAgent = defineRoute({
+  ...pausing,
+  path: '/api/v1/agents/pause',
+  summary: 'Pauses an agent. It keeps its state and timers, and its mailbox still accepts messages.',
+})
+
+export const resumeAgent = defineRoute({
+  ...pausing,
+  path: '/api/v1/agents/resume',
+  summary: 'Lets a paused agent run again.',
 })
 
 export const stopAgent = defineRoute({

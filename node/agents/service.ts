@@ -189,6 +189,8 @@ async function checkAgents(context: Context): Promise<Finding[]> {
   if (aside.length > 0)
     findings.push(warning('agents', `messages of ${listed(aside)} were set aside`, 'see `kairos agent failed NAME`'))
   if (data.use(context.cell.tree).bytes > 0.8 * 2 ** 25)
-    findings.push(warning('agents', 'the state of the agents is close to 32 MiB', 'stop agents that are not needed'))
-  return findings.length > 0 || rows.length === 0 ? findings : [good('agents', `${rows.length} running`)]
+    findings.push(warning('agents', 'the state of the agents is close to 32 MiB', 'remove agents that are not needed'))
+  const paused = rows.filter(({ state }) => state === 'paused').length
+  const counts = `${rows.length - paused} running${paused === 0 ? '' : `, ${paused} paused`}`
+  return findings.length > 0 || rows.length === 0 ? findings : [good('agents', counts)]
 }

@@ -1,5 +1,5 @@
 import { nameOfMember, type Context } from './context.ts'
-import { data, heads, type AgentRecord } from './records.ts'
+import { data, heads, isPaused, type AgentRecord } from './records.ts'
 import type { AgentRow } from './routes.ts'
 import { settingsOf } from './settings.ts'
 
@@ -23,10 +23,11 @@ export async function agentRows(context: Context, agents: (readonly [string, Age
     const { isAwake = false, problem = null } = seen?.get(name) ?? {}
     const obstacle = placement.obstacle(record.owner, settings) ?? (seen ? undefined : 'does not answer')
     const isStuck = obstacle !== undefined && placement.choose(settings, record.owner) === undefined
+    const activity = problem !== null ? 'failing' : isAwake ? 'awake' : 'asleep'
     return {
       name,
       node,
-      state: seen === undefined ? 'unreachable' : problem !== null ? 'failing' : isAwake ? 'awake' : 'asleep',
+      state: isPaused(tree, name) ? 'paused' : seen === undefined ? 'unreachable' : activity,
       reason:
         problem ?? (obstacle ? `${node} ${obstacle}${isStuck ? ', and no other node can take the agent' : ''}` : null),
       code: record.code,

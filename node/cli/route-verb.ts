@@ -5,6 +5,7 @@ import { pathParameters } from '../http/path-template.ts'
 import { kindOfParam } from '../http/query-text.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../http/route.ts'
 import { createClient, type Client } from './client.ts'
+import { confirm } from './confirm.ts'
 import type { Io } from './io.ts'
 import { countArgument, defaultVerb, examples, listArgument, longFlag, pairArgument } from './program.ts'
 import { staleFlag } from './stale.ts'
@@ -21,6 +22,12 @@ interface RouteVerb<R extends Route> extends Typed<R> {
   name: string
   /** Runs when the group is called without a verb. */
   isDefault?: true
+  /** The name in earlier releases, which still works. */
+  alias?: string
+  /** Help and completion leave it out. */
+  isHidden?: true
+  /** What a person at a terminal must confirm, unless `--yes` is given. */
+  warning?(given: GivenParams<R>): string
   description: string
   examples: readonly string[]
   /** What is asked for, in place of what was typed. */
@@ -34,15 +41,20 @@ interface RouteVerb<R extends Route> extends Typed<R> {
 }
 
 /** A verb that asks the node one thing: its arguments and flags are the parameters of the route, its answer is printed. */
-export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, verb: RouteVerb<R>): void {
+export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, verb: RouteVerb<R>): Command {
   const { name, description, isDefault, text } = verb
-  const command = isDefault === true ? defaultVerb(parent, name) : parent.command(name)
+  const command =
+    isDefault === true ? defaultVerb(parent, name) : parent.command(name, { hidden: verb.isHidden === true })
+  if (verb.alias !== undefined) command.alias(verb.alias)
   const paramsOf = routeFlags(command.description(description), route, verb)
   if ('stale' in route.params.shape) staleFlag(command, io)
   if (verb.isTable === true) longFlag(command, io)
+  if (verb.warning !== undefined) command.option('-y, --yes', 'do not ask on a terminal')
   command.action(async (...given: unknown[]) => {
     const client = createClient(io)
     const typed = paramsOf(given)
+    if (verb.warning !== undefined && io.stdin.isTTY === true && command.getOptionValue('yes') !== true)
+      await confirm(io, verb.warning(typed))
     const params = (await verb.meant?.(typed, client)) ?? typed
     if (route.answers.document === undefined) {
       for await (const row of client.rows(route, params)) await io.row(row, (width) => text(row, width))
@@ -52,7 +64,7 @@ export function routeVerb<R extends Route>(parent: Command, io: Io, route: R, ve
     io.exitCode = verb.exitCode?.(document) ?? EXIT.ok
     await io.document(document, (width) => text(document, width))
   })
-  examples(command, ...verb.examples)
+  return examples(command, ...verb.examples)
 }
 
 /**

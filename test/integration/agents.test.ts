@@ -40,6 +40,25 @@ describe('agents in a cell', () => {
     expect((await shown('count')).agent.steps, 'a question that changes nothing is not written').to.equal(2)
   })
 
+  it('keeps the state, mailbox and log of a paused agent, and does not pause a later one of its name', async () => {
+    const source = 'export default { add(n, me) { me.log("adding"); return (me.state.n = (me.state.n ?? 0) + n) } }'
+    await start('nap', source)
+    expect(await ask('nap', 'add', 1)).to.equal(1)
+    await did('agent', 'pause', 'nap')
+    await did('agent', 'send', 'nap', 'add', '2')
+    expect(await ask('nap', 'add', 100)).to.equal('E_AGENT_PAUSED')
+    expect(await did('agent', 'logs', 'nap')).to.include('adding')
+    await did('agent', 'move', 'nap')
+    expect((await shown('nap')).agent).to.include({ state: 'paused', waiting: 1 })
+    await did('agent', 'resume', 'nap')
+    expect(await ask('nap', 'add', 4)).to.equal(7)
+    await did('agent', 'pause', 'nap')
+    await did('agent', 'rm', 'nap')
+    await start('nap', source)
+    expect(await ask('nap', 'add', 1)).to.equal(1)
+    await did('agent', 'rm', 'nap')
+  })
+
   it('allows no skill without a grant, and no grant that the caller lacks', async () => {
     const source = `export default { read: ([skill, params], me) => me.call(skill, params).catch((error) => error.code),
       act: ([skill, params], me) => me.do(skill, params), tell: (to, me) => me.send(to, 'twice'),

@@ -33,6 +33,9 @@ export const CASES: Cases = {
   'agent logs': { args: asked, says: /adding/, has: 'text' },
   'agent retry': { args: started('agent'), says: /queued 0 messages/, has: 'count' },
   'agent move': { args: started('agent', 'one'), says: /runs on one/, has: 'node' },
+  'agent pause': { args: started('agent'), says: /paused/, has: 'isPaused' },
+  'agent resume': { args: started('agent'), says: /resumed/, has: 'isPaused' },
+  'agent rm': { args: started('agent'), says: /removed/, has: 'unhandled' },
   'agent stop': { args: started('agent'), says: /stopped/, has: 'unhandled' },
   'agent test': { args: async (s) => [await script(s), 'add=2'], says: /add -> 2/, has: 'state' },
   'agent new': { args: async (s) => [await s.file()], says: /wrote/, has: 'file' },
@@ -41,5 +44,6 @@ export const CASES: Cases = {
   'collective ask': { args: started('collective', 'add', '2', '--vote', 'majority'), says: /3 of 3/, has: 'tally' },
   'collective ls': { says: /NAME|no collectives/, has: 'collectives' },
   'collective scale': { args: started('collective', '1'), says: /has 1 member/, has: 'members' },
+  'collective rm': { args: started('collective'), says: /removed/, has: 'members' },
   'collective stop': { args: started('collective'), says: /stopped/, has: 'members' },
 }

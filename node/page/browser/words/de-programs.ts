@@ -20,6 +20,7 @@ export const dePrograms = {
     'Ein Kollektiv ist eine Gruppe von Agenten, die gemeinsam gefragt werden.',
   awake: 'wach',
   asleep: 'schläft',
+  paused: 'pausiert',
   failing: 'gestört',
   Steps: 'Schritte',
   'Waiting messages': 'Wartende Nachrichten',

@@ -11,6 +11,7 @@ import './jobs.ts'
 const STATES: Record<AgentRow['state'], string> = {
   awake: t('awake'),
   asleep: t('asleep'),
+  paused: t('paused'),
   failing: t('failing'),
   unreachable: t('not reachable'),
 }
