@@ -3,7 +3,8 @@ import type { Policy } from '../../consensus/chain/types.ts'
 import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion } from './routes.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
-import { examples, countArgument, type Register } from '../cli/program.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
+import { examples, countArgument, durationArgument, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable } from '../cli/text.ts'
 import { motionsText, motionText, validatorsText, ONE_Q30 } from './text.ts'
@@ -66,7 +67,8 @@ const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 interface When {
   effectiveAt?: number
-  expiresIn?: number
+  /** A number counts epochs. */
+  expiresIn?: number | { seconds: number }
 }
 
 interface OperatorFlags extends When {
@@ -148,17 +150,26 @@ function registerPolicy(move: Command, io: Io): void {
 }
 
 function whenFlags(command: Command): Command {
-  return command
+  command
     .option(
       '--effective-at <height>',
       'the epoch at which the change takes effect; by default the earliest possible',
       countArgument(1),
     )
     .option('--expires-in <epochs>', 'the motion expires if it has not passed by then', countArgument(1, 1_000_000))
+  return lifetimeFlag(command, '--expires-in', {
+    description: 'keep the motion open for at least this long; the chain counts the time in epochs',
+    parse: (text) => ({ seconds: durationArgument(text) }),
+  })
 }
 
 async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {
-  const document = await createClient(io).ask(moveMotion, { change, effectiveAt, expiresIn })
+  const client = createClient(io)
+  if (typeof expiresIn === 'object') {
+    const { policy } = await client.ask(showValidators, {})
+    expiresIn = Math.ceil((expiresIn.seconds * 1000) / policy.epochMs)
+  }
+  const document = await client.ask(moveMotion, { change, effectiveAt, expiresIn })
   await io.document(document, () => motionText(document))
 }
 

@@ -64,7 +64,7 @@ export const register: Register = (program, io) => {
     .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
     .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
     .option('--name <name>', 'the name of a single file or of stdin; with --pin, also the name of the pin')
-    .option('--pin', 'pin the content as it is added; permanently, unless --expire-in is given')
+    .option('--pin', 'pin the content as it is added; permanently, unless --for is given')
     .option('--public', 'with --pin, let anybody read the content from a gateway of the cell')
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
@@ -130,7 +130,7 @@ function checkFlags(paths: string[], flags: Flags): void {
   if (paths.length > 1 && (name !== undefined || car !== undefined || paths.includes('-')))
     refuse('stdin, --name and --car go with one path only')
   if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
-    refuse('--rmin, --rmax, --expire-in and --wait go with --pin')
+    refuse('--rmin, --rmax, --for and --wait go with --pin')
   if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
   if (onlyHash !== undefined && (pin ?? car) !== undefined)
     refuse('--only-hash stores nothing, so nothing can be pinned')

@@ -17,16 +17,19 @@ export function renewalPauseMs(ttl: number): number {
 
 export function registerLeases(kv: Command, io: Io): void {
   const lease = kv.command('lease').description('manage leases, whose keys are deleted unless the lease is renewed')
-  examples(lease, 'kairos kv lease grant 30s', 'kairos kv lease ls')
-  const grant = lease
+  examples(lease, 'kairos kv lease grant --for 30s', 'kairos kv lease ls')
+  const grant: Command = lease
     .command('grant')
-    .argument('<ttl>', 'how long the lease lasts without a renewal (30s, 5m)', durationArgument)
+    .argument('[ttl]', 'the same as --for', durationArgument)
+    .option('--for <duration>', 'how long the lease lasts without a renewal (30s, 5m)', durationArgument)
     .description('create a lease and print its id')
-    .action(async (ttl: number) => {
+    .action(async (given: number | undefined, flags: { for?: number }) => {
+      const ttl = flags.for ?? given
+      if (ttl === undefined) return grant.error("error: required option '--for <duration>' not specified")
       const document = await createClient(io).ask(grantLease, { ttl: Math.ceil(ttl) })
       await io.document(document, () => document.id)
     })
-  examples(grant, 'kairos kv lease grant 30s')
+  examples(grant, 'kairos kv lease grant --for 30s')
   const renew = lease
     .command('renew <id>')
     .description('give a lease its whole TTL again')

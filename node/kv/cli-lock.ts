@@ -3,6 +3,7 @@ import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, codeOf } from '../../protocols/shared/errors.ts'
 import type { Io } from '../cli/io.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
 import { durationArgument, examples, type Register } from '../cli/program.ts'
 import { withOrderlyEnd } from '../cli/termination.ts'
 import { printable } from '../cli/text.ts'
@@ -26,7 +27,8 @@ export const register: Register = (program, io) => {
       if (words[0] === '') throw new CodedError('E_USAGE', 'the command is empty')
       io.exitCode = await withOrderlyEnd(io, (ending) => hold(ending, name, Math.ceil(ttl), words))
     })
-  examples(command, 'kairos lock deploy -- ./deploy.sh', 'kairos lock deploy --ttl 1m -- make release')
+  lifetimeFlag(command, '--ttl')
+  examples(command, 'kairos lock deploy -- ./deploy.sh', 'kairos lock deploy --for 1m -- make release')
 }
 
 async function hold(io: Io, name: string, ttl: number, words: string[]): Promise<number> {

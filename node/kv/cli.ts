@@ -3,6 +3,7 @@ import { MAX_VALUE_BYTES } from '../../consensus/kv/index.ts'
 import { CodedError, messageOf } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../cli/program.ts'
 import { readBytes } from '../cli/read-text.ts'
 import { routeVerb } from '../cli/route-verb.ts'
@@ -79,7 +80,8 @@ function registerPut(kv: Command, io: Io): void {
       })
       await io.document(document, () => `${io.flags.quiet ? '' : 'revision '}${document.revision}`)
     })
-  examples(command, 'kairos kv put app/mode fast --was none --ttl 1h', 'kairos kv put app/logo --file logo.png')
+  lifetimeFlag(command, '--ttl')
+  examples(command, 'kairos kv put app/mode fast --was none --for 1h', 'kairos kv put app/logo --file logo.png')
 }
 
 function registerGet(kv: Command, io: Io): void {

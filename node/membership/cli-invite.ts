@@ -3,8 +3,8 @@ import { inviteMember } from './routes.ts'
 import type { Right, Role } from '../../protocols/admission/types.ts'
 import { createClient } from '../cli/client.ts'
 import { advise } from '../cli/io.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../cli/program.ts'
-import { spelled } from '../cli/typed-words.ts'
 
 interface Flags {
   role: Role
@@ -15,7 +15,8 @@ interface Flags {
 }
 
 export const register: Register = (program, io) => {
-  const command = spelled(program.command('invite'), { expiresInSeconds: '--expires' })
+  const command = program
+    .command('invite')
     .description('create a ticket that lets another node join the mesh')
     .addOption(
       new Option('--role <role>', 'the role of the new node')
@@ -34,5 +35,6 @@ export const register: Register = (program, io) => {
       await io.document(document, () => ticket)
       if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
     })
-  examples(command, 'kairos invite --role light', 'kairos invite --role full --expires 2h --uses 3')
+  lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
+  examples(command, 'kairos invite --role light', 'kairos invite --role full --for 2h --uses 3')
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import type { PinOptions, PinWait } from './schemas.ts'
 import { spelled } from '../cli/typed-words.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
 import { countArgument, durationArgument, limitArgument, listArgument, pairArgument } from '../cli/program.ts'
 
 /** Of the flags that say how something is pinned. */
@@ -39,11 +40,12 @@ export function replicationFlags(command: Command): Command {
 }
 
 export function expiryFlag(command: Command): Command {
-  return spelled(command, { expiresInSeconds: '--expire-in' }).option(
+  command.option(
     '--expire-in <duration>',
     'your claim expires after this long (12h, 30d); never lifts an expiry',
     (text) => (text.trim().toLowerCase() === 'never' ? 'never' : Math.ceil(durationArgument(text))),
   )
+  return lifetimeFlag(command, '--expire-in', { parameter: 'expiresInSeconds' })
 }
 
 export function pinFlags(command: Command): Command {

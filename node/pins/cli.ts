@@ -92,7 +92,7 @@ function registerAdd(pin: Command, io: Io): void {
   examples(
     command,
     `kairos pin add ${CID} --name hello --replication 1`,
-    `kairos pin add ${CID} --rmin 2 --rmax 3 --expire-in 30d --metadata team=sky --wait --wait-timeout 5m`,
+    `kairos pin add ${CID} --rmin 2 --rmax 3 --for 30d --metadata team=sky --wait --wait-timeout 5m`,
     'kairos pin add @site --follow',
     `kairos pin add ipfs://${CID} --outside --public --wait`,
   )

@@ -1,8 +1,9 @@
-import type { Command } from 'commander'
+import { InvalidArgumentError, type Command } from 'commander'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { createClient } from '../cli/client.ts'
 import type { Io } from '../cli/io.ts'
-import { examples, listArgument, type Register } from '../cli/program.ts'
+import { lifetimeFlag } from '../cli/lifetime.ts'
+import { durationArgument, examples, listArgument, type Register } from '../cli/program.ts'
 import { routeVerb } from '../cli/route-verb.ts'
 import { printable, table } from '../cli/text.ts'
 import { EXIT } from '../host/error-kinds.ts'
@@ -21,6 +22,12 @@ function valuesOf(words: string[]): Record<string, number> {
     values.set(counter, Number(digits))
   }
   return Object.fromEntries(values)
+}
+
+function daysArgument(text: string): number {
+  const days = durationArgument(text) / 86_400
+  if (!Number.isInteger(days) || days > 90) throw new InvalidArgumentError('Give whole days from 1d to 90d.')
+  return days
 }
 
 function totalsText({ name, counters, totals, contributions }: TallyDocument): string {
@@ -61,7 +68,7 @@ export const register: Register = (program, io) => {
     'kairos tally open incidents --counters phishing,malware --trustees beta',
     'kairos tally close incidents',
   )
-  routeVerb(tally, io, openTally, {
+  const open = routeVerb(tally, io, openTally, {
     name: 'open',
     arguments: ['name'],
     flags: { counters: { value: 'names' }, trustees: { value: 'operators' } },
@@ -70,6 +77,7 @@ export const register: Register = (program, io) => {
     text: ({ name, counters }) =>
       io.flags.quiet ? name : `${name} is open; any node can run \`kairos tally add ${name} ${counters[0]}=NUMBER\``,
   })
+  lifetimeFlag(open, '--days', { description: 'delete the tally after this long; 30d by default', parse: daysArgument })
   addAdd(tally, io)
   routeVerb(tally, io, closeTally, {
     name: 'close',
