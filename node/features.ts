@@ -108,6 +108,12 @@ export { ERRORS } from './host/errors.ts'
 /** Every verb. Only the one that is called gets loaded. */
 export const VERBS: NonNullable<Feature['verbs']> = Object.assign({}, ...FEATURES.map(({ verbs }) => verbs))
 
+/** Finds a verb by its name, or by the plural that some verbs have as an alias. */
+export function loaderOf(word: string): (typeof VERBS)[string] | undefined {
+  const name = [word, word.replace(/s$/, '')].find((one) => Object.hasOwn(VERBS, one))
+  return name === undefined ? undefined : VERBS[name]
+}
+
 /** Maps the verbs of other programs to ours. */
 export const OTHER_NAMES: NonNullable<Feature['otherNames']> = Object.assign(
   {},

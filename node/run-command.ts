@@ -1,12 +1,12 @@
 import { CommanderError, type Command } from 'commander'
 import { CodedError } from '../protocols/shared/errors.ts'
-import { OTHER_NAMES, VERBS } from './features.ts'
+import { loaderOf, OTHER_NAMES, VERBS } from './features.ts'
 import { EXIT } from './host/error-kinds.ts'
 import { usageError, report } from './cli/failure.ts'
 import { useOverview } from './cli/help.ts'
 import { createIo, type Io, type Streams } from './cli/io.ts'
 import { createProgram, globalFlags } from './cli/program.ts'
-import { inTypedWords, verbIn } from './cli/typed-words.ts'
+import { inTypedWords, isCalled, verbIn } from './cli/typed-words.ts'
 
 /**
  * Runs one command line.
@@ -45,7 +45,7 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1
 
 /** Loads the verb that was called. Help, completion and an unknown verb load all of them. */
 async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void> {
-  const alone = Object.hasOwn(VERBS, verb) && verb !== 'completion' ? VERBS[verb] : undefined
+  const alone = verb === 'completion' ? undefined : loaderOf(verb)
   const load = alone === undefined ? Object.values(VERBS) : [alone]
   const modules = await Promise.all(load.map((verb) => verb()))
   for (const { register } of modules) await register(program, io)
@@ -53,13 +53,13 @@ async function registerVerbs(program: Command, io: Io, verb = ''): Promise<void>
 
 /** `help pin add` is `pin add --help`; commander itself would explain `pin`. */
 function helpOf(program: Command, words: string[]): string[] {
-  const isVerb = words.length === 0 || verbIn(program, words).name() === words.at(-1)
+  const isVerb = words.length === 0 || isCalled(verbIn(program, words), words.at(-1))
   return isVerb ? [...words, '--help'] : words
 }
 
 /** A verb of Kubo, IPFS Cluster or etcdctl that has another name here, with or without its arguments. */
 function calledElsewhere(words: readonly string[], { code }: CommanderError): CodedError | undefined {
-  if (Object.hasOwn(VERBS, words[0] ?? '') && code === 'commander.unknownOption') return undefined
+  if (loaderOf(words[0] ?? '') !== undefined && code === 'commander.unknownOption') return undefined
   for (let count = words.length; count > 0; count--) {
     const name = words.slice(0, count).join(' ')
     const ours = Object.hasOwn(OTHER_NAMES, name) ? OTHER_NAMES[name] : undefined

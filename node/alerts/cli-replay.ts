@@ -46,7 +46,7 @@ export function registerReplay(parent: Command, io: Io): void {
         () => (rows.length === 0 ? '' : table(['FROM', 'TO', 'SCORE', 'SENT', 'WHAT'], rows)) + summary,
       )
     })
-  examples(command, 'kairos alerts replay bootstrap/recording/seattle-weather-hourly-normals.csv --column wind')
+  examples(command, 'kairos alert replay bootstrap/recording/seattle-weather-hourly-normals.csv --column wind')
 }
 
 function budgetArgument(text: string): number {

@@ -11,21 +11,22 @@ import { listAlerts, listChanges, relearnSeries, routeAlerts, silenceAlert, unsi
 
 export const register: Register = (program, io) => {
   const alerts = program
-    .command('alerts')
+    .command('alert')
+    .alias('alerts')
     .helpGroup('Diagnostics')
     .description('show what is wrong, and say who is told')
-  examples(alerts, 'kairos alerts', 'kairos alerts to ops', 'kairos alerts silence stalled/heat --for 2h')
+  examples(alerts, 'kairos alerts', 'kairos alert to ops', 'kairos alert silence stalled/heat --for 2h')
   routeVerb(alerts, io, listAlerts, {
     name: 'ls',
     isDefault: true,
     description: 'list the current alerts of this node and its cell',
-    examples: ['kairos alerts ls --json'],
+    examples: ['kairos alert ls --json'],
     text: listText,
   })
   routeVerb(alerts, io, listChanges, {
     name: 'history',
     description: 'list what has fired, resolved or been silenced',
-    examples: ['kairos alerts history --limit 200'],
+    examples: ['kairos alert history --limit 200'],
     flags: { limit: { short: '-n' } },
     text: ({ changes }) =>
       changes.length === 0
@@ -41,14 +42,14 @@ export const register: Register = (program, io) => {
     name: 'unsilence',
     arguments: ['id'],
     description: 'end a silence',
-    examples: ['kairos alerts unsilence stalled/heat'],
+    examples: ['kairos alert unsilence stalled/heat'],
     text: ({ id }) => `${id} is no longer silenced`,
   })
   routeVerb(alerts, io, relearnSeries, {
     name: 'relearn',
     arguments: ['name'],
     description: 'forget what is usual for a series, and which of its sites were in step',
-    examples: ['kairos alerts relearn heat'],
+    examples: ['kairos alert relearn heat'],
     text: ({ name }) => `${printable(name)} is learning again`,
   })
   registerReplay(alerts, io)
@@ -66,7 +67,7 @@ function registerTo(parent: Command, io: Io): void {
       const routed = await createClient(io).ask(routeAlerts, { channels, test })
       await io.document(routed, () => `${toText(routed.to)}${test && !none ? ' The test message was accepted.' : ''}`)
     })
-  examples(command, 'kairos alerts to ops pager', 'kairos alerts to --none')
+  examples(command, 'kairos alert to ops pager', 'kairos alert to --none')
 }
 
 function registerSilence(parent: Command, io: Io): void {
@@ -81,7 +82,7 @@ function registerSilence(parent: Command, io: Io): void {
       if (silence.matches === 0) io.note(`no current alert has the id or the kind ${id}`)
       await io.document(silence, () => `${id} is silenced until ${silence.until}`)
     })
-  examples(command, 'kairos alerts silence stalled/heat --for 2h', 'kairos alerts silence member-down --reason upgrade')
+  examples(command, 'kairos alert silence stalled/heat --for 2h', 'kairos alert silence member-down --reason upgrade')
 }
 
 function listText(

@@ -5,7 +5,7 @@ import type { Alerts } from './types.ts'
 /** Watches the node and the mesh, and tells of what has gone wrong. Its name is that of its configuration. */
 export const alerts = defineFeature<Alerts>({
   name: 'watch',
-  verbs: { alerts: () => import('./cli.ts') },
+  verbs: { alert: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),

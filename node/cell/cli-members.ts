@@ -12,13 +12,16 @@ import { drainText, grantText, membersText, removalText } from './text.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const members = program.command('members').description('list and manage the members of this node’s cell')
-  examples(members, 'kairos members', 'kairos members ls --stale --json')
+  const members = program
+    .command('member')
+    .alias('members')
+    .description('list and manage the members of this node’s cell')
+  examples(members, 'kairos members', 'kairos member ls --stale --json')
   routeVerb(members, io, listMembers, {
     name: 'ls',
     isDefault: true,
     description: 'list the members; exit code 5 if there is no quorum',
-    examples: ['kairos members ls', 'kairos members ls --stale'],
+    examples: ['kairos member ls', 'kairos member ls --stale'],
     isTable: true,
     text: ({ members }, width) => membersText(members, width),
   })
@@ -26,14 +29,14 @@ export const register: Register = (program, io) => {
     name: 'rm',
     arguments: ['peer'],
     description: 'remove a member (peer id or name) and permanently revoke its certificate',
-    examples: [`kairos members rm ${PEER}`, 'kairos members rm alpha-2 --stolen --reason "disk stolen"'],
+    examples: [`kairos member rm ${PEER}`, 'kairos member rm alpha-2 --stolen --reason "disk stolen"'],
     text: removalText,
   })
   routeVerb(members, io, grantRight, {
     name: 'grant',
     arguments: ['peer', 'right'],
     description: 'let a member invite other nodes into the cell; a majority of the cell must be running',
-    examples: ['kairos members grant alpha-2 issue'],
+    examples: ['kairos member grant alpha-2 issue'],
     text: grantText,
   })
   registerLabel(members, io)
@@ -41,21 +44,21 @@ export const register: Register = (program, io) => {
     name: 'drain',
     arguments: ['peer'],
     description: 'move all copies off a member (peer id or name) and allocate no new ones to it',
-    examples: ['kairos members drain alpha-2'],
+    examples: ['kairos member drain alpha-2'],
     text: drainText,
   })
   routeVerb(members, io, undrainMember, {
     name: 'undrain',
     arguments: ['peer'],
     description: 'stop draining a member (peer id or name)',
-    examples: ['kairos members undrain alpha-2'],
+    examples: ['kairos member undrain alpha-2'],
     text: drainText,
   })
   routeVerb(members, io, releaseMember, {
     name: 'release',
     arguments: ['peer'],
     description: 'end the quarantine of a member (peer id or name) that kept losing contact',
-    examples: ['kairos members release alpha-2'],
+    examples: ['kairos member release alpha-2'],
     text: ({ name, wasQuarantined }) =>
       printable(`${name} ${wasQuarantined ? 'is released from' : 'is not in'} quarantine`),
   })
@@ -69,7 +72,7 @@ function registerLabel(members: Command, io: Io): void {
       const { key, value, name } = document
       await io.document(document, () => printable(`${name}: ${value === null ? `${key} dropped` : `${key}=${value}`}`))
     })
-  examples(command, 'kairos members label alpha-2 rack=r12', 'kairos members label alpha-2 rack=')
+  examples(command, 'kairos member label alpha-2 rack=r12', 'kairos member label alpha-2 rack=')
 }
 
 function labelOf(text: string): { key: string; value: string | null } {

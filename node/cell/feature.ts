@@ -5,12 +5,11 @@ import { ERRORS } from './errors.ts'
 export const cell = defineFeature({
   name: 'cell',
   verbs: {
-    members: () => import('./cli-members.ts'),
+    member: () => import('./cli-members.ts'),
     cell: () => import('./cli-cell.ts'),
     leave: () => import('./cli-leave.ts'),
   },
   otherNames: {
-    member: 'members',
     'member list': 'members',
     'member remove': 'members rm PEER',
     'member promote': 'members',

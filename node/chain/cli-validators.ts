@@ -13,21 +13,22 @@ import { parseDuration } from '../config/units.ts'
 
 export const register: Register = (program, io) => {
   const validators = program
-    .command('validators')
+    .command('validator')
+    .alias('validators')
     .description('show the validators and the policy of the chain, and vote on changes')
   examples(validators, 'kairos validators')
   routeVerb(validators, io, showValidators, {
     name: 'ls',
     isDefault: true,
     description: 'list the operators with their weights and nodes, and the policy',
-    examples: ['kairos validators ls', 'kairos validators ls --json'],
+    examples: ['kairos validator ls', 'kairos validator ls --json'],
     isTable: true,
     text: validatorsText,
   })
   routeVerb(validators, io, listMotions, {
     name: 'motions',
     description: 'list the motions that are open, or have passed and are not in effect yet',
-    examples: ['kairos validators motions'],
+    examples: ['kairos validator motions'],
     isTable: true,
     text: ({ motions }, width) => motionsText(motions, width),
   })
@@ -35,7 +36,7 @@ export const register: Register = (program, io) => {
     name: 'remove-site',
     arguments: ['peer'],
     description: 'remove a silent signal site of this cell, so that the other sites share its weight',
-    examples: ['kairos validators remove-site south'],
+    examples: ['kairos validator remove-site south'],
     text: ({ name }) => `${printable(name)} is no longer a signal site; the chain follows within a few epochs\n`,
   })
   registerMove(validators, io)
@@ -55,7 +56,7 @@ function registerVote(validators: Command, io: Io): void {
       })
       await io.document(document, () => motionText(document))
     })
-  examples(command, 'kairos validators vote 7f3a', 'kairos validators vote 7f3a --no')
+  examples(command, 'kairos validator vote 7f3a', 'kairos validator vote 7f3a --no')
 }
 
 function motionArgument(text: string): string {
@@ -83,7 +84,7 @@ function registerMove(validators: Command, io: Io): void {
   const move = validators
     .command('move')
     .description('propose a change to the operators or the policy, and vote for it')
-  examples(move, 'kairos validators move remove-operator delta')
+  examples(move, 'kairos validator move remove-operator delta')
   registerOperator(move, io)
   registerRemove(move, io)
   registerGeneration(move, io)
@@ -106,14 +107,14 @@ function registerOperator(move: Command, io: Io): void {
   ).action(({ name, cell, weight, member = [], ...when }: OperatorFlags) =>
     send(io, { type: 'operator-set', name, cell, weight, members: member }, when),
   )
-  examples(command, `kairos validators move operator --name Delta --cell delta --weight 3 --member ${PEER}`)
+  examples(command, `kairos validator move operator --name Delta --cell delta --weight 3 --member ${PEER}`)
 }
 
 function registerRemove(move: Command, io: Io): void {
   const command = whenFlags(
     move.command('remove-operator <cell>').description('remove an operator, with its vote and its weight'),
   ).action((cell: string, when: When) => send(io, { type: 'operator-remove', cell }, when))
-  examples(command, 'kairos validators move remove-operator delta --effective-at 90000')
+  examples(command, 'kairos validator move remove-operator delta --effective-at 90000')
 }
 
 function registerGeneration(move: Command, io: Io): void {
@@ -129,7 +130,7 @@ function registerGeneration(move: Command, io: Io): void {
   ).action((cell: string, generation: number, { member, ...when }: When & { member: string[] }) =>
     send(io, { type: 'cell-generation', cell, generation, members: member }, when),
   )
-  examples(command, `kairos validators move generation delta 1 --member ${PEER}`)
+  examples(command, `kairos validator move generation delta 1 --member ${PEER}`)
 }
 
 function registerPolicy(move: Command, io: Io): void {
@@ -142,10 +143,10 @@ function registerPolicy(move: Command, io: Io): void {
   )
   examples(
     command,
-    'kairos validators move policy epochMs=500ms idleEpochMs=5s',
-    'kairos validators move policy doubleVote=note',
-    'kairos validators move policy arithmetic=sites',
-    'kairos validators move policy rhythm=50Hz',
+    'kairos validator move policy epochMs=500ms idleEpochMs=5s',
+    'kairos validator move policy doubleVote=note',
+    'kairos validator move policy arithmetic=sites',
+    'kairos validator move policy rhythm=50Hz',
   )
 }
 

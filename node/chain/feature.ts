@@ -7,7 +7,7 @@ export const chain = defineFeature({
   name: 'chain',
   verbs: {
     epoch: () => import('./cli-epoch.ts'),
-    validators: () => import('./cli-validators.ts'),
+    validator: () => import('./cli-validators.ts'),
     chain: () => import('./recovery/cli.ts'),
   },
   errors: ERRORS,

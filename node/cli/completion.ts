@@ -27,7 +27,9 @@ function placesOf(command: Command, path: string, inherited: Place['flags']): Pl
   }))
   const flags = [...own, ...inherited]
   const commands = shownVerbs(command).map((inner) => ({ name: inner.name(), description: inner.description() }))
-  const below = shownVerbs(command).flatMap((inner) => placesOf(inner, `${path} ${inner.name()}`.trim(), flags))
+  const below = shownVerbs(command).flatMap((inner) =>
+    [inner.name(), ...inner.aliases()].flatMap((name) => placesOf(inner, `${path} ${name}`.trim(), flags)),
+  )
   return [{ path, commands, flags: [...flags, { names: ['-h', '--help'], description: 'explain' }] }, ...below]
 }
 

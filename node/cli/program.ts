@@ -69,10 +69,11 @@ export function defaultVerb(group: Command, name: string): Command {
 
 /** What is wrong with a word after a group, or after its default verb; on a second line what there is instead. */
 function complaint(group: Command, verb: string, word: string): string {
-  const typed = `kairos ${group.name()}`
+  const name = group.parent!.args[0]
+  const typed = `kairos ${name}`
   if (group.args[0] === verb) return `'${verb}' takes no arguments\nRun \`${typed} ${verb} --help\`.`
   const verbs = shownVerbs(group).map((command) => command.name())
-  if (verbs.includes(word)) return `'${word}' comes right after '${group.name()}'\nRun \`${typed} ${word} --help\`.`
+  if (verbs.includes(word)) return `'${word}' comes right after '${name}'\nRun \`${typed} ${word} --help\`.`
   return `unknown command '${word}'\n\`${typed}\` has ${verbs.join(', ')}.`
 }
 

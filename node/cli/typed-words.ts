@@ -12,10 +12,14 @@ export function spelled(command: Command, spellings: Spellings): Command {
   return command
 }
 
+export function isCalled(command: Command, word = ''): boolean {
+  return command.name() === word || command.aliases().includes(word)
+}
+
 /** @param words - what was typed without flags; @returns the verb in it, the program itself where there is none */
 export function verbIn(program: Command, words: readonly string[]): Command {
   const [word, ...rest] = words
-  const inner = program.commands.find((command) => command.name() === word)
+  const inner = program.commands.find((command) => isCalled(command, word))
   return inner === undefined ? program : verbIn(inner, rest)
 }
 

@@ -44,10 +44,11 @@ export function registerLeases(kv: Command, io: Io): void {
     })
   examples(renew, `kairos kv lease renew ${ID} --keep`)
   routeVerb(lease, io, getLease, {
-    name: 'get',
+    name: 'show',
+    alias: 'get',
     arguments: ['id'],
     description: 'show the remaining time of a lease, and its keys',
-    examples: [`kairos kv lease get ${ID}`],
+    examples: [`kairos kv lease show ${ID}`],
     text: ({ id, ttl, grantedTtl, keys }) =>
       [`lease ${id} has ${ttl} of ${grantedTtl} s left`, ...keys.map(printable)].join('\n'),
   })

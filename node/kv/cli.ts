@@ -23,7 +23,7 @@ interface Conditions {
 
 export const register: Register = (program, io) => {
   const kv = program.command('kv').description('keep keys and values that the cell agrees on').helpGroup('State')
-  examples(kv, 'kairos kv put app/mode fast', 'kairos kv get app/mode', 'kairos kv watch app/')
+  examples(kv, 'kairos kv set app/mode fast', 'kairos kv get app/mode', 'kairos kv watch app/')
   registerPut(kv, io)
   registerGet(kv, io)
   registerReading(kv, io)
@@ -61,7 +61,7 @@ function withConditions(command: Command): Command {
 
 function registerPut(kv: Command, io: Io): void {
   type Flags = Conditions & { ttl?: number; lease?: string; file?: string }
-  const command = withConditions(kv.command('put <key> [value]'))
+  const command = withConditions(kv.command('set <key> [value]').alias('put'))
     .description('set a key; without a value, read the value from stdin')
     .option('--file <path>', 'read the value from a file')
     .option('--ttl <duration>', 'delete the key after this long (30s, 1h)', durationArgument)
@@ -81,7 +81,7 @@ function registerPut(kv: Command, io: Io): void {
       await io.document(document, () => `${io.flags.quiet ? '' : 'revision '}${document.revision}`)
     })
   lifetimeFlag(command, '--ttl')
-  examples(command, 'kairos kv put app/mode fast --was none --for 1h', 'kairos kv put app/logo --file logo.png')
+  examples(command, 'kairos kv set app/mode fast --was none --for 1h', 'kairos kv set app/logo --file logo.png')
 }
 
 function registerGet(kv: Command, io: Io): void {

@@ -7,7 +7,7 @@ export const kv = defineFeature<KeyService>({
   name: 'kv',
   roles: ['full', 'light'],
   verbs: { kv: () => import('./cli.ts'), lock: () => import('./cli-lock.ts') },
-  otherNames: { put: 'kv put KEY VALUE', del: 'kv rm KEY', txn: 'kv txn', lease: 'kv lease ls' },
+  otherNames: { put: 'kv set KEY VALUE', del: 'kv rm KEY', txn: 'kv txn', lease: 'kv lease ls' },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),

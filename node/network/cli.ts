@@ -13,13 +13,13 @@ import type { PeerRow, PingRow } from './schemas.ts'
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
 export const register: Register = (program, io) => {
-  const peers = program.command('peers').description('list and manage connections to members of the mesh')
-  examples(peers, 'kairos peers', 'kairos peers ls --json')
+  const peers = program.command('peer').alias('peers').description('list and manage connections to members of the mesh')
+  examples(peers, 'kairos peers', 'kairos peer ls --json')
   routeVerb(peers, io, listPeers, {
     name: 'ls',
     isDefault: true,
     description: 'list them',
-    examples: ['kairos peers ls'],
+    examples: ['kairos peer ls'],
     isTable: true,
     text: ({ peers }, width) => peersText(peers, width),
   })
@@ -28,14 +28,14 @@ export const register: Register = (program, io) => {
     name: 'connect',
     arguments: ['address'],
     description: 'connect to a member by its multiaddr, peer id or name',
-    examples: ['kairos peers connect /ip4/127.0.0.1/tcp/18790'],
+    examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
     text: (peer, width) => peersText([peer], width),
   })
   routeVerb(peers, io, removePeer, {
     name: 'rm',
     arguments: ['peer'],
     description: 'permanently revoke the certificate of a node (peer id or name), so that it can no longer connect',
-    examples: [`kairos peers rm ${PEER} --reason "disk stolen"`],
+    examples: [`kairos peer rm ${PEER} --reason "disk stolen"`],
     text: removalText,
   })
 }
@@ -53,7 +53,7 @@ function registerPing(peers: Command, io: Io): void {
     }
     if (answered === 0) io.exitCode = EXIT.unreachable
   })
-  examples(command, `kairos peers ping ${PEER} -n 2`)
+  examples(command, `kairos peer ping ${PEER} -n 2`)
 }
 
 const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SCORE', 'REPORT', 'KIND', 'REACH']

@@ -5,7 +5,7 @@ import { QUERIES } from './queries.ts'
 /** The peers that a node is connected to. */
 export const network = defineFeature({
   name: 'network',
-  verbs: { peers: () => import('./cli.ts') },
+  verbs: { peer: () => import('./cli.ts') },
   otherNames: {
     swarm: 'peers',
     'swarm peers': 'peers',

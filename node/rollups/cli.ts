@@ -11,7 +11,8 @@ const DAY_MS = 86_400_000
 
 export const register: Register = (program, io) => {
   const command = program
-    .command('rollups')
+    .command('rollup')
+    .alias('rollups')
     .helpGroup('Upkeep')
     .description('show past coherence or a signal by the minute or the hour')
     .addOption(new Option('--of <series>', 'whose coherence; the node’s by default').choices(['node', 'mesh']))
@@ -27,7 +28,7 @@ export const register: Register = (program, io) => {
       if (count === 0 && io.flags.json !== true)
         advise(io, 'there is no roll-up for that time; a node with a signal adds them every five minutes')
     })
-  examples(command, 'kairos rollups --from 30d', 'kairos rollups --of mesh --step minute --from 2h --json')
+  examples(command, 'kairos rollup --from 30d', 'kairos rollup --of mesh --step minute --from 2h --json')
 }
 
 function rowText({ from, count, mean, min, max, t: [re, im] }: RowOf<typeof listRollups>): string {

@@ -8,7 +8,7 @@ export interface SlotRollups {
 /** Summarises past coherence and signals by the minute and by the hour (docs/upkeep.md). */
 export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
-  verbs: { rollups: () => import('./cli.ts') },
+  verbs: { rollup: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
   onDemand: {

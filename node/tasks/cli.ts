@@ -8,14 +8,18 @@ import { listTasks, runTask, type TaskRow } from './routes.ts'
 const HEADER = ['TASK', 'EVERY', 'LAST RUN', 'TOOK', 'NEXT RUN', 'ERROR']
 
 export const register: Register = (program, io) => {
-  const tasks = program.command('tasks').helpGroup('Upkeep').description('show and start the node’s periodic work')
-  examples(tasks, 'kairos tasks', 'kairos tasks run repair')
+  const tasks = program
+    .command('task')
+    .alias('tasks')
+    .helpGroup('Upkeep')
+    .description('show and start the node’s periodic work')
+  examples(tasks, 'kairos tasks', 'kairos task run repair')
   routeVerb(tasks, io, listTasks, {
     name: 'ls',
     isDefault: true,
     isTable: true,
     description: 'list the tasks with their last run, next run and error',
-    examples: ['kairos tasks ls --json'],
+    examples: ['kairos task ls --json'],
     text: ({ time, tasks }, width) => {
       const rows = tasks.map((task) => columns(task, Date.parse(time)))
       return narrowTable(HEADER, rows, width, { drop: ['EVERY', 'TOOK'] })
@@ -25,7 +29,7 @@ export const register: Register = (program, io) => {
     name: 'run',
     arguments: ['name'],
     description: 'run a task now and wait for it; exit code 1 if it fails',
-    examples: ['kairos tasks run repair'],
+    examples: ['kairos task run repair'],
     text: ({ name, durationMs, error }) =>
       printable(error === null ? `${name} ran in ${took(durationMs)}` : `${name} failed: ${error}`),
     exitCode: ({ error }) => (error === null ? EXIT.ok : EXIT.error),

@@ -4,7 +4,7 @@ import { defineFeature } from '../host/feature.ts'
 /** Shows and starts the node's periodic work (docs/upkeep.md). */
 export const tasks = defineFeature({
   name: 'tasks',
-  verbs: { tasks: () => import('./cli.ts') },
+  verbs: { task: () => import('./cli.ts') },
   errors: { E_TASK_UNKNOWN: invalid('The node runs no task of that name.', 404) },
   routes: () => import('./routes.ts'),
   early: () => import('./checks.ts'),

@@ -57,7 +57,7 @@ function lacking({ subject, rights, issued = rights }: CallerInit, action: strin
 
 function forbiddenBy(rule: string, call: string): CodedError {
   return new CodedError('E_FORBIDDEN', `${rule} of the policy forbids ${call}`, {
-    hint: 'the operator can read the rule with `kairos policy show`',
+    hint: 'the operator can read the rule with `kairos policy get`',
   })
 }
 

@@ -20,9 +20,10 @@ export const register: Register = (program, io) => {
     })
   examples(set, 'kairos policy set rules.cedar', 'kairos policy set /dev/null')
   routeVerb(policy, io, showPolicy, {
-    name: 'show',
+    name: 'get',
+    alias: 'show',
     description: 'print the rules of the cell',
-    examples: ['kairos policy show'],
+    examples: ['kairos policy get'],
     text: ({ text }) => (text === '' ? '// The cell has no policy.' : printableLines(text)),
   })
   routeVerb(policy, io, checkPolicy, {

@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from 'node:stream'
 import { createIo, type GlobalFlags } from '../../node/cli/io.ts'
 import { createProgram } from '../../node/cli/program.ts'
-import { VERBS } from '../../node/features.ts'
+import { loaderOf } from '../../node/features.ts'
 import { TOKEN } from './start-api.ts'
 
 export interface VerbRun {
@@ -48,7 +48,7 @@ export async function runVerb(
     new AbortController().signal,
   )
   const program = createProgram()
-  await (await VERBS[args[0] ?? '']?.())?.register(program, io)
+  await (await loaderOf(args[0] ?? '')?.())?.register(program, io)
   const code = await program.parseAsync(args, { from: 'user' }).then(
     () => undefined,
     (error: { code?: string }) => error.code ?? String(error),

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process'
 import { cp, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { verbIn } from '../../node/cli/typed-words.ts'
 import { FEATURES } from '../../node/features.ts'
 import { createWholeProgram } from '../helpers/whole-program.ts'
 import { kairosHere } from '../helpers/here.ts'
@@ -32,11 +33,11 @@ const ELSEWHERE = [
   'kairos journal tail',
   'kairos journal verify',
   'kairos mcp',
-  'kairos members release',
+  'kairos member release',
   'kairos memory',
   'kairos name verify',
   'kairos time',
-  'kairos validators remove-site',
+  'kairos validator remove-site',
   'kairos witness ls',
 ]
 /** The fake node has none of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
@@ -123,10 +124,7 @@ describe('examples in the help', () => {
     ]
     const unknown = examples.filter(needsRealNode).flatMap(({ line }) =>
       [...line.matchAll(/kairos (\w+)(.*?)(?= -- |[|&)]|$)/g)].flatMap(([, verb, rest]) => {
-        const known = [
-          ...program.options.map(({ long }) => long),
-          ...flagsOf(program.commands.find((command) => command.name() === verb)!),
-        ]
+        const known = [...program.options.map(({ long }) => long), ...flagsOf(verbIn(program, [verb!]))]
         return (rest!.match(/(?<= )--[\w-]+/g) ?? [])
           .filter((flag) => !known.includes(flag))
           .map((flag) => `${line}: ${flag}`)

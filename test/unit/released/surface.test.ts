@@ -71,7 +71,8 @@ async function commandsOfToday(): Promise<Map<string, Command>> {
   for (const load of Object.values(VERBS)) await (await load()).register(program, {} as never)
   const walk = (command: Command, name: string): void => {
     found.set(name, command)
-    for (const inner of command.commands) walk(inner, `${name} ${inner.name()}`)
+    for (const inner of command.commands)
+      for (const word of [inner.name(), ...inner.aliases()]) walk(inner, `${name} ${word}`)
   }
   walk(program, 'kairos')
   return found

@@ -16,12 +16,12 @@ async function watched(scene: Scene): Promise<string[]> {
 }
 
 export const CASES: Cases = {
-  'alerts ls': { says: /series (is|are) watched/, has: 'alerts' },
-  'alerts history': { args: async (s) => (await silenced(s)).slice(1), says: /silenced/, has: 'changes' },
-  'alerts to': { args: addedChannel, says: /Alerts go to ops/, has: 'to' },
-  'alerts silence': { args: ['lag', '--for', '1m'], says: /silenced until/, has: 'until' },
-  'alerts unsilence': { args: silenced, says: /no longer/, has: 'id' },
-  'alerts relearn': { args: watched, says: /learning again/, has: 'name' },
-  'alerts replay': { args: [RECORDING, '--column', 'wind'], says: /Surprises in \d+ readings/, has: 'episodes' },
+  'alert ls': { says: /series (is|are) watched/, has: 'alerts' },
+  'alert history': { args: async (s) => (await silenced(s)).slice(1), says: /silenced/, has: 'changes' },
+  'alert to': { args: addedChannel, says: /Alerts go to ops/, has: 'to' },
+  'alert silence': { args: ['lag', '--for', '1m'], says: /silenced until/, has: 'until' },
+  'alert unsilence': { args: silenced, says: /no longer/, has: 'id' },
+  'alert relearn': { args: watched, says: /learning again/, has: 'name' },
+  'alert replay': { args: [RECORDING, '--column', 'wind'], says: /Surprises in \d+ readings/, has: 'episodes' },
   forecast: { args: [RECORDING, '--column', 'temperature', '--for', '1d'], says: /in 24 h, 95 % within/, has: 'lower' },
 }

@@ -14,12 +14,12 @@ async function stopped(s) {
 }
 
 export const CASES: Cases = {
-  'members ls': { says: /two .*voter/, has: 'members' },
-  'members label': { args: ['two', 'rack=r1'], says: /rack/, has: 'value' },
-  'members drain': { args: ['two'], says: /drain/, has: 'draining' },
-  'members undrain': { args: ['two'], says: /two/, has: 'draining' },
-  'members rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
-  'members grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
+  'member ls': { says: /two .*voter/, has: 'members' },
+  'member label': { args: ['two', 'rack=r1'], says: /rack/, has: 'value' },
+  'member drain': { args: ['two'], says: /drain/, has: 'draining' },
+  'member undrain': { args: ['two'], says: /two/, has: 'draining' },
+  'member rm': { args: async (s) => [await pair(s)], says: /removed/, has: 'reason' },
+  'member grant': { args: ['two', 'issue'], says: /two/, has: 'name' },
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },
   'cell rejoin': { args: stopped, says: /join/, has: 'kept' },
   'cell status': { says: /leader/, has: 'stateRoot' },

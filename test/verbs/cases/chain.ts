@@ -29,7 +29,7 @@ export const CASES: Cases = {
   'chain recover': REFUSED,
   'chain cancel': REFUSED,
   'chain follow': { ...REFUSED, args: ['1200:bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'] },
-  'validators move generation': {
+  'validator move generation': {
     async args(s) {
       const other = await twoCells(s)
       return [other, '1', '--member', (await s.stage.json(other, ['id'])).peerId]
@@ -41,11 +41,11 @@ export const CASES: Cases = {
   'epoch show': { says: /baf/, has: 'cid' },
   'epoch export': { args: async (s) => ['latest', '-o', await s.file()], says: /saved to/, has: 'output' },
   'epoch verify': { args: async (s) => [await s.saved('epoch', 'export', 'latest')], says: /epoch/, has: 'trust' },
-  'validators ls': { says: /\bone\b/, has: 'operators' },
+  'validator ls': { says: /\bone\b/, has: 'operators' },
   // test/integration/mesh-sites.test.ts removes a site, which needs a cell with signals.
-  'validators remove-site': { args: ['one'], says: /E_SITE_(UNKNOWN|REPORTS)/, has: false, codes: [4] },
-  'validators motions': { says: /motion/i, has: 'motions' },
-  'validators move operator': {
+  'validator remove-site': { args: ['one'], says: /E_SITE_(UNKNOWN|REPORTS)/, has: false, codes: [4] },
+  'validator motions': { says: /motion/i, has: 'motions' },
+  'validator move operator': {
     async args(s) {
       const [name, founder] = [s.name(), await s.founder()]
       const { peerId } = await s.stage.json(founder, ['key', 'show'])
@@ -56,13 +56,13 @@ export const CASES: Cases = {
     says: /motion/i,
     has: 'change',
   },
-  'validators move remove-operator': { args: async (s) => [await twoCells(s)], says: /motion/i, has: 'change' },
-  'validators move policy': {
+  'validator move remove-operator': { args: async (s) => [await twoCells(s)], says: /motion/i, has: 'change' },
+  'validator move policy': {
     args: (s) => [`idleEpochMs=${9000 + Number(s.name().slice(1))}ms`],
     says: /motion/i,
     has: 'change',
   },
-  'validators vote': {
+  'validator vote': {
     async args(s) {
       const other = await twoCells(s)
       await eventually('the motion is made', async () => (await move(s, 'policy', 'idleEpochMs=5s')).code === 0)

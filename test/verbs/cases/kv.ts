@@ -11,7 +11,7 @@ async function granted(s) {
 }
 
 export const CASES: Cases = {
-  'kv put': { args: (s) => [s.name(), 'fast'], says: /revision \d/, has: 'revision' },
+  'kv set': { args: (s) => [s.name(), 'fast'], says: /revision \d/, has: 'revision' },
   'kv get': { args: stored, says: /^fast$/m, has: 'value' },
   'kv ls': { args: stored, says: / = fast/, has: 'modRevision' },
   'kv watch': { args: stored, says: /present/, has: 'revision', isEndless: true },
@@ -23,9 +23,9 @@ export const CASES: Cases = {
     has: 'compactRevision',
   },
   'kv status': { says: /revision/, has: 'keys' },
-  'kv lease grant': { args: ['1m'], says: /^[0-9a-f]{16}$/m, has: 'id' },
+  'kv lease grant': { args: ['--for', '1m'], says: /^[0-9a-f]{16}$/m, has: 'id' },
   'kv lease renew': { args: granted, says: /renewed/, has: 'ttl' },
-  'kv lease get': { args: granted, says: /of 60 s left/, has: 'keys' },
+  'kv lease show': { args: granted, says: /of 60 s left/, has: 'keys' },
   'kv lease ls': { args: async (s) => (await granted(s), []), says: /[0-9a-f]{16}/, has: 'leases' },
   'kv lease revoke': { args: granted, says: /revoked/, has: 'revision' },
   lock: { args: (s) => [s.name()], says: /is held at revision/, has: 'revision', isEndless: true },

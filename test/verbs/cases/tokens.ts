@@ -18,6 +18,6 @@ export const CASES: Cases = {
   'token refresh': { args: async (s) => [await issue(s)], says: /may name\.set/, has: 'token' },
   'token revoke': { args: async (s) => [await issue(s)], says: /revoked 1 token/, has: 'revoked' },
   'policy set': { args: async (s) => [await s.file(RULE)], says: /1 rule/, has: 'rules' },
-  'policy show': { args: withPolicy([]), says: /forbid/, has: 'text' },
+  'policy get': { args: withPolicy([]), says: /forbid/, has: 'text' },
   'policy check': { args: withPolicy(['shop', 'name.set', 'prod']), says: /"locked"/, has: 'rule', codes: [8] },
 }

@@ -65,7 +65,7 @@ class KeyList extends Room {
 
   #table(entries: readonly Entry[]): TemplateResult {
     if (entries.length === 0 && this.#prefix === '' && this.#cursors.length === 0)
-      return noneYet('kairos kv put KEY VALUE')
+      return noneYet('kairos kv set KEY VALUE')
     if (entries.length === 0) return html`<p class="none">${t('There are no keys here.')}</p>`
     return html`<table>
       <thead>
