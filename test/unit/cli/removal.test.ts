@@ -12,7 +12,7 @@ for (const group of ['agent', 'collective'])
       const stderr = Object.assign(io.stderr, { isTTY })
       const program = await createWholeProgram({ ...io, stdin, stderr, flags: { path: import.meta.dirname } })
       const error = await program.parseAsync([group, ...words], { from: 'user' }).catch((failure) => failure)
-      expect(error.code).to.be.oneOf(['E_INTERRUPTED', 'E_NOT_INITIALISED'])
+      expect(error.code).to.be.oneOf(['E_INTERRUPTED', 'E_NODE_NOT_RUNNING'])
       return error.code === 'E_INTERRUPTED'
     }
 

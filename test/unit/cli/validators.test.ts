@@ -65,6 +65,12 @@ describe('verbs of validators', () => {
     expect(await moved(line)).to.deep.equal([`mesh.move ${JSON.stringify(change)} {"effectiveAt":90,"expiresIn":10}`])
   })
 
+  it('count the time of --for in epochs', async () => {
+    const { run } = await start()
+    const { epochMs } = JSON.parse((await run('validators', { flags: { json: true } })).stdout).policy
+    expect((await moved('remove-operator delta --for 1h')).at(-1)).to.contain(`{"expiresIn":${3_600_000 / epochMs}}`)
+  })
+
   it('move that an operator goes', async () => {
     expect(await moved('remove-operator delta')).to.deep.equal([
       'mesh.move {"type":"operator-remove","cell":"delta"} {}',
