@@ -34,7 +34,9 @@ describe('every route, over every transport, with every kind of token', () => {
       return (await response.json()).token
     }
     for (const action of ACTIONS) {
-      const others = ACTIONS.filter((other) => other !== action).slice(0, 31)
+      // A token that may run jobs may read its own, which jobs.test.ts checks.
+      const implying = action === 'job.read' ? [action, 'job.run'] : [action]
+      const others = ACTIONS.filter((other) => !implying.includes(other)).slice(0, 31)
       const [valid, wrong, revoked] = await Promise.all([
         post('create', { subject: 'valid', allow: [action, ...others] }),
         post('create', { subject: 'wrong', allow: others }),
