@@ -1,6 +1,5 @@
-import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { link, readFile, rename, rm } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { writeFileDurable } from './files.ts'
 import { isMissing, storageError } from './storage-error.ts'
@@ -54,17 +53,18 @@ async function readLock(file: string): Promise<string | undefined> {
   }
 }
 
-/** Removes a dead holder's lock; one that somebody took meanwhile is put back. */
+/**
+ * Removes a dead holder's lock. A second lock lets only one process do so at a time, because a slower one would
+ * otherwise remove the lock of the process that has taken over.
+ */
 async function clear(file: string, dead: string): Promise<void> {
-  const aside = `${file}.${randomBytes(4).toString('hex')}.stale`
+  const takeover = await acquireLock(`${file}.takeover`)
   try {
-    await rename(file, aside)
-    if ((await readFile(aside, 'utf8')) !== dead) await link(aside, file)
+    if ((await readLock(file)) === dead) await rm(file, { force: true })
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code !== 'ENOENT' && code !== 'EEXIST') throw storageError(error, file)
+    throw error instanceof CodedError ? error : storageError(error, file)
   } finally {
-    await rm(aside, { force: true })
+    await takeover.release()
   }
 }
 

@@ -82,6 +82,16 @@ describe('lock', () => {
     }
   })
 
+  it('is left to a process that is taking over, and taken if that process died too', async () => {
+    await writeFile(file, '999999999 boot 1')
+    const takeover = await acquireLock(`${file}.takeover`)
+    expect(await acquireLock(file).catch((error) => error.code)).to.equal('E_LOCKED')
+    await takeover.release()
+    await writeFile(`${file}.takeover`, '999999998 boot 1')
+    await acquireLock(file)
+    expect(await readFile(file, 'utf8')).to.match(new RegExp(`^${process.pid}\\b`))
+  })
+
   it('leaves a lock alone that another has taken since', async () => {
     const lock = await acquireLock(file)
     await writeFile(file, '1 other')
