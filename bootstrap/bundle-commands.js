@@ -4,7 +4,7 @@ import { dirname, extname, join } from 'node:path'
 import { requiredBuiltins } from './builtins.js'
 
 /** What nearly every command loads, from the folder of the entry point. */
-const COMMON = ['run-command', 'cli/client', 'cli/watch']
+const COMMON = ['run-command', 'base/cli/client', 'base/cli/watch']
 const COMMANDS = 'kairos:commands'
 
 /**

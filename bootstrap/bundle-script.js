@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { exportsOf } from './builtins.js'
 
 const ENTRY = `
-  import { onSaveCode } from './host/code-cache'
+  import { onSaveCode } from './base/host/code-cache'
   onSaveCode(saveScript)
   await import('./main')`
 

@@ -1,4 +1,4 @@
-// The light node that runs in a browser (node/page/browser/light): the code of a node, but for what it takes of Node itself.
+// The light node that runs in a browser (node/app/page/browser/light): the code of a node, but for what it takes of Node itself.
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { isFresh, root } from '../node/fresh-bundle.js'
 import { withDirectImports } from './direct-imports.js'
 
-const LIGHT = join(root, 'node/page/browser/light')
+const LIGHT = join(root, 'node/app/page/browser/light')
 /** They change with whatever npm installs, and with how this is built. */
 const TOOLS = [
   'node_modules/.package-lock.json',

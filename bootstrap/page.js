@@ -1,4 +1,4 @@
-// The page that a node serves at `/`: from node/page/browser into dist/page, each file also packed. `npm install`,
+// The page that a node serves at `/`: from node/app/page/browser into dist/page, each file also packed. `npm install`,
 // `npm start` and `npm run build` do it; it takes a fifth of a second.
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { gzipSync } from 'node:zlib'
 import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
 
-const SOURCE = fileURLToPath(new URL('../node/page/browser/', import.meta.url))
+const SOURCE = fileURLToPath(new URL('../node/app/page/browser/', import.meta.url))
 const BUILT = fileURLToPath(new URL('../dist/page/', import.meta.url))
 const LIT = fileURLToPath(new URL('../node_modules/lit/', import.meta.url))
 /** What a person sees first. */

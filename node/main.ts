@@ -1,7 +1,7 @@
 import { CodedError } from '../protocols/shared/errors.ts'
-import { EXIT } from './host/error-kinds.ts'
+import { EXIT } from './base/host/error-kinds.ts'
 import { runCommand } from './run-command.ts'
-import { ownProcess } from './host/own-process.ts'
+import { ownProcess } from './base/host/own-process.ts'
 
 ownProcess()
 

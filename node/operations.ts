@@ -1,29 +1,29 @@
 import { timeOf } from '../consensus/cell-state/index.ts'
-import { createCellOperations } from './cell/operations.ts'
-import { createMeshOperations } from './chain/operations.ts'
-import { requireTrustedTime } from './clock/verdicts.ts'
-import type { RunningFeature } from './host/feature.ts'
-import type { Parts } from './host/node-context.ts'
-import type { Asker, QueryAnswer } from './host/query-topic.ts'
-import { version } from './host/version.ts'
-import { peerIdNamed } from './membership/named-peer.ts'
-import { invite } from './membership/invite.ts'
-import { connectTo, peersOf, ping } from './network/operations.ts'
-import { pinningContent } from './pins/add-pinned.ts'
-import { NO_PINS } from './pins/unavailable.ts'
-import { askMesh } from './query/ask.ts'
-import { identityOf, readinessOf, statusOf } from './status/status.ts'
-import type { CellOperations } from './cell/types.ts'
-import type { RecordOperations } from './chain/types.ts'
-import type { CoherenceDocument, CoherencePoint } from './coherence/schemas.ts'
-import type { PinningContentOperations, RepoOperations } from './content/types.ts'
-import type { NodeEvent } from './host/events.ts'
-import type { Finding } from './host/findings.ts'
-import type { InviteDocument, InviteRequest } from './membership/routes.ts'
-import type { PeerRow, PingRow } from './network/schemas.ts'
-import type { PinOperations } from './pins/types.ts'
-import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './query/routes.ts'
-import type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './status/schemas.ts'
+import { createCellOperations } from './mesh/cell/operations.ts'
+import { createMeshOperations } from './mesh/chain/operations.ts'
+import { requireTrustedTime } from './mesh/clock/verdicts.ts'
+import type { RunningFeature } from './base/host/feature.ts'
+import type { Parts } from './base/host/node-context.ts'
+import type { Asker, QueryAnswer } from './base/host/query-topic.ts'
+import { version } from './base/host/version.ts'
+import { peerIdNamed } from './mesh/membership/named-peer.ts'
+import { invite } from './mesh/membership/invite.ts'
+import { connectTo, peersOf, ping } from './mesh/network/operations.ts'
+import { pinningContent } from './files/pins/add-pinned.ts'
+import { NO_PINS } from './files/pins/unavailable.ts'
+import { askMesh } from './ops/query/ask.ts'
+import { identityOf, readinessOf, statusOf } from './ops/status/status.ts'
+import type { CellOperations } from './mesh/cell/types.ts'
+import type { RecordOperations } from './mesh/chain/types.ts'
+import type { CoherenceDocument, CoherencePoint } from './sensing/coherence/schemas.ts'
+import type { PinningContentOperations, RepoOperations } from './files/content/types.ts'
+import type { NodeEvent } from './base/host/events.ts'
+import type { Finding } from './base/host/findings.ts'
+import type { InviteDocument, InviteRequest } from './mesh/membership/routes.ts'
+import type { PeerRow, PingRow } from './mesh/network/schemas.ts'
+import type { PinOperations } from './files/pins/types.ts'
+import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './ops/query/routes.ts'
+import type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './ops/status/schemas.ts'
 
 export type { Change, Policy } from '../consensus/chain/types.ts'
 export type {
@@ -37,11 +37,11 @@ export type {
   LeaveOptions,
   LeaveRow,
   RemovalDocument,
-} from './cell/schemas.ts'
-export type { CellOperations } from './cell/types.ts'
-export type { MotionOptions } from './chain/routes.ts'
-export type { ChainSummary, EpochDocument, EpochRow, MeshCounters, ValidatorsDocument } from './chain/schemas.ts'
-export type { ChangeDocument, MeshOperations, MotionDocument, MotionRow, RecordOperations } from './chain/types.ts'
+} from './mesh/cell/schemas.ts'
+export type { CellOperations } from './mesh/cell/types.ts'
+export type { MotionOptions } from './mesh/chain/routes.ts'
+export type { ChainSummary, EpochDocument, EpochRow, MeshCounters, ValidatorsDocument } from './mesh/chain/schemas.ts'
+export type { ChangeDocument, MeshOperations, MotionDocument, MotionRow, RecordOperations } from './mesh/chain/types.ts'
 export type {
   CoherenceDocument,
   CoherencePoint,
@@ -49,8 +49,8 @@ export type {
   GlobalCoherence,
   ReportRow,
   SignalDocument,
-} from './coherence/schemas.ts'
-export type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './content/schemas.ts'
+} from './sensing/coherence/schemas.ts'
+export type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './files/content/schemas.ts'
 export type {
   AddEntry,
   AddOptions,
@@ -59,13 +59,13 @@ export type {
   PinningContentOperations,
   RepoOperations,
   WalkEntry,
-} from './content/types.ts'
-export type { ErrorDocument } from './host/errors.ts'
-export type { NodeEvent } from './host/events.ts'
-export type { Finding } from './host/findings.ts'
-export type { InviteDocument, InviteRequest } from './membership/routes.ts'
-export type { PeerRow, PingRow } from './network/schemas.ts'
-export type { PinFilter, PinPage } from './pins/routes.ts'
+} from './files/content/types.ts'
+export type { ErrorDocument } from './base/host/errors.ts'
+export type { NodeEvent } from './base/host/events.ts'
+export type { Finding } from './base/host/findings.ts'
+export type { InviteDocument, InviteRequest } from './mesh/membership/routes.ts'
+export type { PeerRow, PingRow } from './mesh/network/schemas.ts'
+export type { PinFilter, PinPage } from './files/pins/routes.ts'
 export type {
   AddPinRow,
   PinCopy,
@@ -86,10 +86,10 @@ export type {
   PinWait,
   RepairMove,
   RepairPlanDocument,
-} from './pins/schemas.ts'
-export type { Named, PinImportLine, PinOperations } from './pins/types.ts'
-export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './query/routes.ts'
-export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './status/schemas.ts'
+} from './files/pins/schemas.ts'
+export type { Named, PinImportLine, PinOperations } from './files/pins/types.ts'
+export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './ops/query/routes.ts'
+export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './ops/status/schemas.ts'
 
 /**
  * The operations of a running node, as used by the HTTP API, the local mesh and tests. One method per verb of the

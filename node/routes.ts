@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { FEATURES } from './features.ts'
-import type { Feature } from './host/feature.ts'
-import { version } from './host/version.ts'
-import { describeApi } from './http/openapi.ts'
-import { API_DOCUMENT, defineRoute, isRoute, type Route } from './http/route.ts'
-import { nothing } from './http/shapes.ts'
-import { serve, type Handler } from './http/serve.ts'
+import type { Feature } from './base/host/feature.ts'
+import { version } from './base/host/version.ts'
+import { describeApi } from './base/http/openapi.ts'
+import { API_DOCUMENT, defineRoute, isRoute, type Route } from './base/http/route.ts'
+import { nothing } from './base/http/shapes.ts'
+import { serve, type Handler } from './base/http/serve.ts'
 
 const showApi = defineRoute({
   method: 'GET',

@@ -1,12 +1,12 @@
 import { CommanderError, type Command } from 'commander'
 import { CodedError } from '../protocols/shared/errors.ts'
 import { loaderOf, OTHER_NAMES, VERBS } from './features.ts'
-import { EXIT } from './host/error-kinds.ts'
-import { usageError, report } from './cli/failure.ts'
-import { useOverview } from './cli/help.ts'
-import { createIo, type Io, type Streams } from './cli/io.ts'
-import { createProgram, globalFlags } from './cli/program.ts'
-import { inTypedWords, isCalled, verbIn } from './cli/typed-words.ts'
+import { EXIT } from './base/host/error-kinds.ts'
+import { usageError, report } from './base/cli/failure.ts'
+import { useOverview } from './base/cli/help.ts'
+import { createIo, type Io, type Streams } from './base/cli/io.ts'
+import { createProgram, globalFlags } from './base/cli/program.ts'
+import { inTypedWords, isCalled, verbIn } from './base/cli/typed-words.ts'
 
 /**
  * Runs one command line.

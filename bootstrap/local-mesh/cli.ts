@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { runCommand } from '../../node/run-command.ts'
-import { EXIT } from '../../node/host/error-kinds.ts'
+import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 
 const BIN = fileURLToPath(new URL('../../node/bin.js', import.meta.url))

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { resolvePaths } from '../../node/config/paths.ts'
+import { resolvePaths } from '../../node/base/config/paths.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import { viewOf } from './client.ts'

@@ -1,5 +1,5 @@
-import { spanText } from '../../node/signals/text.ts'
-import type { SignalComparison } from '../../node/signals/routes.ts'
+import { spanText } from '../../node/sensing/signals/text.ts'
+import type { SignalComparison } from '../../node/sensing/signals/routes.ts'
 import { documentAt } from './client.ts'
 
 const MAX_COLUMNS = 80

@@ -52,7 +52,7 @@ const generationRecord = defineCodec(
   }),
 )
 
-/** A new beginning of a cell (node/cell/adr/0002-a-new-generation.md). */
+/** A new beginning of a cell (node/mesh/cell/adr/0002-a-new-generation.md). */
 export type Generation = ReturnType<typeof generationRecord.decode>
 
 /** @returns undefined for a cell that was never recovered or restored, which is generation 0 */

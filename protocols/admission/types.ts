@@ -1,6 +1,6 @@
 import type { MessageStream, PeerId } from '@libp2p/interface'
 
-/** What a node does in the mesh; `node/host/roles.ts` lists the services of each. */
+/** What a node does in the mesh; `node/base/host/roles.ts` lists the services of each. */
 export type Role = 'full' | 'light' | 'witness' | 'relay'
 
 /** `issue`: sign certificates for one's own cell. `found`: bring a new cell. Only full nodes have rights. */

@@ -5,7 +5,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { createMembership, type Membership } from '../../node/membership/membership.ts'
+import { createMembership, type Membership } from '../../node/mesh/membership/membership.ts'
 import {
   admissionEncrypter,
   createGenesis,

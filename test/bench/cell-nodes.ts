@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CellStatusDocument } from '../../node/cell/schemas.ts'
+import type { CellStatusDocument } from '../../node/mesh/cell/schemas.ts'
 import { document, eventually, Stage, type RunningProcess } from '../helpers/processes.ts'
 import { post, VALUE, type Write } from './cell-load.ts'
 

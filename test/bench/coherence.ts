@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks'
-import { createIngest, createSync, createTransducer, mulberry32, syncStep } from '../../node/coherence/index.ts'
+import { createIngest, createSync, createTransducer, mulberry32, syncStep } from '../../node/sensing/coherence/index.ts'
 import { loadCoherence } from '../../wasm/index.ts'
 import type { Figure, Peer, Report } from './figure.ts'
 import { timeRuns } from './kernels-timing.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { PinStatusDocument } from '../../node/pins/schemas.ts'
+import type { PinStatusDocument } from '../../node/files/pins/schemas.ts'
 import { RealCell } from '../helpers/cell.ts'
 import { inTurns } from './figure.ts'
 import { Iroh } from './iroh.ts'

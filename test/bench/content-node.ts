@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openDatabase } from '../../node/storage/database.ts'
+import { openDatabase } from '../../node/base/storage/database.ts'
 import { startContentNode, type ContentNode } from '../helpers/content-node.ts'
-import { ownProcess } from '../../node/host/own-process.ts'
+import { ownProcess } from '../../node/base/host/own-process.ts'
 
 // As in `kairos run`.
 ownProcess()

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { WASI } from 'node:wasi'
-import { Sandbox } from '../../node/sandbox/index.ts'
+import { Sandbox } from '../../node/compute/sandbox/index.ts'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { command } from '../helpers/wasm-text.ts'

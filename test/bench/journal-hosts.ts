@@ -1,5 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { entriesFrom } from '../unit/journal/entries.ts'
+import { entriesFrom } from '../unit/sensing/journal/entries.ts'
 import { journalOf, showJournal } from '../helpers/journal-host.ts'
 import { startLibp2p } from '../helpers/libp2p-pair.ts'
 

@@ -2,8 +2,8 @@ import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { setTimeout } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Genesis } from '../../protocols/admission/index.ts'
-import { invalidRpc, spam } from '../integration/network/flooder.ts'
-import { openTopic, startNode } from '../integration/network/mesh.ts'
+import { invalidRpc, spam } from '../integration/mesh/network/flooder.ts'
+import { openTopic, startNode } from '../integration/mesh/network/mesh.ts'
 
 /** What the parent tells this process to do. */
 export interface FlooderOrder {

@@ -1,5 +1,5 @@
 import mqtt from 'mqtt'
-import type { SignalComparison } from '../../node/signals/routes.ts'
+import type { SignalComparison } from '../../node/sensing/signals/routes.ts'
 import { MOSQUITTO, startMosquitto } from '../helpers/mosquitto.ts'
 import { freePort } from '../helpers/ports.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'

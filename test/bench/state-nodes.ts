@@ -9,8 +9,8 @@ import {
   type Tree,
   type TreeEntry,
 } from '../../consensus/cell-state/index.ts'
-import { StateStore } from '../../node/cell/state-store.ts'
-import { openDatabase } from '../../node/storage/database.ts'
+import { StateStore } from '../../node/mesh/cell/state-store.ts'
+import { openDatabase } from '../../node/base/storage/database.ts'
 import { RealCell } from '../helpers/cell.ts'
 import { eventually } from '../helpers/processes.ts'
 import type { Figure } from './figure.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { setTimeout as delay } from 'node:timers/promises'
-import { EXIT } from '../../node/host/error-kinds.ts'
+import { EXIT } from '../../node/base/host/error-kinds.ts'
 import type { StatusDocument } from '../../node/operations.ts'
 import { CellClients } from '../helpers/cell-clients.ts'
 import { clockOff } from '../helpers/cell-faults.ts'

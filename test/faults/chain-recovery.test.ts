@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
-import { parseCheckpoint, parseCid, verifyExport } from '../../node/library/verify.ts'
+import { parseCheckpoint, parseCid, verifyExport } from '../../node/app/library/verify.ts'
 import { Operators } from '../helpers/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { untilAttested, untilRecovered } from '../helpers/recovered-mesh.ts'

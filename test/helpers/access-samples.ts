@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Route } from '../../node/http/route.ts'
+import type { Route } from '../../node/base/http/route.ts'
 
 /** Valid parameters, by `METHOD path`, for the routes whose schema is too particular for `sampleOf` to satisfy. */
 const SAMPLES: Record<string, object> = {

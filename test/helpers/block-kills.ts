@@ -4,7 +4,7 @@ import { readdir, readFile, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { CID } from 'multiformats/cid'
-import { collect } from '../../node/content/blocks/index.ts'
+import { collect } from '../../node/files/content/blocks/index.ts'
 import { openBlockStore } from './blocks.ts'
 import { writtenFiles } from './cell-power.ts'
 

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { BlockStore, type BlockStoreInit } from '../../node/content/blocks/index.ts'
-import { MAX_BLOCK_BYTES } from '../../node/content/constants.ts'
+import { BlockStore, type BlockStoreInit } from '../../node/files/content/blocks/index.ts'
+import { MAX_BLOCK_BYTES } from '../../node/files/content/constants.ts'
 
 export interface Block {
   cid: CID

@@ -5,7 +5,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { encrypterOf } from '../../node/network/encrypter.ts'
+import { encrypterOf } from '../../node/mesh/network/encrypter.ts'
 import {
   joinHost,
   parseTicket,

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:http2'
 import { join } from 'node:path'
-import { FrameReader } from '../../node/etcd/frames.ts'
-import { METHODS } from '../../node/etcd/messages.ts'
+import { FrameReader } from '../../node/state/etcd-api/frames.ts'
+import { METHODS } from '../../node/state/etcd-api/messages.ts'
 
 /** The address and the owner's token of the node in a directory. */
 export async function endpointOf(directory: string) {

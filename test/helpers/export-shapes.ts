@@ -22,7 +22,7 @@ export function pathsOf(value: unknown, path: string, depth = 4): string[] {
 /** The source file behind each entry point of the package. */
 export const ENTRY_POINTS = {
   'kairos-mesh': 'node/index.ts',
-  'kairos-mesh/client': 'node/library/client-node.ts',
-  'kairos-mesh/coherence': 'node/library/coherence.ts',
-  'kairos-mesh/verify': 'node/library/verify.ts',
+  'kairos-mesh/client': 'node/app/library/client-node.ts',
+  'kairos-mesh/coherence': 'node/app/library/coherence.ts',
+  'kairos-mesh/verify': 'node/app/library/verify.ts',
 }

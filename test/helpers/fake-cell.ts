@@ -1,6 +1,6 @@
-import type { CellMemberRow, CellStatusDocument } from '../../node/cell/schemas.ts'
-import type { CellService } from '../../node/cell/types.ts'
-import type { Parts } from '../../node/host/node-context.ts'
+import type { CellMemberRow, CellStatusDocument } from '../../node/mesh/cell/schemas.ts'
+import type { CellService } from '../../node/mesh/cell/types.ts'
+import type { Parts } from '../../node/base/host/node-context.ts'
 import type { Member, Role } from '../../protocols/admission/index.ts'
 
 export const ALPHA_1 = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'

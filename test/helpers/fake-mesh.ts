@@ -1,7 +1,7 @@
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id'
 import type { FinalEpoch, MeshState, Motion } from '../../consensus/chain/types.ts'
-import type { MeshService } from '../../node/chain/types.ts'
+import type { MeshService } from '../../node/mesh/chain/types.ts'
 import type { ChainSummary, MotionRow } from '../../node/operations.ts'
 import { ALPHA_1, ALPHA_2 } from './fake-cell.ts'
 import { CHAIN, EPOCH, EPOCH_ROW, MOTION, RECOVERY, VALIDATORS } from './fake-record.ts'

@@ -1,11 +1,11 @@
 import { PassThrough, Writable } from 'node:stream'
-import { report } from '../../node/cli/failure.ts'
-import { createIo, type Streams } from '../../node/cli/io.ts'
+import { report } from '../../node/base/cli/failure.ts'
+import { createIo, type Streams } from '../../node/base/cli/io.ts'
 import { loadConfig } from '../../node/configuration.ts'
-import { resolvePaths } from '../../node/config/paths.ts'
+import { resolvePaths } from '../../node/base/config/paths.ts'
 import { freshBundle } from '../../node/fresh-bundle.js'
 import { startNode, type RunningNode } from '../../node/node.ts'
-import { createLog } from '../../node/telemetry/log.ts'
+import { createLog } from '../../node/base/telemetry/log.ts'
 import type { Ended, RunOptions } from './kairos.ts'
 
 const NEVER = new AbortController().signal

@@ -1,8 +1,8 @@
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../consensus/cell-state/index.ts'
-import { Commands } from '../../node/cell/commands.ts'
-import { COMMANDS } from '../../node/kv/commands.ts'
-import { LeaseTimers } from '../../node/kv/lease-timers.ts'
-import { LocalStore } from '../../node/kv/local-store.ts'
+import { Commands } from '../../node/mesh/cell/commands.ts'
+import { COMMANDS } from '../../node/state/kv/commands.ts'
+import { LeaseTimers } from '../../node/state/kv/lease-timers.ts'
+import { LocalStore } from '../../node/state/kv/local-store.ts'
 
 const TABLE = createCommandTable([...CORE_COMMANDS, ...COMMANDS])
 

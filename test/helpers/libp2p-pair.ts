@@ -2,9 +2,9 @@ import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay
 import { identify, type Identify } from '@libp2p/identify'
 import type { Libp2p, PrivateKey } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
-import { coalescingTcp } from '../../node/network/tcp.ts'
-import { meshNoise } from '../../node/network/noise.ts'
-import { patchedYamux } from '../../node/network/yamux.ts'
+import { coalescingTcp } from '../../node/mesh/network/tcp.ts'
+import { meshNoise } from '../../node/mesh/network/noise.ts'
+import { patchedYamux } from '../../node/mesh/network/yamux.ts'
 
 export type TestLibp2p = Libp2p<{ identify: Identify }>
 

@@ -1,5 +1,5 @@
 import { PassThrough, Writable } from 'node:stream'
-import { createIo, type Io } from '../../node/cli/io.ts'
+import { createIo, type Io } from '../../node/base/cli/io.ts'
 
 /** A terminal that is not one: what the program writes is kept. */
 export function memoryIo(): Io & { written(): string } {

@@ -1,4 +1,4 @@
-import type { Key, Range, Sublevel, Write } from '../../node/storage/sublevel.ts'
+import type { Key, Range, Sublevel, Write } from '../../node/base/storage/sublevel.ts'
 
 /** What is on a disk that is not there: it outlives every crash of those who use it. */
 export type Rows = Map<string, Uint8Array>

@@ -1,6 +1,6 @@
 import { buildBlock, openBlock, proposerOf, type FinalEpoch, type MeshState } from '../../consensus/chain/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
-import { createEpochPorts } from '../../node/chain/epoch-ports.ts'
+import { createEpochPorts } from '../../node/mesh/chain/epoch-ports.ts'
 import type { ProposedBlock } from '../../consensus/bft/index.ts'
 import type { BftFrame } from '../../protocols/bft/codec.ts'
 import { blockParts } from '../../protocols/bft/envelopes.ts'

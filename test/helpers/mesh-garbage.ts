@@ -14,7 +14,7 @@ import {
 } from '../../consensus/chain/index.ts'
 import type { ProposedBlock } from '../../consensus/bft/index.ts'
 import { equalBytes } from '../../consensus/light/bytes.ts'
-import { createEpochPorts } from '../../node/chain/epoch-ports.ts'
+import { createEpochPorts } from '../../node/mesh/chain/epoch-ports.ts'
 import { frameCodec, type BftFrame } from '../../protocols/bft/codec.ts'
 import { PART_BYTES } from '../../protocols/bft/constants.ts'
 import { BFT_PROTOCOL } from '../../protocols/bft/index.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { BlockStore } from '../../node/content/blocks/index.ts'
-import { createLocalPins, type LocalPins } from '../../node/content/pins/index.ts'
-import { openDatabase } from '../../node/storage/database.ts'
+import { BlockStore } from '../../node/files/content/blocks/index.ts'
+import { createLocalPins, type LocalPins } from '../../node/files/content/pins/index.ts'
+import { openDatabase } from '../../node/base/storage/database.ts'
 
 export interface PinDisk {
   pins: LocalPins

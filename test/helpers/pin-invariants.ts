@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import type { CID } from 'multiformats/cid'
-import type { LocalPins } from '../../node/content/pins/index.ts'
+import type { LocalPins } from '../../node/files/content/pins/index.ts'
 import { collect } from './collect.ts'
 import { NEVER, nameOf } from './pin-fixtures.ts'
 

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { temporaryParent } from '../../node/storage/temporary.ts'
+import { temporaryParent } from '../../node/base/storage/temporary.ts'
 import { kairosHere, runHere, told, type NodeHere } from './here.ts'
 import { ended, startKairos, type Ended, type RunOptions } from './kairos.ts'
 

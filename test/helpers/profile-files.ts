@@ -1,6 +1,6 @@
 import { createCipheriv, createHash } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
-import { addEntries } from '../../node/content/add.ts'
+import { addEntries } from '../../node/files/content/add.ts'
 import type { AddEntry } from '../../node/operations.ts'
 import { collectAll, stream } from './content-node.ts'
 

@@ -1,4 +1,4 @@
-import type { RecoveryDocument } from '../../node/chain/recovery/routes.ts'
+import type { RecoveryDocument } from '../../node/mesh/chain/recovery/routes.ts'
 import type { Operators } from './operators.ts'
 import { eventually } from './processes.ts'
 

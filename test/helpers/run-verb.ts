@@ -1,6 +1,6 @@
 import { PassThrough, Writable } from 'node:stream'
-import { createIo, type GlobalFlags } from '../../node/cli/io.ts'
-import { createProgram } from '../../node/cli/program.ts'
+import { createIo, type GlobalFlags } from '../../node/base/cli/io.ts'
+import { createProgram } from '../../node/base/cli/program.ts'
 import { loaderOf } from '../../node/features.ts'
 import { TOKEN } from './start-api.ts'
 

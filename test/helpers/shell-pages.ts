@@ -30,7 +30,7 @@ async function install(project: string): Promise<void> {
   await cp(join(ROOT, 'README.md'), join(project, 'README.md'))
   await writeFile(join(project, 'package.json'), '{"private":true}')
   await symlink(BIN, join(bin, 'kairos'))
-  const client = pathToFileURL(join(ROOT, 'node/library/client-node.ts'))
+  const client = pathToFileURL(join(ROOT, 'node/app/library/client-node.ts'))
   await writeFile(join(library, 'package.json'), '{"type":"module","exports":{"./client":"./client.js"}}')
   await writeFile(join(library, 'client.js'), `export * from '${client.href}'\n`)
 }

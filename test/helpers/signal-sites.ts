@@ -1,6 +1,6 @@
-import { mulberry32 } from '../../node/coherence/index.ts'
-import { compareSites } from '../../node/signals/compare.ts'
-import { NamedSignal } from '../../node/signals/own-signal.ts'
+import { mulberry32 } from '../../node/sensing/coherence/index.ts'
+import { compareSites } from '../../node/sensing/signals/compare.ts'
+import { NamedSignal } from '../../node/sensing/signals/own-signal.ts'
 
 export const START_S = 1_800_000_000
 

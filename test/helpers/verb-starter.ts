@@ -1,4 +1,4 @@
-import type { Api } from '../../node/http/server.ts'
+import type { Api } from '../../node/base/http/server.ts'
 import type { Operations } from '../../node/operations.ts'
 import { fakeOperations } from './fake-operations.ts'
 import { runVerb, type VerbOptions } from './run-verb.ts'

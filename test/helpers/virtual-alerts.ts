@@ -1,7 +1,7 @@
-import { Book } from '../../node/alerts/book.ts'
-import { SignalFacts } from '../../node/alerts/signal-facts.ts'
-import { compareSites } from '../../node/signals/compare.ts'
-import { SlotSeries } from '../../node/signals/sites.ts'
+import { Book } from '../../node/ops/alerts/book.ts'
+import { SignalFacts } from '../../node/ops/alerts/signal-facts.ts'
+import { compareSites } from '../../node/sensing/signals/compare.ts'
+import { SlotSeries } from '../../node/sensing/signals/sites.ts'
 
 /** The sites of a signal with slots of one second, as the first of them judges them. */
 export function virtualSites(names: string[], { forMs = 10_000, maxLagMs = undefined } = {}) {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import type { Io } from '../../node/cli/io.ts'
-import { createProgram } from '../../node/cli/program.ts'
+import type { Io } from '../../node/base/cli/io.ts'
+import { createProgram } from '../../node/base/cli/program.ts'
 import { VERBS } from '../../node/features.ts'
 
 /** The program with every verb. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import type { RecoveryPlan } from '../../node/cell/recovery-plan.ts'
+import type { RecoveryPlan } from '../../node/mesh/cell/recovery-plan.ts'
 import type { CellDocument, ValidatorsDocument } from '../../node/operations.ts'
 import { RealCell } from '../helpers/cell.ts'
 import { Checkout } from '../helpers/checkout.ts'

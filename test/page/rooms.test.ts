@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { assert } from 'chai'
-import { BYTES_TYPE } from '../../node/http/route.ts'
+import { BYTES_TYPE } from '../../node/base/http/route.ts'
 import type { NodeHere } from '../helpers/here.ts'
 import { manyPeers } from '../helpers/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'

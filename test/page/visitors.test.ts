@@ -1,5 +1,5 @@
 import { assert } from 'chai'
-import type { StatusDocument } from '../../node/status/schemas.ts'
+import type { StatusDocument } from '../../node/ops/status/schemas.ts'
 import { clockOff } from '../helpers/cell-faults.ts'
 import { hourOfEvents } from '../helpers/hour-of-events.ts'
 import { kairos } from '../helpers/kairos.ts'

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Schedule } from '../../node/agents/settings.ts'
+import { Schedule } from '../../node/compute/agents/settings.ts'
 import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { AgentSimulation } from '../simulation/agents.ts'
 

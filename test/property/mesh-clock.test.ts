@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { ForwardTime } from '../../node/clock/mesh/forward-time.ts'
+import { ForwardTime } from '../../node/mesh/clock/mesh/forward-time.ts'
 import { MemorySublevel } from '../helpers/memory-sublevel.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 import { Machine, VirtualMesh } from '../helpers/virtual-clocks.ts'

@@ -8,14 +8,14 @@ const never = (name, from, to, comment) => ({
 })
 
 /** Folders of node/ that serve every feature. */
-const TOOLKITS = 'config|storage|telemetry|http|cli|host'
+const TOOLKITS = 'base'
 /** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
-const CONTRACT = '^node/host/(feature|feature-host|node-context|on-demand|feature-host|rewind)\\.ts$'
+const CONTRACT = '^node/base/host/(feature|feature-host|node-context|on-demand|feature-host|rewind)\\.ts$'
 /**
  * The only exceptions to the rule on index.ts. Like the files directly in node/, these folders assemble a program from the
  * parts of features, and no feature imports them. If the indexes exported those parts, each would load its whole feature.
  */
-const ASSEMBLIES = '^node/(start|library|page/browser)/'
+const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 
 module.exports = {
   forbidden: [
@@ -45,8 +45,8 @@ module.exports = {
       name: 'features-meet-at-their-index',
       comment: 'import another feature from its index.ts, and add the name there if it is missing',
       severity: 'error',
-      from: { path: '^node/([^/]+)/', pathNot: ASSEMBLIES },
-      to: { path: `^node/(?!($1|${TOOLKITS})/)[^/]+/`, pathNot: '^node/[^/]+/index\\.ts$' },
+      from: { path: '^node/([^/]+/[^/]+)/', pathNot: ASSEMBLIES },
+      to: { path: `^node/(?!($1|${TOOLKITS})/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
     },
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),
     never(
@@ -73,7 +73,7 @@ module.exports = {
       name: 'no-tools-in-the-product',
       comment: 'a production install has no development dependencies; the page is bundled with its own',
       severity: 'error',
-      from: { path: '^(node|protocols|consensus|wasm)/', pathNot: '^node/page/browser/' },
+      from: { path: '^(node|protocols|consensus|wasm)/', pathNot: '^node/app/page/browser/' },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
     },
     {

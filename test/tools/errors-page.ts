@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { EXIT } from '../../node/host/error-kinds.ts'
+import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { ERRORS } from '../../node/features.ts'
 
 /** The page of all error codes, from the table. `node test/tools/errors-page.ts` writes it. */

@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
-import { createIo } from '../../node/cli/io.ts'
-import { createProgram, globalFlags } from '../../node/cli/program.ts'
-import { shownVerbs } from '../../node/cli/help.ts'
+import { createIo } from '../../node/base/cli/io.ts'
+import { createProgram, globalFlags } from '../../node/base/cli/program.ts'
+import { shownVerbs } from '../../node/base/cli/help.ts'
 import { VERBS } from '../../node/features.ts'
 import { KEYS } from '../../node/configuration.ts'
-import type { KeyInfo } from '../../node/config/keys.ts'
-import { variableOf } from '../../node/config/text.ts'
+import type { KeyInfo } from '../../node/base/config/keys.ts'
+import { variableOf } from '../../node/base/config/text.ts'
 import { errorsPage } from './errors-page.ts'
 
 const FOLDER = new URL('../../docs/generated/', import.meta.url)

@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { EXIT } from '../../node/host/error-kinds.ts'
+import { EXIT } from '../../node/base/host/error-kinds.ts'
 import { ERRORS } from '../../node/features.ts'
-import { errorBody, exitCodeOf, kindOf } from '../../node/host/errors.ts'
+import { errorBody, exitCodeOf, kindOf } from '../../node/base/host/errors.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { errorsPage } from '../tools/errors-page.ts'
 

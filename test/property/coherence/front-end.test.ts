@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { blockStep, createBlocks, falseAlarm, gaussian, mulberry32 } from '../../../node/coherence/index.ts'
+import { blockStep, createBlocks, falseAlarm, gaussian, mulberry32 } from '../../../node/sensing/coherence/index.ts'
 import { newSeeds } from '../../helpers/seeds.ts'
 
 type Signal = (random: () => number) => () => number

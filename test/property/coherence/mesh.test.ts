@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import type { Complex, WeightedReport } from '../../../node/coherence/index.ts'
+import type { Complex, WeightedReport } from '../../../node/sensing/coherence/index.ts'
 import {
   decide,
   dequantiseT,
@@ -12,7 +12,7 @@ import {
   quantiseT,
   unit,
   weightedSum,
-} from '../../../node/coherence/index.ts'
+} from '../../../node/sensing/coherence/index.ts'
 
 const insideDisc = fc
   .tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.double({ min: -4, max: 4, noNaN: true }))

@@ -6,8 +6,8 @@ import {
   keyedReference,
   mulberry32,
   step,
-} from '../../../node/coherence/index.ts'
-import { phaseSample, power, run, samplesOf } from '../../unit/coherence/signals.ts'
+} from '../../../node/sensing/coherence/index.ts'
+import { phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
 
 /** Part of `trials` independent leaky windows of pure noise that show |T|² ≥ c, for each c. */
 function exceedances(nEff: number, thresholds: number[], trials: number): number[] {

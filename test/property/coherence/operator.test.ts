@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import type { Sample } from '../../../node/coherence/index.ts'
+import type { Sample } from '../../../node/sensing/coherence/index.ts'
 import {
   boxcarZero,
   createTransducer,
@@ -11,9 +11,9 @@ import {
   mulberry32,
   slide,
   step,
-} from '../../../node/coherence/index.ts'
+} from '../../../node/sensing/coherence/index.ts'
 import { farthest, loadAll } from '../../unit/wasm/engines.ts'
-import { collapseIndex, phaseSample, power, run, samplesOf } from '../../unit/coherence/signals.ts'
+import { collapseIndex, phaseSample, power, run, samplesOf } from '../../unit/sensing/coherence/signals.ts'
 
 const TWO_ULP = 2 * Number.EPSILON
 const anyNumber = fc.oneof(

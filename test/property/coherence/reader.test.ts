@@ -1,11 +1,11 @@
 import { expect } from 'chai'
-import { mulberry32 } from '../../../node/coherence/index.ts'
-import { lineBytes } from '../../../node/coherence/ingest/lines.ts'
-import { NumberReader } from '../../../node/coherence/ingest/numbers.ts'
-import { TableReader } from '../../../node/coherence/ingest/table.ts'
+import { mulberry32 } from '../../../node/sensing/coherence/index.ts'
+import { lineBytes } from '../../../node/sensing/coherence/ingest/lines.ts'
+import { NumberReader } from '../../../node/sensing/coherence/ingest/numbers.ts'
+import { TableReader } from '../../../node/sensing/coherence/ingest/table.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { newSeeds } from '../../helpers/seeds.ts'
-import { saved } from '../../unit/coherence/recorded.ts'
+import { saved } from '../../unit/sensing/coherence/recorded.ts'
 
 /** Times and values of an input that comes in pieces of any length. */
 async function read(bytes: Uint8Array, size: () => number): Promise<number[]> {

@@ -1,11 +1,11 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { GraphQLError } from 'graphql'
-import { parseWithinLimits } from '../../../node/transports/graphql/documents.ts'
-import { LineReader } from '../../../node/transports/line-reader.ts'
-import { errorText, parseMessage } from '../../../node/transports/rpc-messages.ts'
+import { parseWithinLimits } from '../../../node/app/rpc/graphql/documents.ts'
+import { LineReader } from '../../../node/app/rpc/line-reader.ts'
+import { errorText, parseMessage } from '../../../node/app/rpc/rpc-messages.ts'
 import { openRpc } from '../../helpers/rpc.ts'
-import { startScene, TOKEN } from '../../unit/transports/scene.ts'
+import { startScene, TOKEN } from '../../unit/app/rpc/scene.ts'
 
 const RUNS = { seed: 40, numRuns: 1000 }
 const value = fc.jsonValue({ maxDepth: 2 })

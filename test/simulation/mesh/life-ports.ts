@@ -6,7 +6,7 @@ import type { MeshNode } from './node.ts'
 import type { Packet } from './packets.ts'
 import type { World } from './world.ts'
 
-/** The application as `node/chain/validating.ts` gives it to the driver: reports that a vote names are one write with it. */
+/** The application as `node/mesh/chain/validating.ts` gives it to the driver: reports that a vote names are one write with it. */
 export function watched(
   { observer }: World,
   node: MeshNode,

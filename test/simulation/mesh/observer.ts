@@ -22,7 +22,7 @@ export interface MeshViolation {
   readonly detail: string
 }
 
-/** What no validator that keeps the rules sends (`node/chain/validating.ts`). */
+/** What no validator that keeps the rules sends (`node/mesh/chain/validating.ts`). */
 const FAULTS = new Set(['E_BFT_MESSAGE', 'E_BFT_SIGNATURE', 'E_BFT_CERTIFICATE', 'E_BFT_EXTENSION'])
 
 interface Liveness {

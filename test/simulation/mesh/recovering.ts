@@ -28,7 +28,7 @@ export interface Cells {
   tell(node: MeshNode, standing: Standing): Standing
 }
 
-/** The product's `Recoverer` on a simulated node, connected as `node/chain/recovery/service.ts` connects it. */
+/** The product's `Recoverer` on a simulated node, connected as `node/mesh/chain/recovery/service.ts` connects it. */
 export class Recovering {
   readonly recoverer: Recoverer
   /** The state that the recovery epoch follows on, while that epoch is being stored. */

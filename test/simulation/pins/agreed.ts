@@ -13,7 +13,7 @@ import {
   type Seat,
   type State,
 } from '../../../consensus/cell-state/index.ts'
-import type { Request } from '../../../node/cell/commands.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
 
 export const PIN = 'pin/'
 

@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import type { LocalPin, LocalPins, PinWalkOptions } from '../../../node/content/pins/index.ts'
+import type { LocalPin, LocalPins, PinWalkOptions } from '../../../node/files/content/pins/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Rows } from '../../helpers/memory-sublevel.ts'
 import type { Contents } from './contents.ts'

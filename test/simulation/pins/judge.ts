@@ -1,6 +1,6 @@
 import { EVERYWHERE, type Result, type Seat } from '../../../consensus/cell-state/index.ts'
 import { domainsOf } from '../../../consensus/cell-state/allocation.ts'
-import type { Request } from '../../../node/cell/commands.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
 import { nameOf, PIN } from './agreed.ts'
 import type { SimulatedMember } from './member.ts'
 import type { World } from './world.ts'

@@ -1,10 +1,10 @@
 import { get, set, seats, type Seat, type State, type Tree } from '../../../consensus/cell-state/index.ts'
 import { pinRecord } from '../../../consensus/cell-state/pin-records.ts'
 import { counterRecord, KEY } from '../../../consensus/cell-state/records.ts'
-import type { Request } from '../../../node/cell/commands.ts'
-import type { Observer } from '../../../node/pins/status.ts'
-import type { Tracker } from '../../../node/pins/tracker/index.ts'
-import type { TrackerLimits } from '../../../node/pins/tracker/types.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
+import type { Observer } from '../../../node/files/pins/status.ts'
+import type { Tracker } from '../../../node/files/pins/tracker/index.ts'
+import type { TrackerLimits } from '../../../node/files/pins/tracker/types.ts'
 
 /** A planted defect. */
 export interface PinMutant {

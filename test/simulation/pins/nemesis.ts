@@ -1,4 +1,4 @@
-import type { Request } from '../../../node/cell/commands.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
 import type { SimulatedMember } from './member.ts'
 import type { PinFault } from './options.ts'
 import type { World } from './world.ts'

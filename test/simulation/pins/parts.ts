@@ -1,8 +1,8 @@
-import type { PinsetIndex } from '../../../node/pins/pinset-index.ts'
-import type { Reconciler } from '../../../node/pins/reconciler.ts'
-import type { Observer } from '../../../node/pins/status.ts'
-import type { Repairer } from '../../../node/pins/repairer.ts'
-import type { Tracker } from '../../../node/pins/tracker/index.ts'
+import type { PinsetIndex } from '../../../node/files/pins/pinset-index.ts'
+import type { Reconciler } from '../../../node/files/pins/reconciler.ts'
+import type { Observer } from '../../../node/files/pins/status.ts'
+import type { Repairer } from '../../../node/files/pins/repairer.ts'
+import type { Tracker } from '../../../node/files/pins/tracker/index.ts'
 
 /** What of the product runs in one process. */
 export interface Parts {

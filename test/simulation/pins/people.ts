@@ -1,5 +1,5 @@
 import type { PinSpec } from '../../../consensus/cell-state/index.ts'
-import type { Request } from '../../../node/cell/commands.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
 import type { World } from './world.ts'
 
 /** gc spares for so long what was added and is not pinned */

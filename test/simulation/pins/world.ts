@@ -1,5 +1,5 @@
 import type { AgreedPin, Result } from '../../../consensus/cell-state/index.ts'
-import type { Request } from '../../../node/cell/commands.ts'
+import type { Request } from '../../../node/mesh/cell/commands.ts'
 import { Dice } from '../dice.ts'
 import { VirtualTime } from '../time.ts'
 import { Trace } from '../trace.ts'

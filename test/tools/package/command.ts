@@ -41,7 +41,7 @@ export async function checkCommand(app: string): Promise<Exported> {
 /** Runs every verb of the installed program against a running node. */
 export function checkVerbs(app: string): void {
   const env = { ...process.env, TEST_BIN: kairosArgs(app, [])[0] }
-  const tests = ['test/unit/cli/verb-cases.test.ts', 'test/integration/verbs.test.ts']
+  const tests = ['test/unit/base/cli/verb-cases.test.ts', 'test/integration/app/verbs.test.ts']
   must(spawnSync(process.execPath, ['node_modules/mocha/bin/mocha.js', ...tests], { cwd: ROOT, env, encoding: 'utf8' }))
   say('every verb, in text and with --json')
 }

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
-import { EXIT } from '../../../node/host/error-kinds.ts'
+import { EXIT } from '../../../node/base/host/error-kinds.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 
 const read = (name: string) => readFileSync(join(ROOT, 'bootstrap', name), 'utf8')

@@ -5,7 +5,7 @@ import { withDirectImports } from '../../../bootstrap/direct-imports.js'
 import { root } from '../../../node/fresh-bundle.js'
 
 const STATIC_IMPORT = /(?:^|; )(?:import|export) (?!type )(?:\{[^}]*\}|\*(?: as \w+)?|\w+) from '([^']+)'/gm
-const indexes = globSync('node/*/index.ts', { cwd: root })
+const indexes = globSync('node/*/*/index.ts', { cwd: root })
 const source = (file: string) => readFileSync(join(root, file), 'utf8')
 const built = (file: string) => withDirectImports(source(file), join(root, file))
 
@@ -22,7 +22,7 @@ function loadedWith(entry: string, read: (file: string) => string): string[] {
 
 describe('the index of a feature', () => {
   it('only exports names of other files, so that a build can skip it', () => {
-    expect(indexes).to.include('node/pins/index.ts')
+    expect(indexes).to.include('node/files/pins/index.ts')
     for (const index of indexes) {
       const rest = source(index).replace(/^\/\/.*|^export (type )?\{(?![^}]* as )[^}]*\} from '\.\/[^']+'/gm, '')
       expect(rest.trim(), index).to.equal('')
@@ -38,12 +38,12 @@ describe('the index of a feature', () => {
   })
 
   it('is replaced in a build by the files that define the names', () => {
-    const rewritten = (text: string) => withDirectImports(text, join(root, 'node/status/example.ts'))
-    expect(rewritten("import { type PinDocument, pinSummary as summary } from '../pins/index.ts'")).to.equal(
-      "import { pinSummary as summary } from '../pins/schemas.ts'",
+    const rewritten = (text: string) => withDirectImports(text, join(root, 'node/ops/status/example.ts'))
+    expect(rewritten("import { type PinDocument, pinSummary as summary } from '../../files/pins/index.ts'")).to.equal(
+      "import { pinSummary as summary } from '../../files/pins/schemas.ts'",
     )
-    expect(rewritten("const { checkConfig } = await import('../coherence/index.ts')")).to.equal(
-      "const { checkConfig } = await import('../coherence/check-config.ts')",
+    expect(rewritten("const { checkConfig } = await import('../../sensing/coherence/index.ts')")).to.equal(
+      "const { checkConfig } = await import('../../sensing/coherence/check-config.ts')",
     )
   })
 
@@ -57,9 +57,9 @@ describe('the index of a feature', () => {
   })
 
   it('gives `kairos status` only the texts of other features', () => {
-    const loaded = loadedWith('node/status/cli-status.ts', built)
-    expect(loaded).to.include('node/pins/text.ts')
-    const ofOthers = loaded.filter((file) => /^node\/(?!(status|cli|config|host|http|storage)\/)/.test(file))
+    const loaded = loadedWith('node/ops/status/cli-status.ts', built)
+    expect(loaded).to.include('node/files/pins/text.ts')
+    const ofOthers = loaded.filter((file) => /^node\/(?!(ops\/status|base)\/)/.test(file))
     expect(ofOthers.filter((file) => !file.endsWith('text.ts'))).to.deep.equal([])
     expect(loaded.filter((name) => /libp2p|helia|classic-level/.test(name))).to.deep.equal([])
   })

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { Command } from 'commander'
 import { ROUTES } from '../../helpers/routes.ts'
-import { createProgram } from '../../../node/cli/program.ts'
+import { createProgram } from '../../../node/base/cli/program.ts'
 import { VERBS, ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/configuration.ts'
 import { ENTRY_POINTS, pathsOf } from '../../helpers/export-shapes.ts'

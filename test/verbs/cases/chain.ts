@@ -42,7 +42,7 @@ export const CASES: Cases = {
   'epoch export': { args: async (s) => ['latest', '-o', await s.file()], says: /saved to/, has: 'output' },
   'epoch verify': { args: async (s) => [await s.saved('epoch', 'export', 'latest')], says: /epoch/, has: 'trust' },
   'validator ls': { says: /\bone\b/, has: 'operators' },
-  // test/integration/mesh-sites.test.ts removes a site, which needs a cell with signals.
+  // test/integration/sensing/mesh-sites.test.ts removes a site, which needs a cell with signals.
   'validator remove-site': { args: ['one'], says: /E_SITE_(UNKNOWN|REPORTS)/, has: false, codes: [4] },
   'validator motions': { says: /motion/i, has: 'motions' },
   'validator move operator': {

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import type { CellRecord } from '../../../../node/membership/cell-record.ts'
-import type { Membership } from '../../../../node/membership/membership.ts'
+import type { CellRecord } from '../../../../node/mesh/membership/cell-record.ts'
+import type { Membership } from '../../../../node/mesh/membership/membership.ts'
 import {
   certificateCodec,
   issueTicket,

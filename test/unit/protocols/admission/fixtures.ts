@@ -21,7 +21,7 @@ import {
   type Invitation,
   type Membership,
   type MembershipInit,
-} from '../../../../node/membership/membership.ts'
+} from '../../../../node/mesh/membership/membership.ts'
 
 /** Unix milliseconds at which the tests play. */
 export const NOW = 1_800_000_000_000

@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { meshIdOf, parseTicket, refuse } from '../../../../protocols/admission/index.ts'
-import { MAX_KNOWN_MEMBERS } from '../../../../node/membership/known-members.ts'
-import type { Invitation, Membership } from '../../../../node/membership/membership.ts'
+import { MAX_KNOWN_MEMBERS } from '../../../../node/mesh/membership/known-members.ts'
+import type { Invitation, Membership } from '../../../../node/mesh/membership/membership.ts'
 import {
   certify,
   codeThrownBy,

@@ -9,8 +9,8 @@ import {
   type Hello,
 } from '../../../../protocols/admission/index.ts'
 import { ticketCodec } from '../../../../protocols/admission/codec.ts'
-import type { Membership } from '../../../../node/membership/membership.ts'
-import { MAX_REDEMPTIONS, REDEMPTION_GRACE_MS } from '../../../../node/membership/ticket-ledger.ts'
+import type { Membership } from '../../../../node/mesh/membership/membership.ts'
+import { MAX_REDEMPTIONS, REDEMPTION_GRACE_MS } from '../../../../node/mesh/membership/ticket-ledger.ts'
 import {
   certify,
   codeThrownBy,

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import type { Operator } from '../../../../consensus/chain/types.ts'
-import type { CellRecord } from '../../../../node/membership/cell-record.ts'
-import { MeshRevocations, type MeshView } from '../../../../node/membership/revocations.ts'
+import type { CellRecord } from '../../../../node/mesh/membership/cell-record.ts'
+import { MeshRevocations, type MeshView } from '../../../../node/mesh/membership/revocations.ts'
 import { strictKeyFrom, type Certificate, type Role } from '../../../../protocols/admission/index.ts'
 import {
   codeThrownBy,

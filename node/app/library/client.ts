@@ -1,0 +1,8 @@
+/**
+ * `kairos-mesh/client` calls a running node (docs/programs.md). This is its form for browsers.
+ *
+ * @module
+ */
+export { CodedError } from '../../../protocols/shared/errors.ts'
+export { connect, type Client, type Mesh } from '../rpc/client/mesh.ts'
+export type { CallOptions, ConnectOptions, MethodInfo, Stream } from '../rpc/client/types.ts'

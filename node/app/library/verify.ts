@@ -1,0 +1,36 @@
+/**
+ * Verifies an epoch of a mesh's record, or what a name of a cell stands for, in Node or in a page, without a node and without asking anybody.
+ *
+ * `kairos epoch export HEIGHT -o FILE` writes an epoch with all that proves it. Whoever reads the file must know one
+ * thing from elsewhere: the mesh's id (`kairos id`), or a recent epoch as a checkpoint.
+ *
+ * ```ts
+ * const epoch = verifyExport(bytes, { mesh: parseCid(meshId), now: Date.now() })
+ * console.log(epoch.header.height, epoch.header.t.map((part) => part / 2 ** 30), epoch.signedPower, epoch.totalPower)
+ * ```
+ *
+ * `kairos name prove CELL/NAME -o FILE` does the same for a name, which {@link verifyName} checks.
+ *
+ * `epoch.recoveries` lists the breaks of a chain that halted and was recovered by its operators. Unless more than half of the
+ * trusted power signed a recovery, the file is refused with `E_LIGHT_RECOVERY` until the reader supplies its `checkpoint`.
+ *
+ * A file that proves nothing is refused with a {@link CodedError}, whose `code` says why.
+ *
+ * @packageDocumentation
+ */
+export { CodedError } from '../../../protocols/shared/errors.ts'
+export type { Break, ComplexQ30, EpochDecision, EpochHeader } from '../../../consensus/chain/types.ts'
+export type { Signed } from '../../../consensus/light/certificate.ts'
+export { MAX_EXPORT_BYTES, type ExportBytes, type HopBytes } from '../../../consensus/light/file.ts'
+export {
+  MAX_NAME_PROOF_BYTES,
+  verifyName,
+  type NameVersion,
+  type VerifiedName,
+} from '../../../consensus/light/name-proof.ts'
+export type { VerifiedRecovery } from '../../../consensus/light/recovery.ts'
+export { DEFAULT_TRUSTING_MS } from '../../../consensus/light/skip.ts'
+export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
+export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
+export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'
+export type { Validator } from '../../../wasm/bft/types.ts'

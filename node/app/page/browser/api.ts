@@ -1,0 +1,121 @@
+import type { DocumentOf, GivenParams, Route, RowOf } from '../../../base/http/route.ts'
+import { FrameReader, FRAMES_HEADER } from '../../../base/http/frames.ts'
+import { addressOf } from './address.ts'
+import { t } from './words.ts'
+
+/** An error from the node, with its message and a remedy. */
+export class ApiError extends Error {
+  override readonly name = 'ApiError'
+  readonly code: string
+  readonly hint: string | undefined
+
+  constructor(code: string, message: string, hint?: string) {
+    super(message)
+    this.code = code
+    this.hint = hint
+  }
+
+  /** `JSON.stringify` would omit an error's message. */
+  toJSON(): object {
+    return { code: this.code, message: this.message, hint: this.hint }
+  }
+}
+
+/** Converts an error thrown by node code that runs in this browser. */
+export function refusalOf(error: unknown): ApiError {
+  const { code = 'E_INTERNAL', message, hint } = error as { code?: string; message: string; hint?: string }
+  return new ApiError(code, message, hint)
+}
+
+const UNREACHABLE = 'E_NODE_UNREACHABLE'
+
+/** Whether the node did not answer at all. */
+export function isAway(error: unknown): boolean {
+  return error instanceof ApiError && error.code === UNREACHABLE
+}
+
+/**
+ * Asks the node that served this page. A route is named by its type, so that its schemas stay out of the page:
+ * `get<typeof listPeers>('/api/v1/peers')`.
+ */
+export async function get<R extends Route>(path: R['path'], params: GivenParams<R>, signal?: AbortSignal) {
+  const response = await send(`${path}${queryOf(params)}`, signal === undefined ? {} : { signal })
+  return (await response.json()) as DocumentOf<R>
+}
+
+export async function post<R extends Route>(path: R['path'], params: GivenParams<R>): Promise<DocumentOf<R>> {
+  const headers = { 'content-type': 'application/json' }
+  const response = await send(path, { method: 'POST', headers, body: JSON.stringify(params) }).catch((error) => {
+    if (!isAway(error)) throw error
+    throw new ApiError(
+      UNREACHABLE,
+      t('The node does not answer, and this change cannot be queued.'),
+      t('Try again when the node is back'),
+    )
+  })
+  return (await response.json()) as DocumentOf<R>
+}
+
+/** All rows of a route that ends by itself. */
+export async function list<R extends Route>(path: R['path'], params: GivenParams<R>, signal?: AbortSignal) {
+  const body = await whole(`${path}${queryOf(params)}`, signal === undefined ? {} : { signal })
+  return rowsIn<RowOf<R>>(await body.text())
+}
+
+export async function bytes<R extends Route>(path: R['path'], params: GivenParams<R>): Promise<Uint8Array> {
+  return new Uint8Array(await (await whole(`${path}${queryOf(params)}`, {})).arrayBuffer())
+}
+
+/** The body of a streamed answer, checked to be complete: a proxy may hide that it was cut. */
+async function whole(path: string, init: RequestInit): Promise<Blob> {
+  const response = await send(path, { ...init, headers: { [FRAMES_HEADER]: '1' } })
+  if (!response.headers.has(FRAMES_HEADER)) return response.blob()
+  const frames = new FrameReader()
+  const parts = frames.read(new Uint8Array(await response.arrayBuffer()))
+  const { end } = frames
+  if (end === undefined) throw new ApiError(UNREACHABLE, t('The connection to the node was lost.'))
+  if (end !== '') throw errorIn(JSON.parse(end) as Refusal)
+  return new Blob(parts as Uint8Array<ArrayBuffer>[])
+}
+
+/** @throws {ApiError} the error that rows may end with */
+export function rowsIn<T>(text: string): T[] {
+  const rows = text.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as T]))
+  const last = rows.at(-1)
+  if (last !== undefined && isRefusal(last)) throw errorIn(last)
+  return rows
+}
+
+export async function send(path: string, init: RequestInit): Promise<Response> {
+  const response = await fetch(addressOf(path), init).catch((error: unknown) => {
+    if (init.signal?.aborted) throw error
+    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('Check that it is running: kairos doctor'))
+  })
+  if (response.ok) return response
+  const refusal: unknown = await response.json().catch(() => undefined)
+  if (isRefusal(refusal)) throw errorIn(refusal)
+  // A proxy answers in place of a node that is away.
+  if (response.status >= 502 && response.status <= 504)
+    throw new ApiError(UNREACHABLE, t('The node does not answer.'), t('Check that it is running: kairos doctor'))
+  throw new ApiError('E_NOT_A_NODE', t('The node answered with status {0} and gave no reason.', response.status))
+}
+
+interface Refusal {
+  error: { code: string; message: string; hint?: string }
+}
+
+function isRefusal(value: unknown): value is Refusal {
+  return value !== null && typeof value === 'object' && 'error' in value && Object.keys(value).length === 1
+}
+
+function errorIn({ error: { code, message, hint } }: Refusal): ApiError {
+  return new ApiError(code, message, hint)
+}
+
+export function queryOf(params: object): string {
+  const given = Object.entries(params).filter(([, value]) => value !== undefined)
+  const text = (value: unknown) =>
+    typeof value === 'object' && !Array.isArray(value) ? JSON.stringify(value) : `${value}`
+  const query = new URLSearchParams(given.map(([name, value]): [string, string] => [name, text(value)])).toString()
+  return query === '' ? '' : `?${query}`
+}

@@ -1,0 +1,123 @@
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import { stateCodec } from '../../../../../consensus/chain/state-codec.ts'
+import type { MeshState } from '../../../../../consensus/chain/types.ts'
+import { decodeExport, readEpoch, readHop } from '../../../../../consensus/light/file.ts'
+import { isRecovery, unaccepted } from '../../../../../consensus/light/recovery.ts'
+import { parseCid, verifyExport, type Checkpoint } from '../../../../../consensus/light/index.ts'
+import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
+import { shuffled } from '../../../../../protocols/shared/shuffled.ts'
+import { askProof } from '../../../../../protocols/sync/index.ts'
+import type { LightEpoch, LightError } from './messages.ts'
+
+/** An epoch can be a megabyte, so a fast chain is only sampled. */
+const EVERY_MS = 5000
+/** An epoch that is this old shows that the chain has halted here. */
+const HALTED_MS = 60_000
+/** The remedy for a browser that was offline for too long, or was removed from the mesh. */
+export const AGAIN = 'leave the mesh here, and join again'
+const HINTS: Readonly<Record<string, string>> = {
+  E_LIGHT_TRUST_EXPIRED: AGAIN,
+  E_LIGHT_RECOVERY: 'this browser follows the recovery as soon as a full node of its own cell does',
+}
+/** Codes that only a lying peer can cause. */
+const LIES = /^E_(FRAME_.*|SYNC_PROTOCOL|LIGHT_(FILE|MESH|CHAIN|CERTIFICATE|OVERLAP|CHECKPOINT))$/
+
+export interface EpochsInit {
+  libp2p: Libp2p
+  meshId: string
+  /** Connected members that keep epochs. */
+  keepers(): PeerId[]
+  /** Whether the peer is a full node of this node's cell: only those are followed across a recovery. */
+  isOfCell(peer: PeerId): boolean
+  /** Verified in an earlier run. */
+  last: LightEpoch | undefined
+  /** Where trust begins instead of at the genesis. */
+  checkpoint: Checkpoint | undefined
+  onVerified(epoch: LightEpoch, state: MeshState | undefined): void
+  onLie(peer: PeerId, code: string): void
+}
+
+/** Verifies the newest epoch repeatedly: first from the genesis, and then from the last verified epoch. */
+export class Epochs {
+  last: LightEpoch | undefined
+  /** Why no newer epoch could be verified; undefined if there is no problem. */
+  problem: LightError | undefined
+  readonly #init: EpochsInit
+  readonly #mesh: Uint8Array | undefined
+  readonly #stopped = new AbortController()
+  #timer = 0
+
+  constructor(init: EpochsInit) {
+    this.#init = init
+    this.last = init.last
+    this.#mesh = parseCid(init.meshId)
+  }
+
+  start(): void {
+    void this.#look()
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+    clearTimeout(this.#timer)
+  }
+
+  async #look(): Promise<void> {
+    const started = performance.now()
+    for (const peer of shuffled(this.#init.keepers())) if (await this.#ask(peer)) break
+    if (this.#stopped.signal.aborted) return
+    const restMs = this.last === undefined && this.problem === undefined ? EVERY_MS / 10 : EVERY_MS
+    this.#timer = self.setTimeout(() => void this.#look(), Math.max(0, started + restMs - performance.now()))
+  }
+
+  /** @returns false when another peer is to be asked */
+  async #ask(peer: PeerId): Promise<boolean> {
+    const { libp2p, onLie } = this.#init
+    try {
+      const file = await askProof(libp2p, peer, this.#from?.height ?? 0, this.#stopped.signal)
+      this.#take(file, peer)
+      this.problem = undefined
+      return true
+    } catch (error) {
+      if (this.#stopped.signal.aborted) return true
+      const code = codeOf(error)
+      if (LIES.test(code)) onLie(peer, code)
+      const { message, hint } = error as CodedError
+      this.problem = { code, message, hint: HINTS[code] ?? hint }
+      return false
+    }
+  }
+
+  #take(file: Uint8Array, peer: PeerId): void {
+    const recoveries = this.#recoveriesIn(file, peer)
+    const verified = verifyExport(file, { mesh: this.#mesh, checkpoint: this.#from, recoveries, now: Date.now() })
+    const { header, cid, signedPower, totalPower, content } = verified
+    if (header.height === this.last?.height) return
+    this.last = {
+      height: header.height,
+      cid,
+      time: header.time,
+      signed: Number(signedPower) / Number(totalPower),
+      trust: this.last?.trust ?? verified.trust,
+      recovery: header.recovery,
+    }
+    this.#init.onVerified(this.last, content.state === null ? undefined : stateCodec.decode(content.state))
+  }
+
+  /** @throws {CodedError} E_LIGHT_RECOVERY when the file passes a recovery that this node's operator does not stand for */
+  #recoveriesIn(file: Uint8Array, peer: PeerId): Checkpoint[] {
+    const content = decodeExport(file)
+    const height = this.#from?.height ?? 0
+    const epochs = [...content.path.map(readHop), readEpoch(content)]
+    const ahead = epochs.filter(({ header }) => isRecovery(header) && header.height > height)
+    const [first] = ahead
+    if (first === undefined) return []
+    const hasHalted = height <= first.header.recovery!.after + 1 || Date.now() - (this.last?.time ?? 0) > HALTED_MS
+    if (!hasHalted || !this.#init.isOfCell(peer)) throw unaccepted(first, 'no node of this cell has confirmed that yet')
+    return ahead.map(({ header, cid }) => ({ height: header.height, cid }))
+  }
+
+  get #from(): Checkpoint | undefined {
+    return this.last ?? this.#init.checkpoint
+  }
+}

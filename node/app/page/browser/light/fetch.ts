@@ -1,0 +1,60 @@
+import type { ComponentLogger, Libp2p } from '@libp2p/interface'
+import { MemoryBlockstore } from 'blockstore-core'
+import { MemoryDatastore } from 'datastore-core'
+import { CodedError } from '../../../../../protocols/shared/errors.ts'
+import { Cancels } from '../../../../files/content/cancels.ts'
+import { createBlockExchange } from '../../../../files/content/helia.ts'
+import { parsePath } from '../../../../../protocols/shared/content-path.ts'
+import { readFile } from '../../../../files/content/read.ts'
+import { createRouter, routedProviders } from '../../../../files/content/routing.ts'
+import { searchBlock } from '../../../../files/content/search.ts'
+import { resolvePath } from '../../../../files/content/tree.ts'
+
+/** A file is held in memory until it is saved. */
+const MAX_FILE_BYTES = 134_217_728
+/** The timeout for one block, which is requested from every connected member. */
+const BLOCK_MS = 30_000
+
+/**
+ * Gets a file from the mesh by bitswap; every block is checked by its hash. Blocks are here only as long as this takes.
+ *
+ * @param path - `CID[/path/in/it]`, in any spelling
+ * @throws {CodedError} E_CID_INVALID, E_PATH_NOT_FOUND, E_IS_DIRECTORY, E_CONTENT_NOT_FOUND, E_FILE_TOO_LARGE
+ */
+export async function fetchFile(libp2p: Libp2p, log: ComponentLogger, path: string): Promise<Blob> {
+  const parsed = parsePath(path)
+  const { helia } = await createBlockExchange({
+    libp2p,
+    datastore: new MemoryDatastore(),
+    blockstore: new MemoryBlockstore(),
+    router: createRouter(routedProviders.bind(undefined, libp2p.contentRouting), libp2p.peerStore),
+    log,
+  })
+  const cancels = new Cancels(libp2p, log.forComponent('kairos:content'))
+  const get = async (cid: typeof parsed.root, signal: AbortSignal): Promise<Uint8Array> => {
+    const late = AbortSignal.timeout(BLOCK_MS)
+    try {
+      return (await searchBlock(cid, { helia, cancels, signal: AbortSignal.any([signal, late]) })).bytes
+    } catch (error) {
+      if (!late.aborted) throw error
+      throw new CodedError('E_CONTENT_NOT_FOUND', `nobody sent ${cid} within ${BLOCK_MS / 1000} s`, { cause: error })
+    }
+  }
+  await helia.start()
+  try {
+    const { signal } = new AbortController()
+    const parts: Uint8Array<ArrayBuffer>[] = []
+    let size = 0
+    for await (const part of readFile(await resolvePath(parsed, { get, signal }), { get, signal })) {
+      size += part.byteLength
+      if (size > MAX_FILE_BYTES)
+        throw new CodedError('E_FILE_TOO_LARGE', `the file has more than ${MAX_FILE_BYTES / 1_048_576} MiB`, {
+          hint: 'fetch it on a machine: kairos get',
+        })
+      parts.push(new Uint8Array(part))
+    }
+    return new Blob(parts)
+  } finally {
+    await helia.stop()
+  }
+}

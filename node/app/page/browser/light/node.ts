@@ -1,0 +1,196 @@
+import { privateKeyFromRaw } from '@libp2p/crypto/keys'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { defaultLogger } from '@libp2p/logger'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { MemoryDatastore } from 'datastore-core'
+import type { MeshState } from '../../../../../consensus/chain/types.ts'
+import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
+import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
+import { keepers } from '../../../../mesh/chain/keepers.ts'
+import { SILENT } from '../../../../sensing/coherence/engine.ts'
+import { ReportPublisher } from '../../../../sensing/coherence/report-publisher.ts'
+import { ReportPool } from '../../../../sensing/coherence/reports.ts'
+import { createMembership, type Membership } from '../../../../mesh/membership/membership.ts'
+import { MeshRevocations } from '../../../../mesh/membership/revocations.ts'
+import { createAuthorLookup } from '../../../../mesh/network/author-lookup.ts'
+import { createNetwork } from '../../../../mesh/network/network.ts'
+import type { Network, NetworkConfig } from '../../../../mesh/network/types.ts'
+import { AGAIN, Epochs } from './epochs.ts'
+import { fetchFile } from './fetch.ts'
+import { RECOVERY_PROTOCOL } from '../../../../../protocols/recovery/constants.ts'
+import type { LightEpoch, LightError, LightState } from './messages.ts'
+import { readEpoch, values, writeEpoch, type Place } from './store.ts'
+
+/** The limit on connections. A browser needs only some members, and dials others on demand. */
+const MAX_CONNECTIONS = 64
+const REPORT_PERIOD_S = 1
+const STALE_PERIODS = 3
+/** The penalty for a lie. A peer is banned at 80 points. */
+const LIE_POINTS = 20
+const MEET_MS = 10_000
+
+/** A member of the mesh with the role `light`, made of the same parts as one on a machine of its own. */
+export class LightNode {
+  readonly #place: Place
+  readonly #key: Ed25519PrivateKey
+  readonly #membership: Membership
+  readonly #pool: ReportPool
+  readonly #authors = createAuthorLookup((peerId, signal) => this.#network.connect(peerId, signal))
+  readonly #log = defaultLogger()
+  #network!: Network
+  #epochs!: Epochs
+  /** The error with which the last peer turned this node away. */
+  #refusal: LightError | undefined
+  /** The mesh's state according to the newest verified epoch. */
+  #mesh: MeshState | undefined
+  /** The full nodes that this state names. A browser cannot reach each of them to see its certificate. */
+  #named = new Map<string, Member>()
+
+  private constructor(place: Place, revocations: MeshRevocations) {
+    const { key, genesis, chain, name } = place
+    this.#place = place
+    this.#key = privateKeyFromRaw(key) as Ed25519PrivateKey
+    this.#membership = createMembership({ privateKey: this.#key, genesis, chain, name, store: values, revocations })
+    this.#pool = new ReportPool({
+      operators: () => this.#mesh?.operators ?? genesis.operators,
+      chain: () => this.#mesh,
+      collapseThreshold: genesis.collapseThreshold,
+      member: (peerId) => this.#member(peerId),
+      stalePeriods: STALE_PERIODS,
+      now: () => performance.now(),
+    })
+  }
+
+  /** @throws {CodedError} E_CERT_… where its membership has ended */
+  static async start(place: Place, version: string): Promise<LightNode> {
+    const node = new LightNode(place, await MeshRevocations.open(values))
+    node.#network = await node.#createNetwork(version)
+    node.#epochs = node.#createEpochs(await readEpoch())
+    await node.#network.start()
+    node.#epochs.start()
+    return node
+  }
+
+  get state(): LightState {
+    const { libp2p } = this.#network
+    const connected = libp2p.getPeers().map((peer) => this.#membership.member(peer)?.name ?? peer.toString())
+    return {
+      name: this.#membership.self.name,
+      peerId: libp2p.peerId.toString(),
+      connected: connected.sort(),
+      signals: this.#pool.rows().filter(({ state }) => state === 'fresh').length,
+      magnitudeSquared: this.#pool.global().magnitudeSquared,
+      epoch: this.#epochs.last ?? null,
+      problem: this.#refusal ?? this.#epochs.problem ?? null,
+    }
+  }
+
+  /** @throws {CodedError} as `fetchFile` */
+  fetch(path: string): Promise<Blob> {
+    return fetchFile(this.#network.libp2p, this.#log, path)
+  }
+
+  /**
+   * Dials new addresses after the known peers have moved.
+   * @throws {AggregateError} when nobody answers at these addresses
+   */
+  async meet(addresses: readonly string[]): Promise<void> {
+    const signal = AbortSignal.timeout(MEET_MS)
+    await Promise.any(addresses.map((address) => this.#network.connect(address, signal)))
+  }
+
+  async stop(): Promise<void> {
+    this.#epochs.stop()
+    await this.#authors.stop()
+    await this.#network.stop()
+  }
+
+  #member(peerId: string): Member | undefined {
+    return this.#membership.member(peerId) ?? this.#named.get(peerId)
+  }
+
+  #createNetwork(version: string): Promise<Network> {
+    return createNetwork({
+      privateKey: this.#key,
+      membership: this.#membership,
+      datastore: new MemoryDatastore(),
+      store: values,
+      role: 'light',
+      config: { ...CONFIG, bootstrap: this.#place.bootstrap },
+      topics: [this.#reports().topic],
+      logger: this.#log,
+      userAgent: `kairos/${version}`,
+      version,
+    })
+  }
+
+  /** Receives the reports of other nodes. A browser has no signal of its own, so it sends none. */
+  #reports(): ReportPublisher {
+    return new ReportPublisher({
+      privateKey: this.#key,
+      meshId: this.#membership.meshId,
+      config: { phase: { rate_s: REPORT_PERIOD_S } },
+      coherence: { engine: SILENT, isLive: false },
+      pool: this.#pool,
+      store: values,
+      height: () => this.#epochs.last?.height ?? 0,
+      paceMs: () => this.#mesh?.policy.epochMs ?? this.#place.genesis.epochMs,
+      byEpoch: false,
+      heads: () => [],
+      onReport: () => undefined,
+      publish: (topic, bytes) => this.#network.publish(topic, bytes),
+      isMember: (peerId) => this.#member(peerId) !== undefined,
+      onStranger: (author) => this.#authors.ask(author.toString()),
+      log: { warn: this.#log.forComponent('kairos:phase') },
+    })
+  }
+
+  #createEpochs(last: LightEpoch | undefined): Epochs {
+    const { checkpoint } = this.#place
+    const { libp2p } = this.#network
+    const membership = this.#membership
+    membership.addEventListener('refused', ({ detail: { side, code, message } }) => {
+      if (side === 'remote') this.#refusal = { code, message: message.replace(/^\[\w+\] /, ''), hint: AGAIN }
+    })
+    membership.addEventListener('admitted', () => (this.#refusal = undefined))
+    membership.addEventListener('revoked', ({ detail: { peerId } }) => {
+      void libp2p.hangUp(peerIdFromString(peerId)).catch(() => undefined)
+    })
+    // A browser learns of recoveries from proofs. It answers to this protocol so that nodes do not take it for an old release.
+    void libp2p.handle(RECOVERY_PROTOCOL, (stream) => stream.close(), { runOnLimitedConnection: true })
+    return new Epochs({
+      libp2p,
+      meshId: membership.meshId,
+      keepers: () => keepers({ libp2p, membership }),
+      isOfCell: (peer) => {
+        const member = membership.member(peer)
+        return member?.role === 'full' && member.cell === membership.self.cell
+      },
+      last,
+      checkpoint: checkpoint === null ? undefined : parseCheckpoint(checkpoint),
+      onVerified: (epoch, state) => {
+        void writeEpoch(epoch)
+        if (state === undefined) return
+        this.#mesh = state
+        this.#named = new Map(state.operators.flatMap(membersOf))
+        membership.noteRecord(state)
+      },
+      onLie: (peer) => this.#network.penalise(peer.toString(), LIE_POINTS),
+    })
+  }
+}
+
+function membersOf({ cell, members }: MeshState['operators'][number]): [string, Member][] {
+  return members.map(peerIdFromKey).map((peerId) => [peerId, { peerId, name: peerId, cell, role: 'full', rights: [] }])
+}
+
+const CONFIG: NetworkConfig = {
+  listen: [],
+  announce: [],
+  bootstrap: [],
+  mdns: false,
+  allowRanges: [],
+  maxConnections: MAX_CONNECTIONS,
+  transport: 'noise',
+  relay: { maxReservations: 0, maxDurationMs: 0, maxDataBytes: 0 },
+}

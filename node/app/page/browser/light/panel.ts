@@ -1,0 +1,150 @@
+import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import type { inviteMember } from '../../../../mesh/membership/routes.ts'
+import type { listPeers } from '../../../../mesh/network/routes.ts'
+import type { showId, showStatus } from '../../../../ops/status/routes.ts'
+import { ApiError, get, post } from '../api.ts'
+import { clock, count, decimal, list, plural } from '../format.ts'
+import { Action } from '../live.ts'
+import { problem, sentence } from '../room.ts'
+import { saveFile } from './fetch-button.ts'
+import { light } from './link.ts'
+import type { LightEpoch, LightError, LightState } from './messages.ts'
+import { t } from '../words.ts'
+
+const TICKET_S = 300
+const LOOK_MS = 15_000
+
+/** This browser as a node of its own. */
+class LightPanel extends LitElement {
+  static override properties = { canChange: { attribute: false } }
+  declare canChange: boolean
+  readonly #doing = new Action(this)
+  #lookedMs = -Infinity
+  readonly #changed = () => {
+    this.requestUpdate()
+    if (light.state?.name && light.state.connected.length === 0) void this.#lookForOthers()
+  }
+
+  override createRenderRoot(): this {
+    return this
+  }
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    light.addEventListener('change', this.#changed)
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    light.removeEventListener('change', this.#changed)
+  }
+
+  override render(): TemplateResult {
+    const { state } = light
+    return html`<section>
+      <h2>${t('This browser')}</h2>
+      ${state === undefined || state.name === null ? this.#outside() : this.#inside(state)}
+      ${problem(this.#doing.error)}
+    </section>`
+  }
+
+  /** Other nodes may have new addresses after a restart. The node that serves this page knows them. */
+  async #lookForOthers(): Promise<void> {
+    if (performance.now() - this.#lookedMs < LOOK_MS) return
+    this.#lookedMs = performance.now()
+    const { own, others } = await forBrowsers().catch(() => ({ own: [], others: [] }))
+    if (own.length > 0) await light.ask({ do: 'meet', addresses: [...own, ...others] }).catch(() => undefined)
+  }
+
+  #outside(): TemplateResult {
+    const { problem: why = null } = light.state ?? {}
+    if (!light.isPossible)
+      return html`<p class="quiet">
+        ${t('This browser can join as a node if the page is served over TLS or from this machine.')}
+      </p>`
+    return html`<p>
+        ${t('This browser can join as a light node. It then receives reports directly, and stays in the mesh when this node stops.')}
+      </p>
+      ${wrong(why)}
+      ${
+        this.canChange
+          ? html`<button ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(join)}>
+              ${this.#doing.isBusy ? t('Joining…') : t('Join with this browser')}
+            </button>`
+          : nothing
+      }`
+  }
+
+  #fetch(event: SubmitEvent): void {
+    event.preventDefault()
+    const path = String(new FormData(event.target as HTMLFormElement).get('path'))
+    void this.#doing.run(() => saveFile(path))
+  }
+
+  #inside({ name, connected, signals, magnitudeSquared, epoch, problem: why }: LightState): TemplateResult {
+    const heard = plural(signals, t('signal'), t('signals'))
+    return html`<p>
+        <b>${name}</b>
+        ${t('is a light node. It is connected to {0}.', plural(connected.length, t('node'), t('nodes')))}
+        ${signals === 0 ? t('It receives no signal.') : t('It receives reports from {0}, |T|² {1}.', heard, decimal(magnitudeSquared, 2))}
+      </p>
+      ${epoch === null ? nothing : verified(epoch)} ${wrong(why)}
+      <p class="quiet">
+        ${connected.length === 0 ? t('It is looking for other nodes.') : t('Connected: {0}.', list(connected))}
+      </p>
+      <form class="line" @submit=${this.#fetch}>
+        <input name="path" aria-label=${t('CID of a file')} placeholder=${t('CID of a file')} required />
+        <button ?disabled=${this.#doing.isBusy}>${this.#doing.isBusy ? t('Fetching…') : t('Fetch')}</button>
+      </form>
+      <button ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(() => light.ask({ do: 'leave' }))}>
+        ${t('Leave the mesh')}
+      </button>`
+  }
+}
+
+const wrong = (why: LightError | null): TemplateResult | typeof nothing =>
+  why === null
+    ? nothing
+    : html`<p class="watch">${sentence(why.message)} ${why.hint === undefined ? nothing : sentence(why.hint)}</p>`
+
+function verified({ height, time, signed, trust, recovery }: LightEpoch): TemplateResult {
+  const from =
+    trust === 'genesis'
+      ? t('starting from the genesis')
+      : t('starting from the checkpoint that it received when it joined')
+  return html`<p>
+    ${t('It has verified epoch {0} of {1}, {2}.', count(height), clock(time), from)}
+    <b class="good">${t('Signed by {0} % of the voting power', Math.round(signed * 100))}.</b>
+    ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
+  </p>`
+}
+
+const isForBrowsers = (address: string): boolean => /\/ws(\/p2p\/\w+)?$/.test(address)
+
+/** Where this node and those that it knows listen for browsers. */
+async function forBrowsers(): Promise<{ own: string[]; others: string[] }> {
+  const [{ addresses }, { peers }] = await Promise.all([
+    get<typeof showId>('/api/v1/id', {}),
+    get<typeof listPeers>('/api/v1/peers', {}),
+  ])
+  const others = peers.flatMap(({ peerId, addresses }) =>
+    addresses.filter(isForBrowsers).map((address) => `${address}/p2p/${peerId}`),
+  )
+  return { own: addresses.filter(isForBrowsers), others }
+}
+
+/** One click: the node signs a ticket, and this browser makes its key and redeems it. */
+async function join(): Promise<void> {
+  const { own, others } = await forBrowsers()
+  if (own.length === 0)
+    throw new ApiError(
+      'E_LISTEN',
+      t('This node does not listen for browsers.'),
+      t('Add /ip4/127.0.0.1/tcp/0/ws to network.listen and restart the node'),
+    )
+  const { chain } = await get<typeof showStatus>('/api/v1/status', {})
+  const { ticket } = await post<typeof inviteMember>('/api/v1/invite', { role: 'light', expiresInSeconds: TICKET_S })
+  await light.ask({ do: 'join', ticket, at: own, addresses: others, checkpoint: `${chain.height}:${chain.cid}` })
+}
+
+customElements.define('light-panel', LightPanel)

@@ -1,0 +1,42 @@
+import { sha256 } from '@noble/hashes/sha2.js'
+import { Buffer } from 'buffer'
+import { verifyStrict } from '../../../../../../consensus/light/strict.ts'
+
+/** SHA-256 is the only one that is asked for. */
+export function createHash(_name: 'sha256') {
+  const hash = sha256.create()
+  const hasher = {
+    update(bytes: Uint8Array) {
+      hash.update(bytes)
+      return hasher
+    },
+    digest: () => Buffer.from(hash.digest()),
+  }
+  return hasher
+}
+
+export function randomBytes(size: number): Buffer {
+  return Buffer.from(crypto.getRandomValues(new Uint8Array(size)))
+}
+
+/** Chooses ports and peers, where a slight bias does no harm. With one argument the range begins at 0. */
+export function randomInt(first: number, second?: number): number {
+  const [min, max] = second === undefined ? [0, first] : [first, second]
+  return min + (crypto.getRandomValues(new Uint32Array(1))[0]! % (max - min))
+}
+
+const KEY_BYTES = 32
+
+/** @returns the raw key, which is the end of its DER form */
+export function createPublicKey({ key }: { key: Uint8Array }): Uint8Array {
+  return key.slice(-KEY_BYTES)
+}
+
+type Told = (error: null, isValid: boolean) => void
+
+/** ed25519 alone, by the same strict rule as in Node. */
+export function verify(_: null, message: Uint8Array, key: Uint8Array, signature: Uint8Array, tell?: Told): boolean {
+  const isValid = verifyStrict(key, message, signature)
+  tell?.(null, isValid)
+  return isValid
+}

@@ -1,0 +1,92 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { exportEpoch, showEpoch } from '../../../../../mesh/chain/routes.ts'
+import type { EpochDocument } from '../../../../../mesh/chain/schemas.ts'
+import { bytes, get } from '../../api.ts'
+import { Dialog } from '../../dialog.ts'
+import { count, date, decimal, list } from '../../format.ts'
+import { Action } from '../../live.ts'
+import { missing, problem } from '../../room.ts'
+import { save } from '../../save.ts'
+import { t } from '../../words.ts'
+
+/** One epoch: what the operators agreed on, and who signed it. */
+class EpochDialog extends Dialog {
+  #height = 0
+  #epoch: EpochDocument | undefined
+  readonly #asking = new Action(this)
+
+  heading = (): string => t('Epoch {0}', count(this.#height))
+
+  async show(height: number): Promise<void> {
+    this.#height = height
+    this.#epoch = undefined
+    this.requestUpdate()
+    await this.open()
+    await this.#asking.run(async () => {
+      const epoch = await get<typeof showEpoch>('/api/v1/epochs/show', { height })
+      if (this.#height === height) this.#epoch = epoch
+    })
+  }
+
+  content(): TemplateResult {
+    const epoch = this.#epoch
+    if (epoch === undefined) return html`${missing(this.#asking.error)}`
+    const { cid, time, magnitudeSquared, collapsed, certificate, reportRows, governanceRows, evidenceRows } = epoch
+    const names = (rows: readonly { name: string }[]) => list(rows.map(({ name }) => name)) || t('nobody')
+    const facts: [string, unknown][] = [
+      [t('Final'), date(time)],
+      [t('Signals'), `${collapsed ? t('in phase') : t('not in phase')}, |T|² ${decimal(magnitudeSquared, 3)}`],
+      [
+        t('Signed by'),
+        t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
+      ],
+      [t('Reports of'), names(reportRows)],
+      ['CID', html`<code>${cid}</code>`],
+    ]
+    return html`<dl class="facts">
+        ${facts.map(
+          ([name, value]) =>
+            html`<dt>${name}</dt>
+              <dd>${value}</dd>`,
+        )}
+      </dl>
+      ${
+        governanceRows.length === 0
+          ? nothing
+          : part(
+              t('Votes'),
+              governanceRows.map(({ by, text }) => `${by}: ${text}`),
+            )
+      }
+      ${
+        evidenceRows.length === 0
+          ? nothing
+          : part(
+              t('Contradictions'),
+              evidenceRows.map(({ key, kind }) => `${key}: ${kind}`),
+            )
+      }
+      <button ?disabled=${this.#asking.isBusy} @click=${this.#export}>${t('Save with its proof')}</button>
+      ${problem(this.#asking.error)}`
+  }
+
+  #export(): void {
+    const height = this.#height
+    void this.#asking.run(async () => {
+      const file = await bytes<typeof exportEpoch>('/api/v1/epochs/export', { height })
+      save(`epoch-${height}`, new Blob([file as Uint8Array<ArrayBuffer>]))
+    })
+  }
+}
+
+function part(title: string, lines: readonly string[]): TemplateResult {
+  return html`<h3>${title}</h3>
+    <ul class="plain">
+      ${lines.map((line) => html`<li>${line}</li>`)}
+    </ul>`
+}
+
+export const percent = (share: number): string => `${Math.round(share * 100)} %`
+
+customElements.define('epoch-dialog', EpochDialog)
+export type { EpochDialog }

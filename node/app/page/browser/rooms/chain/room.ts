@@ -1,0 +1,190 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listEpochs, listMotions, showValidators, voteOnMotion } from '../../../../../mesh/chain/routes.ts'
+import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
+import type { DocumentOf } from '../../../../../base/http/route.ts'
+import { get, list, post } from '../../api.ts'
+import { clock, count, date, decimal } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, Room, sentence } from '../../room.ts'
+import type { CheckedFile } from '../../verified.ts'
+import { percent, type EpochDialog } from './epoch.ts'
+import { t } from '../../words.ts'
+
+type Motion = DocumentOf<typeof listMotions>['motions'][number]
+
+const PAGE = 20
+const MOST = 1000
+
+/** Shows the chain: its operators, their motions, and each epoch with its proof. */
+export default class ChainRoom extends Room {
+  #limit = PAGE
+  #checked: CheckedFile | undefined
+  readonly #epochs = new Live(
+    this,
+    (signal) => list<typeof listEpochs>('/api/v1/epochs', { limit: this.#limit }, signal),
+    { kept: 'epochs', on: ['epoch'], restMs: 1000 },
+  )
+  readonly #motions = new Live(this, (signal) => get<typeof listMotions>('/api/v1/motions', {}, signal), {
+    kept: 'motions',
+    on: ['motion'],
+  })
+  readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {
+    kept: 'validators',
+    on: ['motion', 'cell'],
+    everyMs: 30_000,
+  })
+  readonly #voting = new Action(this)
+  readonly #checking = new Action(this)
+
+  override render(): TemplateResult {
+    const [epochs, validators, motions] = [this.#epochs.value, this.#validators.value, this.#motions.value?.motions]
+    return html`<h1>${t('Chain')}</h1>
+      <section>
+        <h2>${t('Operators')}</h2>
+        ${validators === undefined ? missing(this.#validators.error) : operatorsOf(validators)}
+      </section>
+      <section>
+        <h2>${t('Motions')}</h2>
+        ${motions === undefined ? missing(this.#motions.error) : motions.map((motion) => this.#motion(motion))}
+        ${motions?.length === 0 ? html`<p class="quiet">${t('There are no open motions.')}</p>` : nothing}
+        ${problem(this.#voting.error)}
+      </section>
+      <section>
+        <h2>${t('Check a file')}</h2>
+        <p class="quiet">${t('Verify a saved epoch in this browser. The file is not uploaded.')}</p>
+        <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#check} /></label>
+        <div role="status">${this.#checked === undefined ? nothing : checked(this.#checked)}</div>
+        ${problem(this.#checking.error)}
+      </section>
+      <section>
+        <h2>${t('Epochs')}</h2>
+        ${epochs === undefined ? missing(this.#epochs.error) : this.#table(epochs)}
+      </section>
+      <epoch-dialog></epoch-dialog>`
+  }
+
+  #table(epochs: readonly EpochRow[]): TemplateResult {
+    if (epochs.length === 0) return html`<p class="quiet">${t('No epoch is final yet.')}</p>`
+    const more = () => {
+      this.#limit = Math.min(MOST, this.#limit * 3)
+      this.#epochs.refresh()
+    }
+    return html`<table>
+        <thead>
+          <tr>
+            <th>${t('Epoch')}</th>
+            <th>${t('Final')}</th>
+            <th>${t('Signals')}</th>
+            <th class="number">|T|²</th>
+            <th class="wide">${t('Proposed by')}</th>
+            <th class="number wide">${t('Reports')}</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${epochs.map(
+            ({ height, time, collapsed, magnitudeSquared, proposerName, reports }) =>
+              html`<tr>
+                <th scope="row"><button class="link" @click=${() => this.#open(height)}>${count(height)}</button></th>
+                <td>${clock(Date.parse(time))}</td>
+                <td>${collapsed ? t('in phase') : t('not in phase')}</td>
+                <td class="number">${decimal(magnitudeSquared, 2)}</td>
+                <td class="wide">${proposerName}</td>
+                <td class="number wide">${reports}</td>
+              </tr>`,
+          )}
+        </tbody>
+      </table>
+      ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}`
+  }
+
+  #motion({ id, text, by, yes, no, state, holdsFrom, expires }: Motion): TemplateResult {
+    const vote = (yes: boolean) =>
+      this.#voting.run(() => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion: id, yes }))
+    const end =
+      state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : t('Open until epoch {0}', expires)
+    return html`<div class="motion">
+      <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
+      <p>${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}</p>
+      ${
+        this.canChange && state === 'open'
+          ? html`<div class="line">
+              <button ?disabled=${this.#voting.isBusy} @click=${() => vote(true)}>${t('Vote for it')}</button>
+              <button ?disabled=${this.#voting.isBusy} @click=${() => vote(false)}>${t('Vote against it')}</button>
+            </div>`
+          : nothing
+      }
+    </div>`
+  }
+
+  #open(height: number): void {
+    void this.querySelector<EpochDialog>('epoch-dialog')!.show(height)
+  }
+
+  #check(event: Event): void {
+    const input = event.target as HTMLInputElement
+    const [file] = input.files ?? []
+    if (file === undefined) return
+    this.#checked = undefined
+    void this.#checking.run(async () => {
+      this.#checked = await (await import('../../verified.ts')).checkFile(file)
+      input.value = ''
+    })
+  }
+}
+
+function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): TemplateResult {
+  const total = operators.reduce((sum, { weight }) => sum + weight, 0)
+  return html`<table>
+      <thead>
+        <tr>
+          <th>${t('Operator')}</th>
+          <th class="number">${t('Weight')}</th>
+          <th>${t('Validators')}</th>
+        </tr>
+      </thead>
+      <tbody>
+        ${operators.map(
+          ({ name, weight, members }) =>
+            html`<tr>
+              <th scope="row">${name}</th>
+              <td class="number">${percent(weight / total)}</td>
+              <td>
+                ${
+                  members
+                    .filter(({ isValidator }) => isValidator)
+                    .map(({ name }) => name)
+                    .join(', ') || t('none')
+                }
+              </td>
+            </tr>`,
+        )}
+      </tbody>
+    </table>
+    <p class="quiet">
+      ${toleratedFaults === 0 ? t('The chain tolerates no faulty operator.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
+    </p>`
+}
+
+function checked({
+  height,
+  time,
+  collapsed,
+  magnitudeSquared,
+  signed,
+  mesh,
+  byNode,
+  recovery,
+}: CheckedFile): TemplateResult {
+  const reason =
+    recovery === undefined
+      ? t('The genesis is too old to prove this epoch, so it was compared with the node’s own copy.')
+      : t('The epoch was compared with the node’s own copy.')
+  return html`<p>
+    <span class="good">${t('The file is genuine.')}</span>
+    ${t('Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the voting power.', count(height), mesh, date(time), collapsed ? t('in phase') : t('not in phase'), decimal(magnitudeSquared, 3), percent(signed))}
+    ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
+    ${byNode ? reason : nothing}
+  </p>`
+}
+
+customElements.define('chain-room', ChainRoom)

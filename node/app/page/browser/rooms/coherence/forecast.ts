@@ -1,0 +1,132 @@
+import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import uPlot from 'uplot'
+import type { listSeries } from '../../../../../ops/alerts/routes.ts'
+import type { Forecast } from '../../../../../ops/forecast/routes.ts'
+import { numberText } from '../../../../../ops/forecast/text.ts'
+import { get } from '../../api.ts'
+import { duration, shortTime } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { problemOfPart, withCommands } from '../../room.ts'
+import { locale, t } from '../../words.ts'
+import { coverageText, drawBand, endOf, forecastOf } from './band.ts'
+
+const MIB = 2 ** 20
+const scheme = matchMedia('(prefers-color-scheme: dark)')
+
+/** The recent means of any watched series, with its forecast as a band. */
+class ForecastChart extends LitElement {
+  #chosen: string | undefined
+  #plot: uPlot | undefined
+  readonly #redraw = (): void => this.updated()
+  readonly #resized = new ResizeObserver(this.#redraw)
+  readonly #shown = new Live(
+    this,
+    async (signal) => {
+      const names = (await get<typeof listSeries>('/api/v1/alerts/series', {}, signal)).series.map(({ name }) => name)
+      const name = this.#chosen ?? (names.includes('coherence') ? 'coherence' : names[0])
+      const forecast = name === undefined ? undefined : await forecastOf(name, signal)
+      return { names, name, forecast: forecast && inMebibytes(forecast) }
+    },
+    { everyMs: 15_000 },
+  )
+
+  override createRenderRoot(): this {
+    return this
+  }
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    this.#resized.observe(this)
+    scheme.addEventListener('change', this.#redraw)
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    this.#resized.disconnect()
+    scheme.removeEventListener('change', this.#redraw)
+    this.#plot?.destroy()
+    this.#plot = undefined
+  }
+
+  override render(): TemplateResult | typeof nothing {
+    const { names = [], name, forecast } = this.#shown.value ?? {}
+    if (name === undefined) return problemOfPart(this.#shown.error)
+    return html`<section>
+      <header class="head">
+        <h2>${t('Forecast')}</h2>
+        <select aria-label=${t('Series')} @change=${this.#choose}>
+          ${names.map((one) => html`<option ?selected=${one === name}>${one}</option>`)}
+        </select>
+      </header>
+      ${problemOfPart(this.#shown.error)}
+      <p class="quiet">
+        ${forecast === undefined ? t('This node has not watched the series long enough for a forecast.') : summaryOf(forecast)}
+      </p>
+      ${forecast === undefined ? nothing : html`<div class="chart"><div class="forecast-plot"></div></div>`}
+    </section>`
+  }
+
+  override updated(): void {
+    this.#plot?.destroy()
+    this.#plot = undefined
+    const target = this.querySelector<HTMLElement>('.forecast-plot')
+    const forecast = this.#shown.value?.forecast
+    if (target !== null && forecast !== undefined) this.#plot = plotOf(forecast, target)
+  }
+
+  #choose({ target }: Event): void {
+    this.#chosen = (target as HTMLSelectElement).value
+    this.#shown.refresh()
+  }
+}
+
+function inMebibytes(forecast: Forecast): Forecast {
+  if (forecast.unit !== 'bytes') return forecast
+  const scaled = (path: number[]): number[] => path.map((bytes) => bytes / MIB)
+  const { recent, point, lower, upper } = forecast
+  return {
+    ...forecast,
+    recent: recent.map((bytes) => bytes && bytes / MIB),
+    point: scaled(point),
+    lower: scaled(lower),
+    upper: scaled(upper),
+  }
+}
+
+function summaryOf(forecast: Forecast): TemplateResult {
+  const { point, lower, upper, stepS, unit, action } = forecast
+  const text = (path: number[]): string =>
+    Number(numberText(path.at(-1)!, upper.at(-1)! - lower.at(-1)!)).toLocaleString(locale, {
+      maximumSignificantDigits: 15,
+    }) + (unit === 'bytes' ? ' MiB' : '')
+  return html`${t('In {0}: about {1}, between {2} and {3}.', duration(stepS * point.length), text(point), text(lower), text(upper))}
+  ${coverageText(forecast)} ${action === null ? nothing : html`<strong>${withCommands(action)}</strong>`}`
+}
+
+function plotOf(forecast: Forecast, target: HTMLElement): uPlot {
+  const { recent, startMs, stepS, lower, upper } = forecast
+  const { color, borderColor, accentColor } = getComputedStyle(target)
+  const times = recent.map((_, at) => startMs / 1000 - (recent.length - at - 0.5) * stepS)
+  const all = [...recent.filter((value) => value !== null), ...lower, ...upper]
+  const line = { stroke: borderColor, width: 1 }
+  const axis = { stroke: color, font: '12px system-ui, sans-serif', grid: line, ticks: line }
+  const options: uPlot.Options = {
+    width: target.clientWidth,
+    height: 220,
+    scales: {
+      x: { range: () => [times[0]!, endOf(forecast) / 1000] },
+      y: { range: () => uPlot.rangeNum(Math.min(...all), Math.max(...all), 0.1, true) },
+    },
+    axes: [
+      { ...axis, space: 80, values: (_, ticks, __, ___, step) => ticks.map((at) => shortTime(at, step)) },
+      { ...axis, size: 72 },
+    ],
+    series: [{}, { stroke: accentColor, width: 1.5, points: { show: false } }],
+    legend: { show: false },
+    cursor: { show: false },
+    hooks: { draw: [(plot) => drawBand(plot, forecast, accentColor)] },
+  }
+  return new uPlot(options, [times, recent], target)
+}
+
+customElements.define('forecast-chart', ForecastChart)

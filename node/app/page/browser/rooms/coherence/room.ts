@@ -1,0 +1,190 @@
+import { html, type TemplateResult } from 'lit'
+import type { Forecast } from '../../../../../ops/forecast/routes.ts'
+import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { listSignals } from '../../../../../sensing/signals/routes.ts'
+import type { showId } from '../../../../../ops/status/routes.ts'
+import { get } from '../../api.ts'
+import { save } from '../../save.ts'
+import { Live } from '../../live.ts'
+import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import { coverageText, forecastOf } from './band.ts'
+import './chart.ts'
+import './forecast.ts'
+import type { CoherenceChart } from './chart.ts'
+import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
+import { recordedPart } from './recorded.ts'
+import { signalView } from './signals.ts'
+import { t } from '../../words.ts'
+
+const SPANS = [
+  [t('10 minutes'), 600_000],
+  [t('1 hour'), 3_600_000],
+  [t('1 day'), 86_400_000],
+  [t('1 week'), 604_800_000],
+  [t('1 year'), 31_536_000_000],
+] as const
+/** Only this many colours can be told apart. */
+const MAX_NODES = 6
+
+interface Shown {
+  range: Range
+  pasts: Past[]
+  epochs: EpochMark[] | undefined
+}
+
+/** How steady the signals were, over any range that a journal here knows. */
+export default class CoherenceRoom extends Room {
+  /** The length of a range that ends now; undefined if the user has chosen a fixed range. */
+  #span: number | undefined = SPANS[0][1]
+  #range: Range = { from: 0, to: 0 }
+  #nodes: string[] = []
+  readonly #names = new Live(
+    this,
+    async (signal) => {
+      const [self, { peers }] = await Promise.all([
+        get<typeof showId>('/api/v1/id', {}, signal),
+        get<typeof listPeers>('/api/v1/peers', {}, signal),
+      ])
+      const others = peers.filter(({ role }) => role === 'full' || role === 'light').map(({ name }) => name)
+      return [self.name, ...others.toSorted()]
+    },
+    { kept: 'names' },
+  )
+  readonly #shown: Live<Shown> = new Live(this, (signal) => this.#load(signal), { kept: 'past', everyMs: 5000 })
+  readonly #forecast = new Live(this, (signal) => forecastOf('own-coherence', signal), { everyMs: 15_000 })
+  readonly #signals = new Live(this, (signal) => get<typeof listSignals>('/api/v1/signals', {}, signal), {
+    everyMs: 2000,
+  })
+
+  async #load(signal: AbortSignal): Promise<Shown> {
+    if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
+    const now = Date.now()
+    if (this.#span === undefined) return this.#loadRange(this.#range, signal)
+    const whole = await this.#loadRange({ from: now - this.#span, to: now }, signal)
+    const range = recordedPart(whole.range, whole.pasts)
+    // The shorter range is loaded again, because the node then answers in finer steps.
+    return range === undefined ? whole : this.#loadRange(range, signal)
+  }
+
+  async #loadRange(range: Range, signal: AbortSignal): Promise<Shown> {
+    const [epochs, ...pasts] = await Promise.all([
+      epochsIn(range, signal),
+      ...this.#nodes.map((name) => pastOf(name, range, signal)),
+    ])
+    return { range, epochs, pasts }
+  }
+
+  override render(): TemplateResult {
+    const shown = this.#shown.value
+    const error = this.#names.error ?? this.#shown.error
+    if (this.#nodes.length === 0) this.#nodes = shown?.pasts.map(({ name }) => name) ?? []
+    return html`<header class="head">
+        <h1>${t('Coherence')}</h1>
+        <div class="line">
+          <button ?disabled=${shown === undefined} @click=${this.#saveTable}>${t('Save as CSV')}</button>
+          <button ?disabled=${shown === undefined} @click=${this.#savePicture}>${t('Save the picture')}</button>
+        </div>
+      </header>
+      ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
+      ${problemOfPart(this.#signals.error)} ${this.#signals.value?.signals.map(signalView)}
+      <forecast-chart></forecast-chart>`
+  }
+
+  #choices(): TemplateResult {
+    return html`<fieldset class="choices">
+        <legend>${t('Time')}</legend>
+        ${SPANS.map(
+          ([name, span]) =>
+            html`<label>
+              <input type="radio" name="span" .checked=${span === this.#span} @change=${() => this.#choose(span)} />
+              ${name}
+            </label>`,
+        )}
+      </fieldset>
+      <details class="choices">
+        <summary>${t('Custom range')}</summary>
+        <label
+          >${t('from')} <input type="datetime-local" step="1" .value=${this.#at('from')} @change=${this.#between}
+        /></label>
+        <label
+          >${t('to')} <input type="datetime-local" step="1" .value=${this.#at('to')} @change=${this.#between}
+        /></label>
+      </details>
+      <fieldset class="choices">
+        <legend>${t('Nodes')}</legend>
+        ${(this.#names.value ?? []).map((name) => this.#node(name))}
+      </fieldset>`
+  }
+
+  #node(name: string): TemplateResult {
+    const index = this.#nodes.indexOf(name)
+    const isFull = index < 0 && this.#nodes.length >= MAX_NODES
+    return html`<label>
+      <input type="checkbox" .checked=${index >= 0} ?disabled=${isFull} @change=${() => this.#toggle(name)} /> ${name}
+    </label>`
+  }
+
+  #chart({ range, pasts, epochs }: Shown): TemplateResult {
+    const isEmpty = pasts.every(({ rows }) => rows.length === 0)
+    const isOwnUpToNow = this.#span !== undefined && pasts[0]?.name === this.#names.value?.[0]
+    const forecast: Forecast | undefined = isOwnUpToNow ? this.#forecast.value : undefined
+    return html`<div class="chart">
+        <coherence-chart
+          .pasts=${pasts}
+          .range=${range}
+          .epochs=${epochs ?? []}
+          .forecast=${forecast}
+          @range=${this.#zoom}
+        ></coherence-chart>
+      </div>
+      <p class="quiet">
+        ${t('{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.', isEmpty ? t('Nothing was recorded in this range. ') : '', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${forecast === undefined ? '' : coverageText(forecast)}
+      </p>`
+  }
+
+  #at(end: keyof Range): string {
+    const time = this.#shown.value?.range[end]
+    if (time === undefined) return ''
+    return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
+  }
+
+  #choose(span: number): void {
+    this.#span = span
+    this.#shown.refresh()
+  }
+
+  #toggle(name: string): void {
+    this.#nodes = this.#nodes.includes(name) ? this.#nodes.filter((one) => one !== name) : [...this.#nodes, name]
+    this.#shown.refresh()
+    this.requestUpdate()
+  }
+
+  #between(): void {
+    const [from, to] = [...this.querySelectorAll<HTMLInputElement>('[type=datetime-local]')].map(({ value }) =>
+      Date.parse(value),
+    )
+    if (from !== undefined && to !== undefined && from < to) this.#show({ from, to })
+  }
+
+  #zoom({ detail }: CustomEvent<Range>): void {
+    this.#show(detail)
+  }
+
+  #show(range: Range): void {
+    this.#span = undefined
+    this.#range = range
+    this.#shown.refresh()
+  }
+
+  #saveTable(): void {
+    save('coherence.csv', new Blob([csvOf(this.#shown.value!.pasts)], { type: 'text/csv' }))
+  }
+
+  async #savePicture(): Promise<void> {
+    const picture = await this.querySelector<CoherenceChart>('coherence-chart')!.picture()
+    if (picture !== null) save('coherence.png', picture)
+  }
+}
+
+customElements.define('coherence-room', CoherenceRoom)

@@ -1,0 +1,39 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
+import { lagText } from '../../../../../sensing/signals/text.ts'
+import { decimal } from '../../format.ts'
+import { tableOf } from '../../table.ts'
+import { locale, t } from '../../words.ts'
+
+const STATES = {
+  running: t('sends readings'),
+  waiting: t('has not sent enough yet'),
+  stalled: html`<span class="bad">${t('has stalled')}</span>`,
+  different: html`<span class="watch">${t('uses another rhythm or slot')}</span>`,
+}
+
+/** A signal of the mesh, with its sites and their lags. */
+export function signalView(signal: SignalComparison): TemplateResult {
+  const { name, kind, together, compared, sites, reference, frequencyHz } = signal
+  const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
+  const titles = [t('Site'), ...ofRhythm(t('Behind {0}', reference)), t('In step'), t('Sensor')]
+  const rows = sites.map((site, at) => [
+    site.name,
+    ...ofRhythm(at === 0 ? t('reference') : lagOf(site)),
+    site.inStep === null ? '' : decimal(site.inStep, 3),
+    STATES[site.state],
+  ])
+  return html`<section>
+    <h2>${t('Signal “{0}” by site', name)}</h2>
+    <p class="quiet">
+      ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.', compared, sites.length, decimal(together, 3))}
+      ${frequencyHz === null ? nothing : t('Measured frequency: {0} Hz.', frequencyHz.toLocaleString(locale, { maximumSignificantDigits: 5 }))}
+    </p>
+    ${tableOf(titles, rows)}
+  </section>`
+}
+
+function lagOf(site: SignalSite): string {
+  if (site.lag !== null) return lagText(site, decimal)
+  return site.clocksTooCoarse ? t('unknown: clocks too coarse') : ''
+}

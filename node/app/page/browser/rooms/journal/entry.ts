@@ -1,0 +1,75 @@
+import { html, type TemplateResult } from 'lit'
+import type { fixedBy, proveEntry } from '../../../../../sensing/journal/routes.ts'
+import type { JournalRow } from '../../../../../sensing/journal/schemas.ts'
+import type { DocumentOf } from '../../../../../base/http/route.ts'
+import { bytes, get } from '../../api.ts'
+import { Dialog } from '../../dialog.ts'
+import { count, date, list } from '../../format.ts'
+import { Action } from '../../live.ts'
+import { missing } from '../../room.ts'
+import { save } from '../../save.ts'
+import type { Proven } from './proof.ts'
+import { t } from '../../words.ts'
+
+interface Proof extends Proven {
+  file: Uint8Array
+  fixed: DocumentOf<typeof fixedBy>
+}
+
+/** Shows one entry and the proof that it is unchanged. The page checks the proof itself and does not trust the node. */
+class EntryDialog extends Dialog {
+  static override properties = { named: { attribute: false } }
+  /** Puts names in the place of peer ids. */
+  declare named: (text: string) => string
+  #entry: JournalRow | undefined
+  #proof: Proof | undefined
+  readonly #asking = new Action(this)
+
+  heading = (): string => t('Entry {0}', this.#entry === undefined ? '' : count(this.#entry.index))
+
+  async show(entry: JournalRow): Promise<void> {
+    this.#entry = entry
+    this.#proof = undefined
+    await this.open()
+    await this.#asking.run(async () => {
+      const { index } = entry
+      const [file, fixed, { proven }] = await Promise.all([
+        bytes<typeof proveEntry>('/api/v1/journal/prove', { index }),
+        get<typeof fixedBy>('/api/v1/journal/fixed', { index }),
+        import('./proof.ts'),
+      ])
+      const proof = { ...proven(file, t('The proof of entry {0}', index)), file, fixed }
+      if (this.#entry === entry) this.#proof = proof
+    })
+  }
+
+  content(): TemplateResult {
+    const [entry, proof] = [this.#entry, this.#proof]
+    if (entry === undefined) return html``
+    const { time, kind, data } = proof?.row ?? entry
+    return html`<p class="quiet">${date(time)}, ${kind}</p>
+      <pre tabindex="0">${JSON.stringify(data, null, 2)}</pre>
+      ${proof === undefined ? missing(this.#asking.error) : this.#proved(proof)}`
+  }
+
+  #proved(proof: Proof): TemplateResult {
+    const { height } = proof.fixed
+    const fixed =
+      height === null
+        ? t('No epoch stored on this node anchors this entry yet.')
+        : t('Epoch {0} anchors this entry, so any later change can be detected.', count(height))
+    const keep = () => save(`entry-${proof.row.index}.tlog-proof`, new Blob([proof.file as Uint8Array<ArrayBuffer>]))
+    return html`<p><span class="good">${t('Verified here.')}</span> ${signedBy(proof, this.named)} ${fixed}</p>
+      <button @click=${keep}>${t('Save with its proof')}</button>`
+  }
+}
+
+/** Who vouches for an entry. */
+export function signedBy({ peerId, size, witnesses }: Proven, named: (text: string) => string): string {
+  const checked =
+    witnesses.length === 0 ? t('No witness has checked it yet.') : t('Checked by {0}.', named(list(witnesses)))
+  return t('Signed by {0}, in a journal of {1} entries. {2}', named(peerId), count(size), checked)
+}
+
+customElements.define('entry-dialog', EntryDialog)
+export type { EntryDialog }

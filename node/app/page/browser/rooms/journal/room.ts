@@ -1,0 +1,181 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { journalStatus, listJournal } from '../../../../../sensing/journal/routes.ts'
+import type { JournalHead, JournalRow } from '../../../../../sensing/journal/schemas.ts'
+import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { showId } from '../../../../../ops/status/routes.ts'
+import { get, list } from '../../api.ts'
+import { count, date } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, Room, ended } from '../../room.ts'
+import { signedBy, type EntryDialog } from './entry.ts'
+import type { Proven } from './proof.ts'
+import { wordsFor } from './words.ts'
+import { t } from '../../words.ts'
+
+const KINDS = [
+  ['event', t('Events')],
+  ['call', t('Changes by users')],
+  ['seen', t('Checks of other journals')],
+  ['phase', t('Coherence samples')],
+] as const
+const PAGE = 50
+
+/** Shows this node's journal, newest entry first, and its witnesses. */
+export default class JournalRoom extends Room {
+  #kind: string = KINDS[0][0]
+  /** The time of the latest entry to show, in Unix ms. It is the present unless the user has chosen an earlier time. */
+  #to: number | undefined
+  #proven: Proven | undefined
+  readonly #checking = new Action(this)
+  readonly #head = new Live(this, (signal) => get<typeof journalStatus>('/api/v1/journal/head', {}, signal), {
+    kept: 'journal',
+    everyMs: 5000,
+  })
+  readonly #rows = new Live(this, (signal) => this.#load(signal), {
+    kept: () => (this.#to === undefined ? `journal ${this.#kind}` : undefined),
+    everyMs: 5000,
+  })
+  readonly #nodes = new Live(
+    this,
+    async (signal) => {
+      const [self, { peers }] = await Promise.all([
+        get<typeof showId>('/api/v1/id', {}, signal),
+        get<typeof listPeers>('/api/v1/peers', {}, signal),
+      ])
+      return [self, ...peers].map(({ peerId, name }) => ({ peerId, name }))
+    },
+    { kept: 'nodes', everyMs: 60_000 },
+  )
+
+  async #load(signal: AbortSignal): Promise<JournalRow[]> {
+    const params = { kind: this.#kind, limit: PAGE, ...(this.#to === undefined ? {} : { to: this.#to }) }
+    return (await list<typeof listJournal>('/api/v1/journal', params, signal)).toReversed()
+  }
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    this.addEventListener('dragover', (event) => event.preventDefault())
+    this.addEventListener('drop', (event) => this.#drop(event))
+  }
+
+  override render(): TemplateResult {
+    const { value: rows, error } = this.#rows
+    return html`<h1>${t('Journal')}</h1>
+      ${this.#head.value === undefined ? missing(this.#head.error) : checkedBy(this.#head.value)}
+      <fieldset class="choices">
+        <legend>${t('Show')}</legend>
+        ${KINDS.map(
+          ([kind, title]) =>
+            html`<label>
+              <input
+                type="radio"
+                name="kind"
+                .checked=${kind === this.#kind}
+                @change=${() => this.#show(kind, undefined)}
+              />
+              ${title}
+            </label>`,
+        )}
+      </fieldset>
+      ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#entries(rows)}`} ${this.#checks()}
+      <entry-dialog .named=${this.#named}></entry-dialog>`
+  }
+
+  #checks(): TemplateResult {
+    return html`<section>
+      <h2>${t('Check a proof')}</h2>
+      <p class="quiet">${t('Verify a saved journal entry of any mesh in this browser. The file is not uploaded.')}</p>
+      <label class="button file">${t('Choose a file')} <input type="file" @change=${this.#choose} /></label>
+      <div role="status">${this.#proven === undefined ? nothing : this.#told(this.#proven)}</div>
+      ${problem(this.#checking.error)}
+    </section>`
+  }
+
+  #told(proven: Proven): TemplateResult {
+    const { row, meshId } = proven
+    return html`<p>
+        <span class="good">${t('The entry is genuine.')}</span> ${date(row.time)}: ${ended(wordsFor(row, this.#named))}
+        ${signedBy(proven, this.#named)}
+      </p>
+      <p class="quiet">${t('Entry {0}, of the mesh', count(row.index))} <code>${meshId}</code></p>`
+  }
+
+  #entries(rows: readonly JournalRow[]): TemplateResult {
+    const oldest = rows.at(-1)
+    const older = () => this.#show(this.#kind, Date.parse(oldest!.time) - 1)
+    return html`<ol class="log">
+        ${rows.map((row) => this.#entry(row))}
+      </ol>
+      ${oldest === undefined ? html`<p class="quiet">${t('There are no entries of this kind.')}</p>` : nothing}
+      <div class="line">
+        <button ?disabled=${this.#to === undefined} @click=${() => this.#show(this.#kind, undefined)}>
+          ${t('Newest')}
+        </button>
+        <button ?disabled=${rows.length < PAGE} @click=${older}>${t('Older')}</button>
+      </div>`
+  }
+
+  #entry(row: JournalRow): TemplateResult {
+    const open = () => this.querySelector<EntryDialog>('entry-dialog')!.show(row)
+    return html`<li>
+      <button class="link" aria-label=${t('{0}, entry {1}', date(row.time), row.index)} @click=${open}>
+        ${date(row.time)}
+      </button>
+      ${ended(wordsFor(row, this.#named))}
+    </li>`
+  }
+
+  readonly #named = (text: string): string => {
+    const nodes = this.#nodes.value ?? []
+    return nodes.reduce((told, { peerId, name }) => told.replaceAll(peerId, name || peerId), text)
+  }
+
+  #choose(event: Event): void {
+    const input = event.target as HTMLInputElement
+    const [file] = input.files ?? []
+    if (file !== undefined) this.#check(file)
+    input.value = ''
+  }
+
+  #drop(event: DragEvent): void {
+    event.preventDefault()
+    const [file] = event.dataTransfer?.files ?? []
+    if (file !== undefined) this.#check(file)
+  }
+
+  #check(file: File): void {
+    this.#proven = undefined
+    void this.#checking.run(async () => {
+      const { proven, MAX_BYTES } = await import('./proof.ts')
+      this.#proven = proven(new Uint8Array(await file.slice(0, MAX_BYTES + 1).arrayBuffer()), file.name)
+    })
+  }
+
+  #show(kind: string, to: number | undefined): void {
+    this.#kind = kind
+    this.#to = to
+    this.#rows.refresh()
+  }
+}
+
+function checkedBy({ size, from, witnesses }: JournalHead): TemplateResult {
+  const since = from === null ? '' : t(' since {0}', date(from))
+  return html`<p>${t('{0} entries{1}.', count(size), since)}</p>
+    ${
+      witnesses.length === 0
+        ? html`<p class="quiet">
+            ${t('No witness has checked this journal. A node with the witness role checks all journals of the mesh.')}
+          </p>`
+        : html`<ul class="plain">
+            ${witnesses.map(
+              ({ name, size, time }) =>
+                html`<li>
+                  <span class="good">${t('{0} has checked it', name)}</span>
+                  ${t('up to entry {0}, {1}.', count(size), date(time))}
+                </li>`,
+            )}
+          </ul>`
+    }`
+}
+
+customElements.define('journal-room', JournalRoom)

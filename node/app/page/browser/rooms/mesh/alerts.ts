@@ -1,0 +1,39 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { Alert, silenceAlert } from '../../../../../ops/alerts/routes.ts'
+import { post } from '../../api.ts'
+import { date } from '../../format.ts'
+import { Action } from '../../live.ts'
+import { problem, Room, sentence, withCommands } from '../../room.ts'
+import { t } from '../../words.ts'
+
+const SILENCE_S = 7200
+
+/** The alerts that fire, with what to do. It shows nothing while there are none. */
+class AlertList extends Room {
+  static override properties = { ...Room.properties, firing: { attribute: false } }
+  declare firing: readonly Alert[]
+  readonly #silencing = new Action(this)
+
+  override render(): TemplateResult | typeof nothing {
+    if (this.firing.length === 0) return nothing
+    return html`<section aria-live="polite">
+      <h2>${t('Alerts')}</h2>
+      ${this.firing.map((alert) => this.#item(alert))} ${problem(this.#silencing.error)}
+    </section>`
+  }
+
+  #item({ id, text, action, severity, sinceMs, isSilenced }: Alert): TemplateResult {
+    const silence = () =>
+      this.#silencing.run(() => post<typeof silenceAlert>('/api/v1/alerts/silence', { id, forSeconds: SILENCE_S }))
+    return html`<div class="problem alert ${isSilenced ? 'info' : severity}">
+      <p><strong>${text}</strong></p>
+      <p class="quiet">
+        ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
+        ${withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
+      </p>
+      ${this.canChange && !isSilenced ? html`<button @click=${silence}>${t('Silence for two hours')}</button>` : nothing}
+    </div>`
+  }
+}
+
+customElements.define('alert-list', AlertList)

@@ -1,0 +1,178 @@
+import type { Alert } from '../../../../../ops/alerts/routes.ts'
+import type { ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
+import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas.ts'
+import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
+import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
+import { count, date, list, plural } from '../../format.ts'
+import type { VerifiedEpoch } from '../../verified.ts'
+import { t } from '../../words.ts'
+
+/** What the node reports about itself and its peers. A field is undefined if it is unavailable or not loaded yet. */
+export interface Known {
+  status: StatusDocument
+  coherence: CoherenceDocument | undefined
+  peers: readonly PeerRow[] | undefined
+  validators: ValidatorsDocument | undefined
+  /** Pins that lack a copy. */
+  lacking: readonly PinStatusDocument[] | undefined
+  firing: readonly Alert[]
+  /** The epoch from which this page has verified the chain, unless that is the genesis. */
+  believed: VerifiedEpoch['since']
+  recovery?: VerifiedEpoch['recovery']
+}
+
+export interface MeshNode {
+  peerId: string
+  name: string
+  role: string
+  cell: string
+  version: string | null
+  isSelf: boolean
+  isConnected: boolean
+  link: PeerRow['link']
+  reachability: PeerRow['reachability']
+  roundTripMs: number | null
+  /** null while nothing is heard of its signal */
+  t: readonly [number, number] | null
+  magnitudeSquared: number
+  collapsed: boolean
+  dissents: boolean
+}
+
+/** Every node that is known here, this one first, then by operator and name. */
+export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
+  const reports = new Map(coherence?.reports.filter(({ state }) => state === 'fresh').map((row) => [row.peerId, row]))
+  const heard = (peerId: string) => {
+    const report = reports.get(peerId)
+    const { t = null, magnitudeSquared = 0, collapsed = false, dissents = false } = report ?? {}
+    return { t, magnitudeSquared, collapsed, dissents }
+  }
+  const { peerId, name, role, cell, version } = status
+  const here = { version, isSelf: true, isConnected: true, link: null, roundTripMs: null }
+  const self = { peerId, name, role, cell, reachability: status.network.reachability, ...here, ...heard(peerId) }
+  const others = peers
+    .filter((peer) => peer.role !== null && peer.peerId !== peerId)
+    .map(({ peerId, name, role, cell, version, connected, link, reachability, roundTripMs }) => ({
+      peerId,
+      name,
+      role: role!,
+      cell: cell ?? '',
+      version,
+      roundTripMs,
+      isSelf: false,
+      isConnected: connected,
+      link,
+      reachability,
+      ...heard(peerId),
+    }))
+  return [self, ...others.sort((a, b) => a.cell.localeCompare(b.cell) || a.name.localeCompare(b.name))]
+}
+
+const TONES = ['bad', 'watch', 'quiet'] as const
+const ALERT_TONES = { critical: 'bad', warning: 'watch', info: 'quiet' } as const
+
+export interface Note {
+  /** `bad` needs somebody now, `watch` is worth a look, `quiet` is only good to know. */
+  tone: (typeof TONES)[number]
+  text: string
+}
+
+export interface Overview {
+  title: string
+  tone: 'good' | 'watch' | 'bad'
+  notes: Note[]
+}
+
+/** Whether all is well, in words. */
+export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
+  const { status, validators } = known
+  const notes = [
+    ...problemsOf(known),
+    ...absencesOf(nodes),
+    ...reachNotes(known),
+    ...pinNotes(known),
+    ...outOfPhase(nodes),
+    ...beliefOf(known),
+  ]
+  notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
+  const operators = validators?.operators.length ?? status.operators.total
+  const who = t(
+    '{0} of {1}',
+    plural(nodes.length, t('node'), t('nodes')),
+    plural(operators, t('operator'), t('operators')),
+  )
+  // The alerts stand above this overview, so they need no note.
+  const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
+  const tones = new Set([...notes.map(({ tone }) => tone), ...alerts])
+  if (tones.has('bad')) return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
+  if (tones.has('watch')) return { tone: 'watch', notes, title: t('{0}, nearly all is well', who) }
+  return { tone: 'good', notes, title: t('{0}, all is well', who) }
+}
+
+function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Known): Note[] {
+  const problems = [chain.problem, ...cells.map(({ problem }) => problem)].flatMap((problem) => problem?.message ?? [])
+  const told = ready ? [] : reasons
+  // A reason also says where the problem is.
+  const wrong = new Set([...told, ...problems.filter((problem) => !told.some((reason) => reason.includes(problem)))])
+  return [
+    ...[...wrong].map((text): Note => ({ tone: 'bad', text })),
+    ...warnings.map((text): Note => ({ tone: 'quiet', text })),
+  ]
+}
+
+function reachNotes({ status: { network } }: Known): Note[] {
+  if (network.reachability !== 'hidden') return []
+  if (network.relays.length === 0)
+    return [{ tone: 'watch', text: t('This node is not directly reachable and has no relay') }]
+  return [
+    { tone: 'quiet', text: t('This node is not directly reachable; it is reached through {0}', list(network.relays)) },
+  ]
+}
+
+/** Light nodes come and go, so their absence is normal. */
+function absencesOf(nodes: readonly MeshNode[]): Note[] {
+  const away = nodes.filter(({ isConnected, role }) => !isConnected && role !== 'light').map(({ name }) => name)
+  if (away.length === 0) return []
+  return [{ tone: 'watch', text: t('Not connected: {0}', list(away)) }]
+}
+
+/** A copy that is still being made is not reported. */
+function pinNotes({ lacking = [] }: Known): Note[] {
+  const failed = lacking.filter(({ copies }) => copies.some(({ status }) => status.endsWith('_error')))
+  const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)
+  if (failed.length > names.length) names.push(t('{0} more', count(failed.length - names.length)))
+  return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins with too few copies: {0}', list(names)) }]
+}
+
+/** A node that is out of phase reports what it measures, so this is a note and not a fault. */
+function outOfPhase(nodes: readonly MeshNode[]): Note[] {
+  const others = nodes.filter(({ dissents }) => dissents).map(({ name }) => name)
+  if (others.length === 0) return []
+  return [{ tone: 'quiet', text: t('Not in phase with the mesh: {0}', list(others)) }]
+}
+
+function beliefOf({ believed, recovery }: Known): Note[] {
+  if (recovery !== undefined) {
+    const text = t(
+      'The chain halted after epoch {0}, and its operators recovered it at epoch {1}.',
+      count(recovery.after),
+      count(recovery.height),
+    )
+    const from =
+      believed &&
+      t(
+        'Epochs are verified from {0} on, a checkpoint received from the node on {1}',
+        count(believed.height),
+        date(believed.at),
+      )
+    return [{ tone: 'quiet', text: from === null ? text : `${text} ${from}` }]
+  }
+  if (believed === null) return []
+  const text = t(
+    'The genesis is too old to start from. Epochs are verified from {0} on, a checkpoint received from the node on {1}',
+    count(believed.height),
+    date(believed.at),
+  )
+  return [{ tone: 'quiet', text }]
+}

@@ -1,0 +1,254 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listAlerts } from '../../../../../ops/alerts/routes.ts'
+import type { listMembers } from '../../../../../mesh/cell/routes.ts'
+import type { showValidators } from '../../../../../mesh/chain/routes.ts'
+import type { showCoherence } from '../../../../../sensing/coherence/routes.ts'
+import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
+import type { PinStatus } from '../../../../../files/pins/schemas.ts'
+import type { showStatus } from '../../../../../ops/status/routes.ts'
+import { get, type ApiError } from '../../api.ts'
+import { chance, count, decimal, milliseconds } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { missing, problemOfPart, Room, sentence } from '../../room.ts'
+import '../../light/panel.ts'
+import './alerts.ts'
+import './invite.ts'
+import './node.ts'
+import './picture.ts'
+import type { InviteDialog } from './invite.ts'
+import type { NodeDialog } from './node.ts'
+import { nodesOf, overviewOf, type Known, type MeshNode, type Overview } from './overview.ts'
+import type { VerifiedEpoch } from '../../verified.ts'
+import { t } from '../../words.ts'
+
+const PEERS = ['peer.connected', 'peer.disconnected', 'peer.revoked'] as const
+const LACKING: PinStatus[] = ['pinning', 'pin_queued', 'pin_error', 'cluster_error', 'unexpectedly_unpinned']
+const MAX_LACKING = 100
+/** The limit on rows in the table. Other nodes can be found by a search. */
+const MAX_ROWS = 50
+/** Part of the weight that must agree for the mesh to be in phase. */
+const NEEDED = 2 / 3
+
+/** The overview: whether all is well, which nodes are present and in phase, and whether all pins are held. */
+export default class MeshRoom extends Room {
+  readonly #status = new Live(this, (signal) => get<typeof showStatus>('/api/v1/status', {}, signal), {
+    kept: 'status',
+    on: [...PEERS, 'cell', 'pin', 'signal', 'epoch'],
+    restMs: 1000,
+  })
+  readonly #coherence = new Live(this, (signal) => get<typeof showCoherence>('/api/v1/coherence', {}, signal), {
+    kept: 'coherence',
+    on: ['coherence'],
+  })
+  readonly #peers = new Live(this, (signal) => get<typeof listPeers>('/api/v1/peers', {}, signal), {
+    kept: 'peers',
+    on: PEERS,
+    everyMs: 10_000,
+  })
+  readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {
+    kept: 'validators',
+    on: ['motion', 'cell'],
+    everyMs: 60_000,
+  })
+  readonly #lacking = new Live(
+    this,
+    (signal) => get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MAX_LACKING }, signal),
+    { kept: 'lacking', on: [...PEERS, 'pin'], restMs: 3000 },
+  )
+  readonly #members = new Live(
+    this,
+    async (signal) => (await get<typeof listMembers>('/api/v1/members', { stale: true }, signal)).members,
+    { kept: 'members', on: ['cell'], everyMs: 30_000 },
+  )
+  readonly #epoch = new Live<VerifiedEpoch>(this, async () => (await import('../../verified.ts')).verifyNewest(), {
+    kept: 'verified',
+    on: ['epoch'],
+    restMs: 1000,
+  })
+  readonly #alerts = new Live(this, (signal) => get<typeof listAlerts>('/api/v1/alerts', {}, signal), {
+    on: ['alert'],
+    restMs: 2000,
+    everyMs: 60_000,
+  })
+  #chosen: string | undefined
+  #search = ''
+
+  override render(): TemplateResult {
+    const status = this.#status.value
+    if (status === undefined) return html`${missing(this.#status.error)}`
+    const known: Known = {
+      status,
+      coherence: this.#coherence.value,
+      peers: this.#peers.value?.peers,
+      validators: this.#validators.value,
+      lacking: this.#lacking.value?.statuses,
+      firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
+      believed: this.#epoch.value?.since ?? null,
+      recovery: this.#epoch.value?.recovery,
+    }
+    const nodes = nodesOf(known)
+    const chosen = nodes.find(({ peerId }) => peerId === this.#chosen)
+    return html`<alert-list .firing=${known.firing} .canChange=${this.canChange}></alert-list>
+      ${problemOfPart(this.#alerts.error)}
+      <div class="glance">
+        <section class="says">${words(overviewOf(known, nodes))}</section>
+        <mesh-picture .nodes=${nodes}></mesh-picture>
+        <dl class="figures">
+          ${phase(known)} ${held(known, this.#lacking.error)} ${this.#newest(status.chain.height)}
+        </dl>
+      </div>
+      <section>
+        <header class="head">
+          <h2>${t('Nodes')}</h2>
+          ${this.canChange ? html`<button @click=${this.#invite}>${t('Invite a node')}</button>` : nothing}
+        </header>
+        ${this.#table(nodes)}
+      </section>
+      <light-panel .canChange=${this.canChange}></light-panel>
+      <invite-dialog></invite-dialog>
+      <node-dialog
+        .node=${chosen}
+        .member=${this.#members.value?.find(({ peerId }) => peerId === this.#chosen)}
+        .canChange=${this.canChange}
+        @changed=${() => this.#members.refresh()}
+      ></node-dialog>`
+  }
+
+  #newest(height: number): TemplateResult {
+    const { value, error } = this.#epoch
+    if (height === 0) return figure(t('Newest epoch'), t('None yet'), t('No epoch is final yet.'))
+    if (value === undefined || error !== undefined) {
+      const why = error === undefined ? t('Being checked here') : t('Not verified here: {0}', error.message)
+      return figure(t('Newest epoch'), count(height), why)
+    }
+    const signed = t('Signed by {0} % of the voting power', Math.round(value.signed * 100))
+    return figure(
+      t('Newest epoch'),
+      count(value.height),
+      html`<span class="good">${t('Verified here')}</span>. ${signed}`,
+    )
+  }
+
+  #table(nodes: readonly MeshNode[]): TemplateResult {
+    const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
+    const shown = found.slice(0, MAX_ROWS)
+    return html`${nodes.length > MAX_ROWS ? this.#searching() : nothing}
+      ${
+        found.length > shown.length
+          ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length))}</p>`
+          : nothing
+      }
+      <table class="nodes">
+        <thead>
+          <tr>
+            <th>${t('Node')}</th>
+            <th>${t('Operator')}</th>
+            <th>${t('Role')}</th>
+            <th>${t('Signal')}</th>
+            <th class="number">|T|²</th>
+            <th class="number wide">${t('Round trip')}</th>
+            <th class="wide">${t('Version')}</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${shown.map(
+            (node) =>
+              html`<tr class=${node.isConnected ? '' : 'away'}>
+                <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
+                <td>${node.cell}</td>
+                <td>${node.role}</td>
+                <td>${signalOf(node)}</td>
+                <td class="number">${node.t === null ? '' : decimal(node.magnitudeSquared, 2)}</td>
+                <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
+                <td class="wide">${node.version}</td>
+              </tr>`,
+          )}
+        </tbody>
+      </table>`
+  }
+
+  #searching(): TemplateResult {
+    const search = (event: InputEvent) => {
+      this.#search = (event.target as HTMLInputElement).value.trim()
+      this.requestUpdate()
+    }
+    return html`<input
+      type="search"
+      class="search"
+      aria-label=${t('Search nodes')}
+      placeholder=${t('Node or operator')}
+      @input=${search}
+    />`
+  }
+
+  #invite(): void {
+    void this.querySelector<InviteDialog>('invite-dialog')!.open()
+  }
+
+  #choose({ peerId }: MeshNode): void {
+    this.#chosen = peerId
+    this.requestUpdate()
+    void this.updateComplete.then(() => this.querySelector<NodeDialog>('node-dialog')!.open())
+  }
+}
+
+function words({ title, tone, notes }: Overview): TemplateResult {
+  return html`<h1 class=${tone}>${title}</h1>
+    <ul>
+      ${notes.map(({ tone, text }) => html`<li class=${tone}>${sentence(text)}</li>`)}
+    </ul>`
+}
+
+function figure(name: string, value: unknown, more: unknown): TemplateResult {
+  return html`<div>
+    <dt>${name}</dt>
+    <dd class="value">${value}</dd>
+    <dd class="quiet">${more}</dd>
+  </div>`
+}
+
+function phase({ status: { global } }: Known): TemplateResult {
+  const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
+  if (weightReporting === 0)
+    return figure(
+      t('Signals'),
+      t('None'),
+      t('No node reports a rhythm to the mesh. The configuration key signal.source sets one up.'),
+    )
+  const agree = t(
+    '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
+    Math.round(weightAgreeing * 100),
+    Math.ceil(NEEDED * 100),
+  )
+  const figures = t(
+    '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}',
+    agree,
+    decimal(magnitudeSquared, 2),
+    chance(falseAlarm),
+  )
+  return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), figures)
+}
+
+function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError | undefined): TemplateResult {
+  if (pins === null) return figure(t('Pins'), t('None'), t('A node with this role stores no pins'))
+  if (pins.agreed === null) return figure(t('Pins'), count(pins.pinned), t('Held on this node'))
+  if (pins.agreed === 0) return figure(t('Pins held'), t('None yet'), t('Nothing is pinned in the cell {0}', cell))
+  if (error !== undefined)
+    return figure(t('Pins agreed'), count(pins.agreed), t('Their status is unknown: {0}', error.message))
+  const held = `${lacking.length === MAX_LACKING ? '< ' : ''}${count(pins.agreed - lacking.length)}`
+  return figure(
+    t('Pins held'),
+    t('{0} of {1}', held, count(pins.agreed)),
+    t('These have all the copies that the cell {0} agreed on', cell),
+  )
+}
+
+function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed }: MeshNode): string {
+  if (!isConnected && !isSelf) return t('not connected')
+  if (heard === null) return t('none')
+  if (dissents && collapsed) return t('out of phase')
+  return collapsed ? t('steady') : t('not steady')
+}
+
+customElements.define('mesh-room', MeshRoom)

@@ -1,0 +1,147 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type {
+  createToken,
+  IssuedToken,
+  listActions,
+  listTokens,
+  revokeToken,
+  TokenRow,
+} from '../../../../../state/tokens/routes.ts'
+import { get, post } from '../../api.ts'
+import { Dialog } from '../../dialog.ts'
+import { date } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, noneYet, problem, Room } from '../../room.ts'
+import '../../ticket.ts'
+import { t } from '../../words.ts'
+
+const STATES: Record<TokenRow['state'], string> = {
+  valid: t('valid'),
+  expired: t('expired'),
+  revoked: t('revoked'),
+  stolen: t('issued by a stolen node'),
+  void: t('void since a recovery'),
+}
+
+/** The capability tokens of the cell. */
+class TokenList extends Room {
+  readonly #tokens = new Live(
+    this,
+    async (signal) => (await get<typeof listTokens>('/api/v1/tokens', { stale: true }, signal)).tokens,
+    { everyMs: 5000 },
+  )
+  readonly #revoking = new Action(this)
+  /** The id of the token whose revocation waits for a second click. */
+  #asked: string | undefined
+
+  override render(): TemplateResult {
+    const { value, error } = this.#tokens
+    return html`<header class="head">
+        <h2>${t('Tokens')}</h2>
+        ${this.canChange ? html`<button @click=${this.#create}>${t('Create a token')}</button>` : nothing}
+      </header>
+      <p class="quiet">${t('A token gives a program limited access to the cell.')}</p>
+      ${value === undefined ? missing(error) : html`${problem(this.#revoking.error ?? error)} ${this.#list(value)}`}
+      <token-dialog @closed=${() => this.#tokens.refresh()}></token-dialog>`
+  }
+
+  #list(tokens: readonly TokenRow[]): TemplateResult {
+    if (tokens.length === 0) return noneYet('kairos token create')
+    return html`<ul class="findings">
+      ${tokens.map(
+        (token) =>
+          html`<li>
+            <b>${token.subject}</b> ${token.rights.map((right) => html`<code>${right}</code> `)}
+            <p class="quiet">
+              ${token.state === 'valid' ? t('valid until {0}', date(token.expires)) : STATES[token.state]},
+              <code>${token.id}</code> ${this.canChange && token.state === 'valid' ? this.#revocation(token) : nothing}
+            </p>
+          </li>`,
+      )}
+    </ul>`
+  }
+
+  #revocation({ id }: TokenRow): TemplateResult {
+    const isAsked = this.#asked === id
+    const click = () => {
+      this.#asked = isAsked ? undefined : id
+      if (!isAsked) return this.requestUpdate()
+      void this.#revoking.run(async () => {
+        await post<typeof revokeToken>('/api/v1/tokens/revoke', { name: id })
+        this.#tokens.refresh()
+      })
+    }
+    return html`<button class=${isAsked ? 'danger' : 'link'} @click=${click}>
+      ${isAsked ? t('Revoke permanently') : t('Revoke…')}
+    </button>`
+  }
+
+  #create(): void {
+    void this.querySelector<TokenDialog>('token-dialog')!.open()
+  }
+}
+
+class TokenDialog extends Dialog {
+  readonly #asking = new Action(this)
+  #actions: string[] = []
+  #issued: IssuedToken | undefined
+
+  heading = (): string => t('Create a token')
+
+  override async open(): Promise<void> {
+    this.#issued = undefined
+    void this.#asking.run(async () => {
+      const { actions } = await get<typeof listActions>('/api/v1/tokens/actions', {})
+      this.#actions = actions.map(({ action, takesPrefix }) => `${action}${takesPrefix ? '[:…]' : ''}`)
+    })
+    await super.open()
+  }
+
+  content(): TemplateResult {
+    if (this.#issued === undefined) return this.#form()
+    const { token, expires } = this.#issued
+    return html`<ticket-text .text=${token}></ticket-text>
+      <p class="quiet">${t('The token is shown only once. It is valid until {0}.', date(expires))}</p>`
+  }
+
+  #form(): TemplateResult {
+    return html`<form @submit=${this.#ask}>
+      <label>${t('Name of the program')} <input name="subject" placeholder="shop" required /></label>
+      <label>
+        ${t('Rights, one on each line')}
+        <textarea name="allow" rows="3" placeholder="name.set:shop-" required></textarea>
+      </label>
+      <details>
+        <summary>${t('All rights')}</summary>
+        <p>${t('A right with [:…] can be limited to the names that begin with a prefix.')}</p>
+        <p class="quiet">${this.#actions.join(', ')}</p>
+      </details>
+      <label>
+        ${t('Valid for')}
+        <select name="seconds">
+          <option value="3600">${t('an hour')}</option>
+          <option value="86400" selected>${t('a day')}</option>
+          <option value="604800">${t('a week')}</option>
+          <option value="31536000">${t('a year')}</option>
+        </select>
+      </label>
+      ${problem(this.#asking.error)}
+      <button class="main" ?disabled=${this.#asking.isBusy}>${t('Issue the token')}</button>
+    </form>`
+  }
+
+  #ask(event: SubmitEvent): void {
+    event.preventDefault()
+    const form = new FormData(event.target as HTMLFormElement)
+    const allow = String(form.get('allow'))
+      .split('\n')
+      .flatMap((line) => line.trim() || [])
+    const params = { subject: String(form.get('subject')).trim(), allow, forSeconds: Number(form.get('seconds')) }
+    void this.#asking.run(async () => {
+      this.#issued = await post<typeof createToken>('/api/v1/tokens/create', params)
+    })
+  }
+}
+
+customElements.define('token-list', TokenList)
+customElements.define('token-dialog', TokenDialog)

@@ -1,0 +1,119 @@
+import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import type { hidePractice, Person, showPractice } from '../../../../../sensing/practice/routes.ts'
+import type { queryMesh } from '../../../../../ops/query/routes.ts'
+import type { QueryRow } from '../../../../../ops/query/routes.ts'
+import { post, queryOf, send } from '../../api.ts'
+import { decimal } from '../../format.ts'
+import { t } from '../../words.ts'
+import { LEAST_BREATHS, type Listening } from './listening.ts'
+
+const EVERY_MS = 3000
+/** A person is dropped when their node has not answered for this long. */
+const GONE_MS = 8000
+/** The limit on names that are shown. */
+const MAX_SHOWN = 30
+
+interface Seen extends Person {
+  /** Name of the node. */
+  node: string
+  /** Unix ms when it was last heard. */
+  at: number
+}
+
+/**
+ * Shows who else in the mesh is practising. Seeing others means being seen, so this element exists only with consent.
+ */
+class PracticeCompany extends LitElement {
+  static override properties = {
+    name: { attribute: false },
+    glyph: { attribute: false },
+    listening: { attribute: false },
+  }
+  /** The name that the person has chosen. */
+  declare name: string
+  declare glyph: string
+  declare listening: Listening | undefined
+  readonly #id = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
+    byte.toString(16).padStart(2, '0'),
+  ).join('')
+  readonly #others = new Map<string, Seen>()
+  #timer = 0
+
+  override createRenderRoot(): this {
+    return this
+  }
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    this.#timer = window.setInterval(() => void this.#meet(), EVERY_MS)
+    void this.updateComplete.then(() => this.#meet())
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    clearInterval(this.#timer)
+    void post<typeof hidePractice>('/api/v1/practice/hide', { id: this.#id }).catch(() => undefined)
+  }
+
+  /** A failure is retried shortly. An absent node is reported elsewhere. */
+  async #meet(): Promise<void> {
+    const heard = this.listening?.heard.length ?? 0
+    const coherence = this.listening === undefined ? null : this.listening.coherence
+    const self = { id: this.#id, name: this.name, glyph: this.glyph, coherence, breaths: heard }
+    await post<typeof showPractice>('/api/v1/practice/show', self).catch(() => undefined)
+    await this.#ask().catch(() => undefined)
+    for (const [id, { at }] of this.#others) if (at < Date.now() - GONE_MS) this.#others.delete(id)
+    this.requestUpdate()
+  }
+
+  /** Handles rows as they arrive, so that one slow node does not hide the others. */
+  async #ask(): Promise<void> {
+    const path: (typeof queryMesh)['path'] = '/api/v1/query'
+    const signal = AbortSignal.timeout(EVERY_MS)
+    const { body } = await send(`${path}${queryOf({ what: 'practice', all: true })}`, { signal })
+    let rest = ''
+    for await (const text of body!.pipeThrough(new TextDecoderStream()) as unknown as AsyncIterable<string>) {
+      const lines = `${rest}${text}`.split('\n')
+      rest = lines.pop()!
+      for (const line of lines) this.#hear(JSON.parse(line) as QueryRow)
+    }
+  }
+
+  #hear({ name: node, data }: QueryRow): void {
+    const person = personIn(data)
+    if (person === undefined || person.id === this.#id) return
+    this.#others.set(person.id, { ...person, node, at: Date.now() })
+    this.requestUpdate()
+  }
+
+  override render(): TemplateResult {
+    const others = [...this.#others.values()].toSorted((a, b) => a.name.localeCompare(b.name))
+    return html`<section class="company" aria-label=${t('Others who practise now')}>
+      ${others.length === 0 ? html`<p class="quiet">${t('Nobody else is sharing a session now.')}</p>` : nothing}
+      <ul class="plain">
+        ${others.slice(0, MAX_SHOWN).map(
+          ({ name, node, glyph, coherence, breaths }) =>
+            html`<li>
+              <bdi><b>${name}</b></bdi> <span class="quiet"><bdi>${glyph}</bdi>, ${node}</span>
+              ${
+                coherence === null
+                  ? nothing
+                  : html`<meter min="0" max="1" .value=${coherence} aria-label=${t('Coherence')}></meter>
+                      <span class=${breaths < LEAST_BREATHS ? 'quiet' : ''}>${decimal(coherence, 2)}</span>`
+              }
+            </li>`,
+        )}
+      </ul>
+    </section>`
+  }
+}
+
+/** Data from another node is untrusted. */
+function personIn(data: unknown): Person | undefined {
+  const { id, name, glyph, coherence, breaths } = (data ?? {}) as Partial<Record<keyof Person, unknown>>
+  if (typeof id !== 'string' || typeof name !== 'string' || typeof glyph !== 'string') return undefined
+  const value = typeof coherence === 'number' ? Math.min(1, Math.max(0, coherence)) : null
+  return { id, name: name.slice(0, 40), glyph: glyph.slice(0, 200), coherence: value, breaths: Number(breaths) || 0 }
+}
+
+customElements.define('practice-company', PracticeCompany)

@@ -1,0 +1,137 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { getGlyph, GlyphDocument, GlyphRow, listGlyphs } from '../../../../../sensing/glyphs/routes.ts'
+import { get, list } from '../../api.ts'
+import { Live } from '../../live.ts'
+import { missing, problem, Room } from '../../room.ts'
+import { guidanceOf } from './guidance.ts'
+import './past.ts'
+import './session.ts'
+import type { PracticeSession } from './session.ts'
+import { t } from '../../words.ts'
+
+/** The glyphs of the mesh, to breathe with. */
+export default class PracticeRoom extends Room {
+  #search = ''
+  #cid: string | undefined
+  #isPractising = false
+  readonly #glyphs = new Live(this, (signal) => this.#find(signal), {
+    kept: () => (this.#search === '' ? 'glyphs' : undefined),
+    on: ['pin'],
+    restMs: 300,
+  })
+  readonly #chosen: Live<GlyphDocument | undefined> = new Live(this, (signal) => this.#read(signal), {
+    kept: () => this.#cid && `glyph ${this.#cid}`,
+    restMs: 0,
+  })
+  /** Caches the rendered guidance. */
+  #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
+
+  async #find(signal: AbortSignal): Promise<GlyphRow[]> {
+    const search = this.#search === '' ? {} : { text: this.#search }
+    const found = await list<typeof listGlyphs>('/api/v1/glyphs', search, signal)
+    return found.toSorted((a, b) => a.name.localeCompare(b.name))
+  }
+
+  override updated(): void {
+    const [first] = this.#glyphs.value ?? []
+    if (this.#cid === undefined && first !== undefined) this.#choose(first.cid)
+  }
+
+  async #read(signal: AbortSignal): Promise<GlyphDocument | undefined> {
+    const path = this.#cid
+    if (path === undefined) return undefined
+    if (path === this.#chosen.value?.cid) return this.#chosen.value
+    return get<typeof getGlyph>('/api/v1/glyphs/get', { path }, signal)
+  }
+
+  override render(): TemplateResult {
+    const { value: rows, error } = this.#glyphs
+    return html`<div
+      class="practice ${this.#isPractising ? 'on' : ''}"
+      @dragover=${(event: DragEvent) => event.preventDefault()}
+      @drop=${this.#drop}
+    >
+      <header class="head">
+        <h1>${this.#isPractising ? html`<bdi>${this.#chosen.value?.glyph.name}</bdi>` : t('Practice')}</h1>
+        <input
+          type="search"
+          aria-label=${t('Search glyphs')}
+          placeholder=${t('Search glyphs')}
+          @input=${this.#searched}
+        />
+      </header>
+      ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#glyphList(rows)}`} ${this.#glyph()}
+      <practice-past .canChange=${this.canChange}></practice-past>
+    </div>`
+  }
+
+  #glyphList(rows: readonly GlyphRow[]): TemplateResult {
+    if (rows.length === 0)
+      return this.#search === ''
+        ? html`<div class="empty">
+            <p>${t('There are no glyphs here yet. Twelve are included with the program:')}</p>
+            <pre>kairos glyph add bootstrap/glyphs</pre>
+          </div>`
+        : html`<p class="quiet">${t('No glyph matches these words.')}</p>`
+    return html`<ul class="glyphs">
+      ${rows.map(
+        ({ cid, name, symbol, breath }) =>
+          html`<li>
+            <button aria-pressed=${cid === this.#cid} @click=${() => this.#choose(cid)}>
+              <bdi class="symbol" aria-hidden="true">${symbol}</bdi> <bdi>${name}</bdi>
+              <span class="quiet">${breath}</span>
+            </button>
+          </li>`,
+      )}
+    </ul>`
+  }
+
+  #glyph(): TemplateResult | typeof nothing {
+    const { value: document, error } = this.#chosen
+    if (document === undefined) return problem(error)
+    if (this.#guidance?.of !== document) this.#guidance = { of: document, element: guidanceOf(document.glyph.guidance) }
+    const { name, harmony, languages } = document.glyph
+    const about = html`<article lang=${languages?.[0] ?? nothing} dir="auto">
+      <h2>${name}</h2>
+      ${harmony === undefined ? nothing : html`<p class="quiet">${harmony}</p>`} ${this.#guidance.element}
+    </article>`
+    return html`${problem(error)}
+      <practice-session
+        .document=${document}
+        .about=${about}
+        .canChange=${this.canChange}
+        @practising=${this.#practising}
+      ></practice-session>`
+  }
+
+  #choose(cid: string): void {
+    this.#cid = cid
+    this.#chosen.refresh()
+    this.#showChosen()
+  }
+
+  /** On a phone the glyphs are one long row. */
+  #showChosen(): void {
+    this.requestUpdate()
+    const button = () => this.querySelector('.glyphs [aria-pressed=true]')
+    void this.updateComplete.then(() => button()?.scrollIntoView({ inline: 'center', block: 'nearest' }))
+  }
+
+  #searched(event: InputEvent): void {
+    this.#search = (event.target as HTMLInputElement).value.trim()
+    this.#glyphs.refresh()
+  }
+
+  #practising({ detail }: CustomEvent<boolean>): void {
+    this.#isPractising = detail
+    this.#showChosen()
+  }
+
+  #drop(event: DragEvent): void {
+    event.preventDefault()
+    const file = event.dataTransfer?.files[0]
+    if (file !== undefined) this.querySelector<PracticeSession>('practice-session')?.look(file)
+  }
+}
+
+customElements.define('practice-room', PracticeRoom)

@@ -1,0 +1,148 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { listKeys } from '../../../../../state/kv/routes.ts'
+import type { Entry, WatchRow } from '../../../../../state/kv/schemas.ts'
+import { get, type ApiError } from '../../api.ts'
+import { count, date } from '../../format.ts'
+import { Live } from '../../live.ts'
+import { missing, noneYet, problem, problemOfPart, Room } from '../../room.ts'
+import { t } from '../../words.ts'
+import { watchKeys } from './key-watch.ts'
+import { pager } from './pager.ts'
+import { valueText } from './value.ts'
+
+const PAGE = 50
+const SHOWN_CHANGES = 20
+
+/** The keys under a prefix, a page at a time, and their changes as they happen. */
+class KeyList extends Room {
+  #prefix = ''
+  /** For each page before the shown one, its last key in base64. */
+  #cursors: string[] = []
+  #changes: WatchRow[] = []
+  /** Why the watch has broken off, until it has resumed. */
+  #watchError: ApiError | undefined
+  #watching = new AbortController()
+  readonly #page = new Live(this, (signal) => {
+    const after = this.#cursors.at(-1)
+    const params = { prefix: base64Of(this.#prefix), limit: PAGE, stale: true, ...(after && { after }) }
+    return get<typeof listKeys>('/api/v1/kv/list', { ...params, encoding: 'base64' }, signal)
+  })
+
+  override connectedCallback(): void {
+    super.connectedCallback()
+    this.#watch()
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    this.#watching.abort()
+  }
+
+  override render(): TemplateResult {
+    const { value, error } = this.#page
+    return html`<h2>${t('Keys')}</h2>
+      <p class="quiet">${t('Applications store keys in the cell, whose members agree on every write.')}</p>
+      <input
+        type="search"
+        class="search"
+        aria-label=${t('Prefix of the keys')}
+        placeholder=${t('Prefix of the keys')}
+        @input=${this.#searched}
+      />
+      ${value === undefined ? missing(error) : html`${problem(error)} ${this.#table(value.entries)}`}
+      ${
+        value === undefined
+          ? nothing
+          : html`<p class="line">
+              <span class="quiet">${t('Keys: {0}. Revision: {1}.', count(value.count), value.revision)}</span>
+              ${pager(this.#cursors, value.more ? value.entries.at(-1)!.key : undefined, this.#show)}
+            </p>`
+      }
+      <h3>${t('Changes since you opened this view')}</h3>
+      ${error === undefined ? problemOfPart(this.#watchError) : nothing}
+      ${this.#changes.length === 0 ? html`<p class="quiet">${t('No key has changed yet.')}</p>` : this.#log()}`
+  }
+
+  #table(entries: readonly Entry[]): TemplateResult {
+    if (entries.length === 0 && this.#prefix === '' && this.#cursors.length === 0)
+      return noneYet('kairos kv set KEY VALUE')
+    if (entries.length === 0) return html`<p class="none">${t('There are no keys here.')}</p>`
+    return html`<table>
+      <thead>
+        <tr>
+          <th>${t('Key')}</th>
+          <th>${t('Value')}</th>
+          <th class="wide">${t('Revision')}</th>
+          <th class="wide">${t('Lifetime')}</th>
+        </tr>
+      </thead>
+      <tbody>
+        ${entries.map(
+          ({ key, value, modRevision, lease, expires }) =>
+            html`<tr>
+              <th scope="row">${textOf(key)}</th>
+              <td>${valueText(textOf(value))}</td>
+              <td class="wide">${modRevision}</td>
+              <td class="wide">
+                ${lease ? t('lease {0}', lease) : ''} ${expires ? t('expires {0}', date(expires)) : ''}
+              </td>
+            </tr>`,
+        )}
+      </tbody>
+    </table>`
+  }
+
+  readonly #show = (cursors: string[]): void => {
+    this.#cursors = cursors
+    this.#page.refresh()
+  }
+
+  #log(): TemplateResult {
+    return html`<ol class="plain changes">
+      ${this.#changes.map(
+        ({ revision, key, value }) =>
+          html`<li>
+            <span class="quiet">${t('Revision')} ${revision}</span>
+            <b>${textOf(key!)}</b> ${value === undefined ? t('was deleted') : html`= ${valueText(textOf(value))}`}
+          </li>`,
+      )}
+    </ol>`
+  }
+
+  #searched(event: InputEvent): void {
+    this.#prefix = (event.target as HTMLInputElement).value
+    this.#show([])
+    this.#watch()
+  }
+
+  #watch(): void {
+    this.#watching.abort()
+    this.#watching = new AbortController()
+    this.#changes = []
+    const prefix = base64Of(this.#prefix)
+    watchKeys(prefix, this.#watching.signal, (rows, error) => {
+      const changes = rows.filter(({ type }) => type !== 'progress')
+      this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, SHOWN_CHANGES)
+      this.#watchError = error
+      this.#page.refresh()
+      this.requestUpdate()
+    })
+  }
+}
+
+function base64Of(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''))
+}
+
+/** Bytes that are not UTF-8 stay in base64. */
+function textOf(base64: string): string {
+  const binary = atob(base64)
+  const bytes = new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at))
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    return `base64:${base64}`
+  }
+}
+
+customElements.define('key-list', KeyList)

@@ -1,0 +1,6 @@
+import { failed, refused, type ErrorTable } from '../../base/host/error-kinds.ts'
+
+export const ERRORS: ErrorTable = {
+  E_PAGE_MISSING: failed('The page’s files are missing; `npm install` builds them.'),
+  E_FILE_TOO_LARGE: refused('The file is too large for a browser node to hold in memory.', 413),
+}

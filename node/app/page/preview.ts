@@ -1,0 +1,80 @@
+import type { ContentOperations } from '../../files/content/index.ts'
+import { bytes } from '../../base/http/answer.ts'
+import { FRAMES_HEADER } from '../../base/http/frames.ts'
+import { Reply } from '../../base/http/reply.ts'
+import type { Call } from '../../base/http/serve.ts'
+
+/** Enough to tell a kind of file by how it begins. */
+const HEAD_BYTES = 1024
+
+/** The signatures of files that a browser can show; `.` stands for any byte. */
+const BEGINNINGS: readonly [type: string, begins: RegExp][] = [
+  ['image/png', /^\x89PNG/s],
+  ['image/jpeg', /^\xff\xd8\xff/s],
+  ['image/gif', /^GIF8/s],
+  ['image/webp', /^RIFF....WEBP/s],
+  ['image/avif', /^....ftypavi[fs]/s],
+  ['audio/mp4', /^....ftypM4A/s],
+  ['video/mp4', /^....ftyp/s],
+  ['video/webm', /^.E\xdf\xa3/s],
+  ['audio/ogg', /^OggS/s],
+  ['audio/flac', /^fLaC/s],
+  ['audio/wav', /^RIFF....WAVE/s],
+  ['audio/mpeg', /^(ID3|\xff[\xfb\xf3\xf2])/s],
+  // A comment ends at the first `-->`. Otherwise a file with many comments would take very long to match.
+  ['image/svg+xml', /^\s*(<\?xml[^>]*>\s*)?(<!--((?!-->).)*-->\s*)*<svg[\s>]/s],
+]
+
+/** A file that is opened as a page can run nothing, but a picture may still have its own styles. */
+const HEADERS = {
+  'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'; sandbox; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'accept-ranges': 'bytes',
+}
+
+/** A file with the type that a browser needs to show it, or the part of it that is asked for (RFC 9110 §14). */
+export async function preview(
+  content: Pick<ContentOperations, 'cat' | 'stat'>,
+  call: Call<{ path: string }>,
+): Promise<Reply> {
+  const { params, signal } = call
+  // The file is read by its CID, because a name may meanwhile move to a file of another length.
+  const { cid, size } = await content.stat(params.path, signal)
+  const type = typeOf(await headOf(content.cat(cid, { length: HEAD_BYTES }, signal)))
+  const etag = `"${cid}"`
+  // A client that holds a part of another version must get the whole file. No date is ever sent, so none can match.
+  const isSame = (call.header('if-range') ?? etag) === etag
+  const range = isSame ? rangeOf(call.header('range'), size) : undefined
+  if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
+  const { offset, length } = range ?? { offset: 0, length: size }
+  const { body, headers } = await bytes(call, content.cat(cid, { offset, length }, signal), type)
+  const isPlain = !('trailer' in headers) && !(FRAMES_HEADER in headers)
+  const all = { ...headers, ...HEADERS, etag, ...(isPlain && { 'content-length': String(length) }) }
+  if (range === undefined) return new Reply(200, all, body)
+  const part = { 'content-range': `bytes ${offset}-${offset + length - 1}/${size}` }
+  return new Reply(206, { ...all, ...part }, body)
+}
+
+export function typeOf(head: Uint8Array): string {
+  const known = BEGINNINGS.find(([, begins]) => begins.test(Buffer.from(head).toString('latin1')))
+  if (known !== undefined) return known[0]
+  // The last letter may be cut in two.
+  const text = new TextDecoder().decode(head, { stream: true })
+  // oxlint-disable-next-line no-control-regex
+  return /[\u0000-\u0008\u000e-\u001a\ufffd]/.test(text) ? 'application/octet-stream' : 'text/plain; charset=utf-8'
+}
+
+/** @returns undefined if the whole file is meant, which by the standard includes anything but a single range */
+export function rangeOf(header: string | undefined, size: number) {
+  const [, first = '', last = ''] = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header ?? '') ?? []
+  if (first === '' && last === '') return undefined
+  const offset = first === '' ? Math.max(0, size - Number(last)) : Number(first)
+  const end = first === '' || last === '' ? size : Math.min(size, Number(last) + 1)
+  return offset < end ? { offset, length: end - offset } : 'outside'
+}
+
+async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const all: Uint8Array[] = []
+  for await (const chunk of chunks) all.push(chunk)
+  return Buffer.concat(all)
+}

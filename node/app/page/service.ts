@@ -1,0 +1,60 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { Reply } from '../../base/http/reply.ts'
+import { noRoute } from '../../base/http/router.ts'
+import { json } from '../../base/http/answer.ts'
+import { bearerOf, type Admit, type Caller } from '../../base/http/caller.ts'
+import { isAccepted } from '../../base/http/media-type.ts'
+import { serve } from '../../base/http/serve.ts'
+import { pageFile } from './files.ts'
+import { preview } from './preview.ts'
+import * as route from './routes.ts'
+import { Sessions, type Right } from './sessions.ts'
+
+export function create({ clock, membership, config, store, admit, operations }: NodeContext): RunningFeature {
+  const sessions = new Sessions(store('page'), membership.self.peerId, clock.system)
+  const isSecure = config.api.tls !== undefined
+  admit(admitTo(sessions))
+  return {
+    start: () => sessions.start(),
+    handlers: [
+      serve(route.showPage, ({ header }) => {
+        if (!isAccepted(header('accept'), 'text/html')) throw noRoute()
+        return pageFile('index.html', header)
+      }),
+      serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
+      serve(route.showPreview, (call) => preview(operations.content, call)),
+      serve(route.makeCode, ({ params: { right, expiresInSeconds }, header }) => {
+        const until = clock.system() + expiresInSeconds * 1000
+        const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
+        return { url: `${origin}/#code=${sessions.code(right, until)}`, expires: new Date(until).toISOString() }
+      }),
+      serve(route.signIn, ({ caller, header }) => {
+        const right = rightOf(caller)
+        // Behind a proxy that terminates TLS, only the page's origin shows that TLS is used.
+        const isOverTls = isSecure || header('origin')?.startsWith('https:') === true
+        const { headers, body } = json({ right })
+        return new Reply(200, { ...headers, 'set-cookie': sessions.cookieFor(right, isOverTls) }, body)
+      }),
+      serve(route.showSession, ({ caller }) => ({ right: rightOf(caller) })),
+      serve(route.endSessions, async ({ outgoing }) => {
+        await sessions.endAll(outgoing?.socket)
+        return { revoked: true }
+      }),
+    ],
+  }
+}
+
+/** A code is good for signing in, and for nothing else. */
+function admitTo(sessions: Sessions): Admit {
+  return (request) => {
+    const bearer = bearerOf(request.headers.authorization)
+    if (bearer === undefined || request.url !== route.signIn.path) return sessions.admit(request)
+    const right = sessions.redeem(bearer)
+    return right && { name: 'page', right }
+  }
+}
+
+function rightOf({ right }: Caller): Right {
+  return right === 'admin' ? 'admin' : 'read'
+}

@@ -1,0 +1,142 @@
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { Lost, WINDOW, type Connection, type Inbox, type Item } from './connection.ts'
+import { pause, unlessAborted, type Session } from './session.ts'
+import type { CallOptions, MethodInfo, Stream } from './types.ts'
+
+/** A call is given up when this many attempts in a row have brought nothing. */
+const MAX_ATTEMPTS = 8
+const RETRY_PAUSE_MS = 100
+/** The node is stopping, or has dropped a watcher that fell behind. Neither is the call's fault. */
+const INTERRUPTIONS = ['E_STOPPING', 'E_KV_SLOW']
+
+/** One call of a program. It may span several connections. */
+export class Call {
+  readonly #session: Session
+  readonly #method: MethodInfo
+  readonly #stop = new AbortController()
+  readonly #signal: AbortSignal
+  #params: object
+  #answer: 'document' | 'rows' | 'bytes' = 'document'
+  /** A read can be repeated until it has delivered something, and afterwards if the node has said where to resume. */
+  #isRepeatable: boolean
+  #attempts = 0
+
+  constructor(session: Session, method: MethodInfo, params: object, { signal }: CallOptions) {
+    this.#session = session
+    this.#method = method
+    this.#params = method.isUpload ? withEncodedBody(params) : params
+    this.#isRepeatable = !method.isWrite
+    this.#signal = signal === undefined ? this.#stop.signal : AbortSignal.any([signal, this.#stop.signal])
+  }
+
+  /** Sends the call at once, whether or not the program reads the answer. */
+  start(): Promise<unknown> | Stream<unknown, unknown> {
+    const values = this.#values()
+    if (this.#method.kind === 'document') return this.#collect({ [Symbol.asyncIterator]: () => values })
+    let first: Promise<IteratorResult<unknown>> | undefined = values.next()
+    first.catch(() => undefined)
+    const iterator: AsyncIterator<unknown> = {
+      next() {
+        const step = first ?? values.next()
+        first = undefined
+        return step
+      },
+      return: () => {
+        this.#stop.abort(new CodedError('E_ABORTED', 'the program has stopped reading'))
+        return values.return(undefined)
+      },
+    }
+    const iterable = { [Symbol.asyncIterator]: () => iterator }
+    let all: Promise<unknown> | undefined
+    const collected = (): Promise<unknown> => (all ??= this.#collect(iterable))
+    return {
+      ...iterable,
+      [Symbol.toStringTag]: 'Stream',
+      // oxlint-disable-next-line unicorn/no-thenable -- a finite stream can be awaited
+      then: (resolve, reject) => collected().then(resolve, reject),
+      catch: (reject) => collected().catch(reject),
+      finally: (run) => collected().finally(run),
+    }
+  }
+
+  async #collect(values: AsyncIterable<unknown>): Promise<unknown> {
+    const all: unknown[] = []
+    for await (const value of values) all.push(value)
+    return this.#answer === 'document' ? all[0] : this.#answer === 'rows' ? all : concat(all as Uint8Array[])
+  }
+
+  async *#values(): AsyncGenerator<unknown, void> {
+    const signal = this.#signal
+    for (;;) {
+      const connection = await unlessAborted(this.#session.connection(), signal)
+      signal.throwIfAborted()
+      // Nothing has been sent yet, so even a write may wait for the next connection.
+      if (connection.isClosed) continue
+      const inbox = connection.start(this.#method.name, this.#params)
+      const onAbort = (): void => {
+        connection.cancel(inbox)
+        inbox.push({ error: signal.reason })
+      }
+      signal.addEventListener('abort', onAbort)
+      try {
+        return yield* this.#read(connection, inbox)
+      } catch (error) {
+        this.#checkRepeatable(error)
+      } finally {
+        signal.removeEventListener('abort', onAbort)
+        connection.cancel(inbox)
+      }
+      await pause(RETRY_PAUSE_MS * this.#attempts, signal)
+    }
+  }
+
+  async *#read(connection: Connection, inbox: Inbox): AsyncGenerator<unknown, void> {
+    for (let count = 1; ; count++) {
+      const step = await inbox.next()
+      this.#signal.throwIfAborted()
+      if ('result' in step) return this.#answer === 'document' ? yield step.result : undefined
+      if (count % (WINDOW / 2) === 0) connection.notify('rpc.ack', { id: inbox.id, items: WINDOW / 2 })
+      yield* this.#unpack(step.item)
+    }
+  }
+
+  #unpack({ rows, bytes = '', resume }: Item): unknown[] {
+    this.#answer = rows === undefined ? 'bytes' : 'rows'
+    const values = rows ?? (bytes === '' ? [] : [Uint8Array.from(atob(bytes), (character) => character.charCodeAt(0))])
+    if (values.length > 0 || resume !== undefined) this.#attempts = 0
+    if (values.length > 0) this.#isRepeatable = false
+    if (resume !== undefined) [this.#params, this.#isRepeatable] = [{ ...this.#params, ...resume }, true]
+    return values
+  }
+
+  #checkRepeatable(error: unknown): void {
+    const { name, isWrite } = this.#method
+    const isCut = error instanceof Lost || INTERRUPTIONS.includes(codeOf(error))
+    if (isCut && isWrite && !this.#isRepeatable)
+      throw new CodedError('E_OUTCOME_UNKNOWN', `the connection ended during ${name}, which may have taken effect`, {
+        hint: 'read the current state before you repeat the call',
+        cause: error,
+      })
+    this.#session.closed.throwIfAborted()
+    if (!isCut || !this.#isRepeatable || ++this.#attempts >= MAX_ATTEMPTS) throw error
+  }
+}
+
+function withEncodedBody(params: object): object {
+  const { body } = params as { body?: unknown }
+  const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body
+  if (!(bytes instanceof Uint8Array)) return params
+  let binary = ''
+  for (let at = 0; at < bytes.length; at += 8192) binary += String.fromCharCode(...bytes.subarray(at, at + 8192))
+  return { ...params, body: btoa(binary) }
+}
+
+function concat(chunks: Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const chunk of chunks) {
+    all.set(chunk, at)
+    at += chunk.length
+  }
+  return all
+}

@@ -1,0 +1,126 @@
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { Connection, NodeError, WINDOW } from './connection.ts'
+import type { ConnectOptions, Dial } from './types.ts'
+
+const RECONNECT_MS = 60_000
+const FIRST_PAUSE_MS = 50
+const LONGEST_PAUSE_MS = 2000
+const SHORTEST_RENEWAL_MS = 200
+const LONGEST_TIMER_MS = 2 ** 31 - 1
+
+export interface SessionOptions extends ConnectOptions {
+  token: NonNullable<ConnectOptions['token']>
+  /** The token comes from a file that a starting node writes only after it has begun to listen. */
+  mayBeOutdated?: boolean
+}
+
+/** Keeps an authenticated connection and a valid token. */
+export class Session {
+  readonly #dial: Dial
+  readonly #options: SessionOptions
+  readonly #closing = new AbortController()
+  #token: SessionOptions['token']
+  #current: Connection | undefined
+  #connecting: Promise<Connection> | undefined
+  #renewal: ReturnType<typeof setTimeout> | undefined
+
+  constructor(dial: Dial, options: SessionOptions) {
+    this.#dial = dial
+    this.#options = options
+    this.#token = options.token
+  }
+
+  get closed(): AbortSignal {
+    return this.#closing.signal
+  }
+
+  /** Makes one attempt to connect. */
+  async open(): Promise<Connection> {
+    const token = typeof this.#token === 'string' ? this.#token : await this.#token()
+    const connection = await Connection.open(this.#dial)
+    try {
+      await this.#authenticate(connection, token)
+      return (this.#current = connection)
+    } catch (error) {
+      connection.close()
+      throw error
+    }
+  }
+
+  /** Returns the open connection, or waits for a new one. */
+  async connection(): Promise<Connection> {
+    this.closed.throwIfAborted()
+    if (this.#current?.isClosed === false) return this.#current
+    return (this.#connecting ??= this.#reconnect().finally(() => (this.#connecting = undefined)))
+  }
+
+  close(): void {
+    this.#closing.abort(new CodedError('E_ABORTED', 'the client was closed'))
+    clearTimeout(this.#renewal)
+    this.#current?.close()
+  }
+
+  async #reconnect(): Promise<Connection> {
+    const { reconnectMs = RECONNECT_MS, mayBeOutdated = false } = this.#options
+    const deadline = performance.now() + reconnectMs
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+      try {
+        return await this.open()
+      } catch (error) {
+        const isWorthRetrying = isTransient(error) || (mayBeOutdated && codeOf(error) === 'E_UNAUTHORIZED')
+        if (!isWorthRetrying || performance.now() >= deadline) throw error
+      }
+      // The jitter keeps the clients of a restarted node from all arriving at once.
+      await pause(pauseMs * (0.5 + Math.random() / 2), this.closed)
+    }
+  }
+
+  async #authenticate(connection: Connection, token: string): Promise<void> {
+    // A token that was read from a file usually ends with a line break.
+    const params = { token: token.trim(), window: WINDOW }
+    const { expiresInMs } = await connection.ask<{ expiresInMs: number | null }>('rpc.authenticate', params)
+    this.closed.throwIfAborted()
+    clearTimeout(this.#renewal)
+    if (expiresInMs !== null) this.#planRenewal(performance.now() + expiresInMs)
+  }
+
+  /** A renewal is tried when half of the remaining time has passed. */
+  #planRenewal(expiresAt: number): void {
+    const waitMs = Math.min((expiresAt - performance.now()) / 2, LONGEST_TIMER_MS)
+    clearTimeout(this.#renewal)
+    if (waitMs < SHORTEST_RENEWAL_MS || this.closed.aborted) return
+    this.#renewal = setTimeout(() => {
+      // A token that cannot be renewed works until it expires, and calls then fail with the reason.
+      this.#renew().catch((error: unknown) => isTransient(error) && this.#planRenewal(expiresAt))
+    }, waitMs)
+  }
+
+  async #renew(): Promise<void> {
+    const connection = await this.connection()
+    if (typeof this.#token !== 'string') return this.#authenticate(connection, await this.#token())
+    const { token } = await connection.ask<{ token: string }>('tokens.refresh', {})
+    this.#token = token
+    await this.#authenticate(connection, token)
+    this.#options.onToken?.(token)
+  }
+}
+
+function isTransient(error: unknown): boolean {
+  return error instanceof NodeError ? error.status >= 500 : codeOf(error) !== 'E_ABORTED'
+}
+
+export async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined
+  await unlessAborted(new Promise((resolve) => (timer = setTimeout(resolve, ms))), signal).finally(() =>
+    clearTimeout(timer),
+  )
+}
+
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason)
+    signal.addEventListener('abort', onAbort)
+    if (signal.aborted) onAbort()
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
+  })
+}

@@ -1,0 +1,69 @@
+import { FEATURES } from '../../features.ts'
+import { hasPath } from '../../base/host/on-demand.ts'
+import type { Takeovers } from '../../base/http/first-bytes.ts'
+import type { RouteGroup } from '../../base/http/route-table.ts'
+import { ApiHost } from '../../base/http/server.ts'
+import { describeOwnApi, loadRoutes, routesOf } from '../../routes.ts'
+import { createToken, removeApiFiles, writeApiFiles } from '../../base/storage/api-file.ts'
+import { admitTokens } from '../../state/tokens/admit.ts'
+import { tokens } from '../../state/tokens/feature.ts'
+import type { Runtime } from './runtime.ts'
+
+/** The node's HTTP API. Features register with it first, and it starts listening after they have started. */
+export class Api {
+  readonly hooks: ApiHost['hooks']
+  readonly #runtime: Runtime
+  readonly #token = createToken()
+  readonly #host: ApiHost
+
+  constructor(runtime: Runtime) {
+    const { config, metrics, log } = runtime
+    this.#runtime = runtime
+    this.#host = new ApiHost({ loadRoutes, token: this.#token, config, metrics, log })
+    this.hooks = this.#host.hooks
+    this.hooks.admit(admitTokens(() => runtime.features.load(tokens)))
+  }
+
+  /** @returns the URL at which the API listens */
+  async start(): Promise<string> {
+    const { paths, life, features } = this.#runtime
+    const handlers = [...features.running.flatMap(({ handlers = [] }) => handlers), describeOwnApi]
+    const api = await life.start('api', async () => {
+      const routes = await loadRoutes(FEATURES.filter(({ onDemand }) => onDemand === undefined))
+      const served = { routes, handlers, groups: this.#groupsOnDemand() }
+      return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers() })
+    })
+    await life.hold(
+      'api file',
+      () => writeApiFiles(paths, { url: api.url, token: this.#token }),
+      () => removeApiFiles(paths),
+    )
+    return api.url
+  }
+
+  #takeovers(): Takeovers {
+    const takeovers: Takeovers = {}
+    for (const feature of FEATURES) {
+      if (feature.takesOver === undefined) continue
+      takeovers[feature.takesOver] = async () => {
+        const running = await this.#runtime.features.wake(feature)
+        return running?.accept?.bind(running)
+      }
+    }
+    return takeovers
+  }
+
+  #groupsOnDemand(): RouteGroup[] {
+    const { features } = this.#runtime
+    return FEATURES.flatMap((feature) => {
+      const { onDemand } = feature
+      if (onDemand === undefined) return []
+      const load = async () => ({
+        routes: await routesOf(feature),
+        handlers: (await features.wake(feature))?.handlers ?? [],
+      })
+      const isOpen = (path: string) => hasPath({ paths: onDemand.openPaths ?? [] }, path)
+      return [{ has: (path: string) => hasPath(onDemand, path), isOpen, load }]
+    })
+  }
+}

@@ -1,0 +1,91 @@
+import { resolve } from 'node:path'
+import type { NodeCell } from '../../mesh/cell/service.ts'
+import type { NodeMesh } from '../../mesh/chain/service.ts'
+import { COMMANDS } from '../../commands.ts'
+import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
+import { ROLES } from '../../base/host/roles.ts'
+import type { PinsetIndex } from '../../files/pins/pinset-index.ts'
+import type { Connected } from './network.ts'
+import type { Runtime } from './runtime.ts'
+import type { Stored } from './storage.ts'
+
+/** How long the removal of a member waits for the chain to stop counting on it. After that it is removed anyway. */
+const RELEASE_TIMEOUT_MS = 10_000
+
+/** Both are undefined in roles that take no part in a cell. */
+interface InCell {
+  cell: NodeCell | undefined
+  pinsetIndex: PinsetIndex | undefined
+}
+
+/** The services that run once the chain has started. */
+export type Agreeing = Stored & Connected & InCell & { chain: NodeMesh }
+
+/** Starts Raft with the other full nodes of this node's cell. */
+export async function startCell(runtime: Runtime, services: Stored & Connected): Promise<InCell> {
+  const { life, late } = runtime
+  const { database, membership, network, clock } = services
+  if (ROLES[membership.self.role].cellConsensus === 'none') return { cell: undefined, pinsetIndex: undefined }
+  const pinsetIndex = await life.hold(
+    'pinset index',
+    async () => new (await import('../../files/pins/pinset-index.ts')).PinsetIndex(database.sublevel('pin-catalog')),
+    // If this write fails, the database has already stopped the node.
+    async (index) => late.cell && index.close(late.cell.state.applied).catch(() => undefined),
+  )
+  late.cell = await life.start('cell', async () => {
+    const { NodeCell } = await import('../../mesh/cell/service.ts')
+    const cell = new NodeCell({
+      libp2p: network.libp2p,
+      membership,
+      log: runtime.log,
+      directory: resolve(runtime.paths.data, '../cell'),
+      store: database.sublevel('cell'),
+      commands: COMMANDS,
+      now: clock.now,
+      system: clock.system,
+      headsOf: (peerId) => network.status(peerId)?.heads,
+      judge: services.judge,
+      onRecord: services.onCellRecord,
+      onRevoked: services.hangUp,
+      onSuperseded: (error) => void runtime.started.promise.then(() => runtime.stop(error)),
+      onFatal: runtime.fatal,
+    })
+    pinsetIndex.follow(cell.state)
+    return cell
+  })
+  return { cell: late.cell, pinsetIndex }
+}
+
+/** Starts the chain of epochs between cells, and connects it to this node's cell. */
+export async function startChain(runtime: Runtime, services: Stored & Connected & InCell): Promise<NodeMesh> {
+  const { membership, network, clock, cell } = services
+  const chain = await runtime.life.start('mesh', async () => {
+    const { NodeMesh } = await import('../../mesh/chain/service.ts')
+    return new NodeMesh({
+      libp2p: network.libp2p,
+      privateKey: services.privateKey,
+      membership,
+      role: ROLES[membership.self.role].meshConsensus,
+      config: runtime.config.mesh,
+      now: clock.now,
+      system: clock.system,
+      pollMs: runtime.config.power === 'low' ? LOW_POWER_TICK_MS : undefined,
+      knowsPeers: network.knowsPeers,
+      directory: resolve(runtime.paths.data, '../mesh'),
+      cell: cell?.state,
+      judge: services.judge,
+      log: runtime.log,
+      onFatal: runtime.fatal,
+    })
+  })
+  runtime.late.chain = chain
+  if (cell !== undefined)
+    cell.beforeRemoval = (peerId) => chain.release(peerId, AbortSignal.timeout(RELEASE_TIMEOUT_MS))
+  cell?.recorded(chain.state)
+  chain.onFinal((_final, state) => cell?.recorded(state))
+  network.events.on('status', ({ peerId, status }) => {
+    chain.heard(status.heads['mesh'])
+    cell?.heard(peerId, status.time)
+  })
+  return chain
+}

@@ -1,0 +1,82 @@
+import { NO_CONTENT } from '../../files/content/disabled.ts'
+import type { Content } from '../../files/content/index.ts'
+import { ROLES } from '../../base/host/roles.ts'
+import { isOfCell } from '../../mesh/membership/of-cell.ts'
+import { names } from '../../files/names/feature.ts'
+import type { PinService } from '../../files/pins/open.ts'
+import { LevelDatastore } from '../../base/storage/datastore.ts'
+import type { Agreeing } from './consensus.ts'
+import type { Runtime } from './runtime.ts'
+
+/** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
+export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
+  const { config, log, pinCounts } = runtime
+  const { database, membership, network } = services
+  runtime.late.content = await runtime.life.start('content', async () => {
+    if (ROLES[membership.self.role].content === 'forward') return NO_CONTENT
+    const { createContent } = await import('../../files/content/content.ts')
+    return createContent({
+      libp2p: network.libp2p,
+      datastore: new LevelDatastore(database.sublevel('helia')),
+      blocksPath: runtime.paths.blocks,
+      pinIndex: database.sublevel('local-pins'),
+      // A backup with secrets includes the stores that have this prefix.
+      builtIndex: database.sublevel('feature-built-roots'),
+      limits: { quotaBytes: config.content.quota_bytes, maxBlockBytes: config.content.max_block_bytes },
+      log,
+      now: services.clock.system,
+      provide: (root) => network.provide(root),
+      resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
+      members: {
+        mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
+        judge: services.judge,
+        refused: (_peer, code) => pinCounts.refused('blocks', code),
+        transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),
+      },
+      onFatal: runtime.fatal,
+    })
+  })
+  return runtime.late.content
+}
+
+/** Starts keeping pinned content. A member of a cell also keeps the content of the chain's epochs. */
+export async function startPins(
+  runtime: Runtime,
+  services: Agreeing,
+  content: Content,
+): Promise<PinService | undefined> {
+  const { life, config, log, pinCounts } = runtime
+  const { cell, chain, pinsetIndex } = services
+  if (content === NO_CONTENT) return undefined
+  const pins = await life.start('pins', async () => {
+    const { createPins } = await import('../../files/pins/open.ts')
+    return createPins({
+      libp2p: services.network.libp2p,
+      membership: services.membership,
+      cell: cell && { state: cell.state, pinsetIndex: pinsetIndex! },
+      content,
+      database: services.database,
+      now: services.clock.now,
+      system: services.clock.system,
+      scheduler: runtime.scheduler,
+      config,
+      log,
+      onEvent: (event) => {
+        pinCounts.event(event)
+        runtime.events.publish('pin', { ...event })
+      },
+      onAudit: (result) => pinCounts.audit(result),
+      onRefused: (_peer, code) => pinCounts.refused('audit', code),
+      judge: services.judge,
+    })
+  })
+  if (cell === undefined) return pins
+  await life.start('epoch content', async () => {
+    const { EpochContent } = await import('../../mesh/chain/epoch-content.ts')
+    const agreed = (await import('../../mesh/chain/epoch-pins.ts')).agreedPins(pinsetIndex!, cell.state)
+    const { quota_bytes, epoch_share } = config.content
+    const parts = { mesh: chain, content, pins: pins.operations, agreed, cell: cell.state }
+    return new EpochContent({ ...parts, budgetBytes: quota_bytes * epoch_share, log: log.forComponent('kairos:mesh') })
+  })
+  return pins
+}

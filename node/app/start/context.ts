@@ -1,0 +1,48 @@
+import { clock as timeFeature } from '../../mesh/clock/feature.ts'
+import { coherence } from '../../sensing/coherence/feature.ts'
+import type { EarlyContext, Parts } from '../../base/host/node-context.ts'
+import type { Agreeing } from './consensus.ts'
+import type { Runtime } from './runtime.ts'
+
+/** Released nodes wrote these stores without the prefix of features. */
+const UNPREFIXED_STORES = ['phase']
+
+/** What a feature can use once the network, the cell and the chain run. */
+export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext {
+  const { config, paths, events, log, metrics, scheduler, fatal } = runtime
+  const { clock, membership, privateKey, network, refusals, judge, cell, chain, database } = services
+  // The clock is the first feature that starts.
+  const time = () => runtime.features.use(timeFeature)
+  return {
+    config,
+    paths,
+    clock,
+    meshTime: {
+      now: () => time().now(),
+      boundMs: () => time().boundMs(),
+      fromHost: (hostMs) => time().fromHost(hostMs),
+    },
+    scheduler,
+    membership,
+    privateKey,
+    network,
+    refusals,
+    cell,
+    cellState: cell?.state,
+    mesh: chain,
+    events,
+    log,
+    metrics,
+    use: (feature) => runtime.features.use(feature),
+    load: (feature) => runtime.features.load(feature),
+    store: (name) => database.sublevel(UNPREFIXED_STORES.includes(name) ? name : `feature-${name}`),
+    judge,
+    fatal,
+    stop: () => void runtime.stop(),
+  }
+}
+
+/** Adds content and pins, and the service of coherence, which many features read. */
+export function partsOf(early: EarlyContext, stored: Pick<Parts, 'content' | 'pins'>): Parts {
+  return { ...early, ...early.use(coherence), ...stored }
+}

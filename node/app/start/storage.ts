@@ -1,0 +1,62 @@
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { finishRestore } from '../../ops/backup/commit.ts'
+import { clockConfigOf } from '../../mesh/clock/config.ts'
+import { NodeClock } from '../../mesh/clock/node-clock.ts'
+import { prepareDirectories } from '../../base/host/preflight.ts'
+import type { CellRecord } from '../../mesh/membership/cell-record.ts'
+import { openIdentity } from '../../mesh/membership/identity.ts'
+import type { Membership } from '../../mesh/membership/membership.ts'
+import { mendMembershipFiles } from '../../mesh/membership/spare-files.ts'
+import { cacheKeys } from '../../mesh/network/key-cache.ts'
+import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { acquireLock } from '../../base/storage/lock.ts'
+import { mainDatabaseRemedy } from '../../base/storage/storage-error.ts'
+import type { Runtime } from './runtime.ts'
+
+/** What a node reads from its directory before it talks to anybody. */
+export interface Stored {
+  database: Database
+  clock: NodeClock
+  privateKey: Ed25519PrivateKey
+  membership: Membership
+  /** Hands the cell's agreed state to admission, which consults it from then on. */
+  onCellRecord: (record: CellRecord) => void
+}
+
+const nothingToRelease = async (): Promise<void> => undefined
+
+/** Locks the node's directory and opens its database, clock and identity. */
+export async function openStorage(runtime: Runtime): Promise<Stored> {
+  const { life, paths, config, fatal } = runtime
+  await life.hold(
+    'lock',
+    () => prepareDirectories(paths).then(() => acquireLock(paths.lock)),
+    (lock) => lock.release(),
+  )
+  await life.hold('restore', () => finishRestore(paths.root), nothingToRelease)
+  const database = await life.hold(
+    'database',
+    () =>
+      openDatabase(paths.data, { onFatal: fatal, configKey: 'storage.path', remedy: mainDatabaseRemedy(paths.data) }),
+    (open) => open.close(),
+  )
+  const clock = await life.hold(
+    'clock',
+    () => NodeClock.open(database.sublevel('clock'), clockConfigOf(config).max_jump_s * 1000, runtime.systemTime),
+    (open) => open.close(),
+  )
+  runtime.late.clock = clock
+  const cellRecord = Promise.withResolvers<CellRecord>()
+  const { privateKey, membership } = await life.hold(
+    'identity',
+    async () => {
+      for (const file of await mendMembershipFiles(paths, database.sublevel('spare-files')))
+        runtime.main.warn('a file was missing or damaged and is written again from its copy in the database', { file })
+      const store = database.sublevel('admission')
+      return openIdentity({ paths, config, store, now: clock.now, cell: cellRecord.promise, fatal })
+    },
+    nothingToRelease,
+  )
+  cacheKeys(privateKey)
+  return { database, clock, privateKey, membership, onCellRecord: cellRecord.resolve }
+}

@@ -1,0 +1,105 @@
+import type { IncomingMessage } from 'node:http'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import type { ErrorBody } from '../host/errors.ts'
+import { ERROR_TRAILER } from '../http/answer.ts'
+import { FrameReader, FRAMES_HEADER } from '../http/frames.ts'
+
+/** @throws {CodedError} E_NOT_A_NODE, E_NODE_UNREACHABLE */
+export async function documentOf<T>(response: IncomingMessage): Promise<T> {
+  return parsed(await textOf(response))
+}
+
+/** The error that an answer with a status of 300 or more stands for. It may come from a proxy. */
+export async function refusalOf(response: IncomingMessage): Promise<CodedError> {
+  const { statusCode = 500, headers } = response
+  const own = errorIn(await textOf(response))
+  if (own !== undefined) return own
+  if (statusCode < 400)
+    return new CodedError(
+      'E_NOT_A_NODE',
+      `the API answered ${statusCode} and points to ${headers.location ?? 'nowhere'}`,
+      {
+        hint: 'give the final address with --api: the token is not sent on to another one',
+      },
+    )
+  if (statusCode === 413)
+    return new CodedError('E_BODY_TOO_LARGE', 'a proxy in front of the node refuses a request of this size', {
+      hint: 'raise its limit; in nginx that is client_max_body_size',
+    })
+  if (statusCode === 502 || statusCode === 504)
+    return new CodedError('E_NODE_UNREACHABLE', `the node does not answer the proxy in front of it (${statusCode})`, {
+      hint: 'check that the node is running and that the proxy’s timeout is long enough',
+    })
+  return new CodedError('E_NOT_A_NODE', `the API answered ${statusCode} without a document`, { hint: CHECK_API })
+}
+
+/** @throws {CodedError} the error that the node ends an answer with; E_NODE_UNREACHABLE if the answer was cut */
+export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
+  // Older releases know no frames, and send a trailer.
+  const frames = response.headers[FRAMES_HEADER] === undefined ? undefined : new FrameReader()
+  try {
+    for await (const piece of response as AsyncIterable<Uint8Array>) {
+      if (frames === undefined) yield piece
+      else for (const data of frames.read(piece)) yield data
+    }
+  } catch (cause) {
+    throw cutShort(cause)
+  }
+  const end = frames === undefined ? (response.trailers[ERROR_TRAILER] ?? '') : frames.end
+  if (end !== '') throw errorIn(end ?? '') ?? cutShort(undefined)
+}
+
+/** @throws {CodedError} as `bytesOf`; and the error that a stream may end with, a line with `error` as its only key */
+export async function* rowsOf<T>(response: IncomingMessage): AsyncIterable<T> {
+  const decoder = new TextDecoder()
+  let rest = ''
+  for await (const piece of bytesOf(response)) {
+    const lines = decoder.decode(piece, { stream: true }).split('\n')
+    lines[0] = rest + lines[0]
+    rest = lines.pop()!
+    for (const line of lines) {
+      const row = parsed<T | ErrorBody>(line)
+      if (isLastError(row)) throw new CodedError(row.error.code, row.error.message, { hint: row.error.hint })
+      yield row
+    }
+  }
+  if (rest !== '') throw cutShort(undefined)
+}
+
+const CHECK_API = 'check --api: another program may be listening there'
+
+function parsed<T>(text: string): T {
+  try {
+    return JSON.parse(text) as T
+  } catch {
+    throw new CodedError('E_NOT_A_NODE', 'the answer of the API is not JSON', { hint: CHECK_API })
+  }
+}
+
+async function textOf(response: IncomingMessage): Promise<string> {
+  const pieces: Uint8Array[] = []
+  for await (const piece of bytesOf(response)) pieces.push(piece)
+  return Buffer.concat(pieces).toString()
+}
+
+/** @returns the error that a document of the API tells of */
+function errorIn(text: string): CodedError | undefined {
+  try {
+    const { code, message, hint } = (JSON.parse(text) as ErrorBody).error
+    return typeof code === 'string' ? new CodedError(code, message, { hint }) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function isLastError(row: unknown): row is ErrorBody {
+  return row !== null && typeof row === 'object' && 'error' in row && Object.keys(row).length === 1
+}
+
+function cutShort(cause: unknown): CodedError {
+  const why = cause === undefined ? 'connection closed' : messageOf(cause)
+  return new CodedError('E_NODE_UNREACHABLE', `the node broke off in the middle of its answer (${why})`, {
+    hint: 'see its log for details: `kairos log tail`',
+    cause,
+  })
+}

@@ -1,0 +1,167 @@
+import { request as httpRequest, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+import { pipeline } from 'node:stream/promises'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { resolvePaths } from '../config/paths.ts'
+import { FRAMES_HEADER } from '../http/frames.ts'
+import { fillPath } from '../http/path-template.ts'
+import { queryOf } from '../http/query-of.ts'
+import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
+import { readApiFiles } from '../storage/api-file.ts'
+import { bytesOf, documentOf, refusalOf, rowsOf } from './answers.ts'
+import type { Io } from './io.ts'
+
+/** The running node, as verbs see it: through its HTTP API only. */
+export interface Client {
+  /** The address of the node's API. */
+  url(): Promise<string>
+  /** The one document that a route answers with. */
+  ask<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): Promise<DocumentOf<R>>
+  /** Rows of a stream, until it ends or `--timeout` is over. */
+  rows<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
+  bytes<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<Uint8Array>
+  /** Sends a body as it comes; the rows come while it is sent. */
+  upload<R extends Route>(route: R, params: GivenParams<R>, body: Body): AsyncIterable<RowOf<R>>
+}
+
+interface Body {
+  type: string
+  chunks: AsyncIterable<Uint8Array>
+}
+
+interface Access {
+  url: string
+  token: string
+  /** Of the node on this path. Its certificate is for the names that others know, and not for where it is asked here. */
+  isOwn: boolean
+}
+
+/** Where the node listens: flag, variable, or the files of the node's own directory. */
+export function createClient(io: Io): Client {
+  let known: Promise<Access> | undefined
+  const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
+    const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
+    const takesJson = route.accepts.includes(JSON_TYPE)
+    const { path, remaining } = fillPath(route.path, params)
+    const target = takesJson ? path : `${path}${queryOf(remaining, route.repeatsLists)}`
+    known ??= findNode(io)
+    const type = takesJson ? JSON_TYPE : undefined
+    const sent = openRequest(await known, io.signal, { method: route.method, target, type })
+    return answerOf(sent, takesJson ? JSON.stringify(remaining) : undefined)
+  }
+  return {
+    url: async () => (await (known ??= findNode(io))).url,
+    ask: async (route, params) => documentOf(await open(route, params)),
+    async *rows(route, params) {
+      yield* rowsOf(await open(route, params))
+    },
+    async *bytes(route, params) {
+      yield* bytesOf(await open(route, params))
+    },
+    async *upload(route, params, { type, chunks }) {
+      known ??= findNode(io)
+      const { path, remaining } = fillPath(route.path, params)
+      const target = `${path}${queryOf(remaining, route.repeatsLists)}`
+      const sent = openRequest(await known, io.signal, { method: route.method, target, type })
+      // The node asks for the body once it has accepted the request, and may refuse the rest of it while it comes.
+      sent.setHeader('expect', '100-continue')
+      sent.setHeader('connection', 'keep-alive')
+      let unread: unknown
+      const read = async function* () {
+        try {
+          yield* chunks
+        } catch (error) {
+          unread = error
+          throw error
+        }
+      }
+      sent.once('continue', () => void pipeline(read, sent).catch(() => undefined))
+      sent.flushHeaders()
+      try {
+        yield* rowsOf(await responseOf(sent))
+      } catch (error) {
+        // What could not be read here matters more than that the node then missed it.
+        throw unread ?? error
+      } finally {
+        sent.destroy()
+      }
+    },
+  }
+}
+
+function takesStale(route: Endpoint | Route): boolean {
+  return 'params' in route && 'stale' in route.params.shape
+}
+
+/** @throws {CodedError} E_TOKEN_NEEDED: the token of this path's node is for its own address only */
+async function findNode({ flags, env }: Io): Promise<Access> {
+  const url = flags.api === undefined ? undefined : checkedUrl(flags.api)
+  if (url !== undefined && flags.token !== undefined) return { url, token: flags.token, isOwn: false }
+  const own = await readApiFiles(resolvePaths({ path: flags.path, env }), flags.token).catch((error: unknown) => {
+    if (url === undefined || codeOf(error) !== 'E_NODE_NOT_RUNNING') throw error
+    throw tokenNeeded(url)
+  })
+  const ownUrl = checkedUrl(own.url)
+  if (url !== undefined && new URL(url).origin !== new URL(ownUrl).origin) throw tokenNeeded(url)
+  return { url: url ?? ownUrl, token: own.token, isOwn: true }
+}
+
+function tokenNeeded(url: string): CodedError {
+  return new CodedError(
+    'E_TOKEN_NEEDED',
+    `${url} is not the API of the node on this path, which gets this path's token`,
+    {
+      hint: 'give the token of that node with --token or KAIROS_TOKEN, or its directory with --path',
+    },
+  )
+}
+
+function checkedUrl(url: string): string {
+  if (/^https?:\/\//.test(url) && URL.canParse(url)) return url.replace(/\/+$/, '')
+  throw new CodedError('E_USAGE', `${url} is no URL of an API`, { hint: 'give one such as http://127.0.0.1:3333' })
+}
+
+interface Target {
+  method: string
+  target: string
+  type: string | undefined
+}
+
+function openRequest(
+  { url, token, isOwn }: Access,
+  signal: AbortSignal,
+  { method, target, type }: Target,
+): ClientRequest {
+  const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, te: 'trailers', [FRAMES_HEADER]: '1' }
+  if (type !== undefined) headers['content-type'] = type
+  const open = url.startsWith('https:') ? httpsRequest : httpRequest
+  return open(`${url}${target}`, { method, headers, signal, agent: false, rejectUnauthorized: !isOwn })
+}
+
+async function answerOf(sent: ClientRequest, body?: string): Promise<IncomingMessage> {
+  const response = responseOf(sent)
+  sent.end(body)
+  return response
+}
+
+/** @throws {CodedError} what the node answered, or E_NODE_UNREACHABLE */
+async function responseOf(sent: ClientRequest): Promise<IncomingMessage> {
+  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
+  sent.once('response', resolve)
+  sent.on('error', (error) => reject(unreachable(sent, error)))
+  const response = await promise
+  const { statusCode = 500 } = response
+  if (statusCode < 300) return response
+  throw await refusalOf(response)
+}
+
+function unreachable(sent: ClientRequest, cause: Error): CodedError {
+  return new CodedError(
+    'E_NODE_UNREACHABLE',
+    `the node does not answer at ${sent.protocol}//${String(sent.getHeader('host'))} (${codeOf(cause)})`,
+    {
+      hint: 'check the node with `kairos doctor`, or start it with `kairos run`',
+      cause,
+    },
+  )
+}

@@ -1,0 +1,80 @@
+import type { Command, CommanderError } from 'commander'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { EXIT } from '../host/error-kinds.ts'
+import { errorBody, kindOf } from '../host/errors.ts'
+import { colours, forThisNode, type Io } from './io.ts'
+import { printable } from './text.ts'
+import { helpFor } from './typed-words.ts'
+
+/**
+ * commander's complaint in our shape. Its suggestion, `(Did you mean …?)`, becomes the hint.
+ *
+ * @param verb - that was called, or the program itself
+ */
+export function usageError(error: CommanderError, verb: Command): CodedError {
+  const help = helpFor(verb)
+  if (error.code === 'commander.help') return new CodedError('E_USAGE', 'a verb is missing', { hint: help })
+  const [said = '', suggestion] = error.message.replace(/^error: /, '').split('\n')
+  // As it says it of an option.
+  const message = said.replace(
+    /^command-argument value ('.*') is invalid for argument '[^']*'/,
+    'argument $1 is invalid',
+  )
+  const hint = suggestion?.replace(/^\((.*)\)$/, '$1') ?? help
+  return new CodedError('E_USAGE', message, { hint, cause: error })
+}
+
+/**
+ * Says on stderr what happened, why, and what to do next. The stack only with `--debug`: it means
+ * nothing to a person who mistyped something.
+ *
+ * @returns the exit code
+ */
+export function report(io: Io, given: unknown): number {
+  const error = ofFile(given)
+  const { exit } = kindOf(error)
+  if (io.flags.json) io.stderr.write(`${JSON.stringify(errorBody(error))}\n`)
+  else if (exit !== EXIT.interrupted) io.stderr.write(describe(io, error))
+  if (io.flags.debug && given instanceof Error) io.stderr.write(`${given.stack}\n`)
+  return exit
+}
+
+const STDIN_HINT = 'to read from a pipe, give /dev/stdin in place of -'
+
+const FILE_HINTS: Readonly<Record<string, string>> = {
+  ENOENT: 'check the spelling of the path',
+  ENOTDIR: 'check the path: a part of it is not a directory',
+  EISDIR: 'name a file: this is a directory',
+  EACCES: 'give this user permission, or choose another path',
+  EPERM: 'give this user permission, or choose another path',
+  EROFS: 'choose a writable path',
+  ENOSPC: 'free some space, or choose another path',
+}
+
+/** What the system says of a path that the user gave: `ENOENT: no such file or directory, open '/x'` is no sentence. */
+function ofFile(error: unknown): unknown {
+  if (!(error instanceof Error) || error instanceof CodedError) return error
+  const { code = '', path } = error as NodeJS.ErrnoException
+  const hint = code === 'ENOENT' && path === '-' ? STDIN_HINT : FILE_HINTS[code]
+  if (hint === undefined || path === undefined) return error
+  const [, why = code] = /^E[A-Z]+: ([^,]+)/.exec(error.message) ?? []
+  return new CodedError('E_IO', `${path}: ${why}`, { hint })
+}
+
+function describe(io: Io, error: unknown): string {
+  const { code, message, hint } = errorBody(error).error
+  const [red, plain] = colours(io, io.stderr) ? ['\u001b[31m', '\u001b[0m'] : ['', '']
+  const why = error instanceof Error && error.cause instanceof Error ? causes(error.cause, message) : ''
+  // Some errors say in their one sentence what to do: once is enough.
+  const next = hint === undefined || message.includes(hint) ? '' : `  ${printable(forThisNode(io, hint))}\n`
+  // A configuration and the file of a glyph have their faults on a line each. Elsewhere a line break may come from a peer.
+  const lines = /^E_(CONFIG|GLYPH_FILE)/.test(code) ? message.split('\n') : [message]
+  return `${red}error${plain} ${code}: ${lines.map(printable).join('\n  ')}${why}\n${next}`
+}
+
+function causes(cause: Error, message: string): string {
+  const text = messageOf(cause)
+  return message.includes(text) || text.includes(message) || cause.name === 'CommanderError'
+    ? ''
+    : ` (${printable(text)})`
+}

@@ -1,0 +1,144 @@
+import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
+import { lstat, realpath, rename, rm, stat } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { syncDirectory } from '../storage/files.ts'
+import { isMissing } from '../storage/storage-error.ts'
+import type { Io } from './io.ts'
+import { ENDING_SIGNALS } from './termination.ts'
+
+/** As the value of `-o`, this means standard output. A file of that name is written as `./-`. */
+export const STDOUT = '-'
+
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+
+export interface OutputOptions {
+  /** The permissions of a new file, such as 0o600 for a secret. */
+  mode?: number
+  /** Text may go to a terminal. Binary data may not. */
+  isText?: boolean
+  /** The file is synced to the disk before it appears. */
+  isDurable?: boolean
+  /** A file that exists is replaced, once the new one is complete. */
+  replaces?: boolean
+}
+
+/**
+ * Writes what a verb produces to the place that its `-o` names: standard output for `-`, a pipe or device that exists,
+ * or a new file. The file appears only when it is complete.
+ *
+ * @returns whether standard output is still free for the verb's own report
+ * @throws {CodedError} E_EXISTS; E_USAGE for binary data and a terminal
+ */
+export async function writeOutput(
+  io: Io,
+  target: string,
+  chunks: Chunks,
+  options: OutputOptions = {},
+): Promise<boolean> {
+  if (isStdout(target)) {
+    if (options.isText !== true && io.stdout.isTTY === true)
+      throw new CodedError('E_USAGE', 'the output is binary, and standard output is a terminal', {
+        hint: 'name a file with -o FILE, or redirect the output',
+      })
+    for await (const chunk of chunks) await io.write(chunk)
+    return false
+  }
+  if (await isPipeOrDevice(target)) await pipeline(chunks, createWriteStream(target), { signal: io.signal })
+  else {
+    await createWhole(target, (place) => writeNew(place, chunks, options.mode, options.isDurable), options)
+    if (options.isDurable === true) await syncDirectory(dirname(resolve(target)))
+  }
+  return true
+}
+
+/** Tells whether the value of `-o` names standard output. */
+export function isStdout(target: string): boolean {
+  return target === STDOUT || target === '/dev/stdout' || target === '/dev/fd/1'
+}
+
+/**
+ * Makes a new file or directory. It is filled under another name first, so whatever stands at `target` is complete.
+ * The unfinished work is removed after an error, and also when a signal ends the process.
+ *
+ * @param fill - writes to the path that it is given, which does not exist yet
+ * @throws {CodedError} E_EXISTS; E_USAGE for `-`, since a directory cannot go to standard output
+ */
+export async function createWhole(
+  target: string,
+  fill: (place: string) => Promise<void>,
+  { replaces = false }: Pick<OutputOptions, 'replaces'> = {},
+): Promise<void> {
+  if (isStdout(target))
+    throw new CodedError('E_USAGE', 'this command writes a directory, which cannot go to standard output', {
+      hint: 'name a directory that does not exist yet',
+    })
+  if (target === '') throw new CodedError('E_USAGE', 'the name of the output is empty', { hint: 'name a file' })
+  if (!replaces) await refuseExisting(target)
+  const final = replaces ? await realpath(target).catch(() => target) : target
+  const temporary = createTemporary(dirname(resolve(final)))
+  try {
+    const place = join(temporary.path, 'content')
+    await fill(place)
+    if (!replaces) await refuseExisting(target)
+    await rename(place, final).catch((error: unknown) => {
+      throw Object.assign(error as Error, { path: target })
+    })
+  } finally {
+    await temporary.remove()
+  }
+}
+
+/** Writes a file that must not exist yet. */
+export async function writeNew(file: string, content: Chunks, mode = 0o666, flush = false): Promise<void> {
+  await pipeline(content, createWriteStream(file, { flags: 'wx', mode, flush }))
+}
+
+/** A write that was under way may add a file while the directory is being removed. */
+const REMOVAL = { recursive: true, force: true, maxRetries: 3 }
+
+/** Makes a hidden directory in `parent` that does not outlive this process, unless the process gets SIGKILL. */
+export function createTemporary(parent: string): { path: string; remove(): Promise<void> } {
+  let path: string | undefined
+  const removeNow = () => void (path !== undefined && rmSync(path, REMOVAL))
+  const onSignal = (signal: NodeJS.Signals) => {
+    // Another listener ends the command in its own way, which leads to `remove` or to the event `exit`.
+    if (process.listeners(signal).some((listener) => !OWN_LISTENERS.has(listener))) return
+    removeNow()
+    release()
+    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal)
+  }
+  const release = () => {
+    process.off('exit', removeNow)
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  }
+  OWN_LISTENERS.add(onSignal)
+  process.on('exit', removeNow)
+  for (const signal of ENDING_SIGNALS) process.prependListener(signal, onSignal)
+  try {
+    const made = (path = mkdtempSync(join(parent, '.kairos-get-')))
+    return { path: made, remove: () => rm(made, REMOVAL).finally(release) }
+  } catch (error) {
+    release()
+    // The user knows the parent, and has never heard of the hidden directory.
+    throw Object.assign(error as Error, { path: parent })
+  }
+}
+
+const OWN_LISTENERS = new WeakSet<object>()
+
+export async function isPipeOrDevice(target: string): Promise<boolean> {
+  const found = await stat(target).catch(() => undefined)
+  return found !== undefined && (found.isFIFO() || found.isCharacterDevice())
+}
+
+async function refuseExisting(target: string): Promise<void> {
+  try {
+    await lstat(target)
+  } catch (error) {
+    if (isMissing(error)) return
+    throw error
+  }
+  throw new CodedError('E_EXISTS', `${target} exists`, { hint: 'choose another place with -o, or remove it' })
+}

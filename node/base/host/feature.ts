@@ -1,0 +1,108 @@
+import type { z } from 'zod'
+import type { AnyDefinition, Generation } from '../../../consensus/cell-state/index.ts'
+import type { Role } from '../../../protocols/admission/types.ts'
+import type { Register } from '../cli/program.ts'
+import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
+import type { Handler } from '../http/serve.ts'
+import type { DhtNamespace, TopicSpec } from '../../mesh/network/index.ts'
+import type { ErrorTable } from './error-kinds.ts'
+import type { EventRight } from './events.ts'
+import type { Finding } from './findings.ts'
+import type { EarlyContext, NodeContext } from './node-context.ts'
+import type { OnDemand } from './on-demand.ts'
+import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
+import type { PeriodicTask } from './scheduler.ts'
+
+type Load<T> = () => Promise<T>
+
+/**
+ * Declares what a feature offers without loading it. The command line loads only the verb that is called, and a node
+ * loads only the features of its role. `Provided` is the service that other features get from `node.use`.
+ */
+export interface Feature<Provided = unknown> {
+  /** This is also the name of the feature's section in the configuration. */
+  name: string
+  /** The roles that run the feature; the default is all. In other roles its routes answer `E_NOT_IN_ROLE`. */
+  roles?: readonly Role[]
+  /** In the order of `help`. */
+  verbs?: Readonly<Record<string, Load<{ register: Register }>>>
+  /** Maps verbs of Kubo, IPFS Cluster and etcdctl to ours. */
+  otherNames?: Readonly<Record<string, string>>
+  /** A module whose exports are routes. */
+  routes?: Load<Readonly<Record<string, unknown>>>
+  /** The commands that a cell can agree on (docs/agreed-commands.md). */
+  commands?: Load<{ COMMANDS: readonly AnyDefinition[] }>
+  /** The schema of the feature's section in the configuration. */
+  config?: Load<{ section: z.ZodType }>
+  /** The feature's error codes. */
+  errors?: ErrorTable
+  /** The types of events that the feature publishes. */
+  events?: readonly string[]
+  /** The right that a capability token needs to see an event, by type. Events of other types are the owner's alone. */
+  eventRights?: Readonly<Record<string, EventRight>>
+  /** The actions that no route of the feature has as its `action`, such as those that only an `OtherNeed` names. */
+  actions?: readonly string[]
+  /** The topics of `kairos query` that the running feature `answers`. */
+  queries?: Readonly<Record<string, QueryDeclaration>>
+  /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */
+  gossip?: (meshId: string) => readonly string[]
+  /** The kinds of DHT records, by the first segment of their keys. Every role loads them when it starts. */
+  dht?: Readonly<Record<string, Load<DhtNamespace>>>
+  /** The feature's part of a running node. */
+  service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
+  /** Postpones loading `routes` and `service` until the feature is used. */
+  onDemand?: OnDemand
+  /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */
+  takesOver?: RawProtocol
+  /** A part that must not wait for content and pins to open, such as one that feeds the chain. */
+  early?: Load<{ create: CreateFeature<EarlyContext, Provided> }>
+}
+
+/** @param config - the feature's validated section of the configuration, or undefined if it declares none */
+export type CreateFeature<Context, Provided = unknown> = (
+  node: Context,
+  // oxlint-disable-next-line no-explicit-any -- each feature names the type of its own section
+  config: any,
+) => RunningFeature<Provided> | Promise<RunningFeature<Provided>>
+
+export interface StatusLine {
+  label: string
+  text: string
+}
+
+/** What `create` returns. A feature registers its metrics with `node.metrics`. */
+export interface RunningFeature<Provided = never> {
+  start?(): Promise<void>
+  /** Releases everything that `start` acquired. It must be safe to call twice, and after a failed `start`. */
+  stop?(): Promise<void>
+  /** The service that other features get from `node.use`. */
+  provides?: Provided
+  /** They are scheduled after `start` and stopped before `stop`. */
+  tasks?: readonly PeriodicTask[]
+  /**
+   * The cell was recovered or restored, so its agreed state may have gone back: a counter may be lower than one that
+   * was already handed out. Each full node calls this once for each generation, before `start` if it knows the
+   * generation by then, and again later if the call throws. `generation.by` is the node that started the generation.
+   */
+  onRewind?(generation: Generation): Promise<void>
+  /** The handlers of the feature's routes. */
+  handlers?: readonly Handler[]
+  /** Takes over a connection in the protocol that the feature declares in `takesOver`. */
+  accept?(connection: RawConnection): void
+  /** The handlers of the feature's query topics. */
+  answers?: Readonly<Record<string, QueryAnswer>>
+  /** The handlers of the feature's gossip topics. They receive messages between `start` and `stop`. */
+  gossip?: readonly TopicSpec[]
+  /** Lines for `kairos status`. Every member of the mesh can read them. */
+  status?(): StatusLine[]
+  /** Warnings for `kairos status`. */
+  warnings?(): string[]
+  /** The reasons why the node is not ready. While there is one, `/readyz` answers 503. */
+  notReady?(): string[]
+  /** Findings for `kairos doctor`, each with its remedy. */
+  checks?(): Promise<Finding[]> | Finding[]
+}
+
+export function defineFeature<Provided = never>(feature: Feature<Provided>): Feature<Provided> {
+  return feature
+}

@@ -1,0 +1,87 @@
+import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
+import type { Verdict } from '../../../protocols/shared/verdict.ts'
+import type { AttestingState, CellService } from '../../mesh/cell/index.ts'
+import type { MeshService } from '../../mesh/chain/index.ts'
+import type { NodeClock } from '../../mesh/clock/index.ts'
+import type { Reporting } from '../../sensing/coherence/index.ts'
+import type { Paths } from '../config/paths.ts'
+import type { Config } from '../config/schema.ts'
+import type { Content } from '../../files/content/index.ts'
+import type { Admit } from '../http/caller.ts'
+import type { ApiCall } from '../http/dispatcher.ts'
+import type { FeatureApi } from '../http/server.ts'
+import type { Membership } from '../../mesh/membership/index.ts'
+import type { Refusals, Network } from '../../mesh/network/index.ts'
+import type { Operations } from '../../operations.ts'
+import type { PinService } from '../../files/pins/index.ts'
+import type { Sublevel } from '../storage/sublevel.ts'
+import type { NodeLog } from '../telemetry/log.ts'
+import type { Metrics } from '../telemetry/metrics.ts'
+import type { EventLog } from './events.ts'
+import type { Feature } from './feature.ts'
+import type { MeshTime } from './mesh-time.ts'
+import type { Scheduler } from './scheduler.ts'
+
+/** What the `early` part of a feature gets: the node before content, pins and the API have started. */
+export interface EarlyContext {
+  config: Config
+  paths: Paths
+  /** The time of day, for whatever is recorded or expires. */
+  clock: NodeClock
+  /** The time that the nodes of the mesh share, for comparing events between sites. */
+  meshTime: MeshTime
+  /** For periodic work that begins and ends while the node runs. Other periodic work belongs in `tasks`. */
+  scheduler: Scheduler
+  membership: Membership
+  /** The key of this node's identity. */
+  privateKey: Ed25519PrivateKey
+  network: Network
+  refusals: Refusals
+  /** Undefined in roles that take no part in a cell. */
+  cell: CellService | undefined
+  /** Reads the cell's agreed state, changes it by commands, and reports its changes. */
+  cellState: AttestingState | undefined
+  mesh: MeshService
+  events: EventLog
+  log: NodeLog
+  metrics: Metrics
+  /**
+   * Returns the service that another feature provides. In `create` and `start`, only the features that come earlier in
+   * `node/features.ts` are available. In a route's handler, all are.
+   *
+   * @throws {CodedError} E_NOT_IN_ROLE if this node's role does not run the feature
+   */
+  use<Provided>(feature: Feature<Provided>): Provided
+  /**
+   * Like `use`, but first starts a feature that is loaded on demand. In `create` and `start`, load only features that come
+   * earlier in `node/features.ts`, so that two features never wait for each other.
+   */
+  load<Provided>(feature: Feature<Provided>): Promise<Provided>
+  /** Returns a separate part of the node's database. */
+  store(name: string): Sublevel
+  /** Records a peer's violation of a protocol. Repeated violations lead to a ban. */
+  judge(peer: PeerId, verdict: Verdict): void
+  /** Stops the node because its disk can no longer be trusted, so that no further write is acknowledged. */
+  fatal(error: unknown): void
+  /** Begins an orderly stop of the node. */
+  stop: () => void
+}
+
+/** The services of a running node. */
+export interface Parts extends EarlyContext, Reporting {
+  content: Content
+  /** Undefined in roles that keep no content. */
+  pins: PinService | undefined
+}
+
+/** What a feature's `service` gets. */
+export interface NodeContext extends Parts {
+  /** The interface for programs that embed a node. It returns the same documents as the API. */
+  operations: Operations
+  /** Calls routes within the process, authorises calls, and creates further listeners. */
+  api: FeatureApi
+  /** Registers a listener for every API call that may change something. */
+  onCall(listener: (call: ApiCall) => void): void
+  /** Registers another authenticator, for callers that do not present the node's token. */
+  admit(authenticator: Admit): void
+}

@@ -1,0 +1,87 @@
+import { timingSafeEqual } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import type { Socket } from 'node:net'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Resource } from './rights.ts'
+import type { Policy } from './route.ts'
+
+/** Who makes a call. An authenticator may add fields of its own, which its authoriser can then read. */
+export interface Caller {
+  /** The journal records this name, so it must not be a secret. */
+  name: string
+  /** The strictest policy that the caller satisfies. */
+  right: Policy
+  /** The subject of a capability token. It owns what the caller creates, such as leases. */
+  subject?: string
+  /** `SUBJECT/ID` of the token from which the caller has its rights, directly or as an agent. */
+  tokenName?: string
+  /** The peer id of the member that issued or renewed that token. */
+  tokenSigner?: string
+  /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */
+  may?(action: string, resource: Resource): boolean
+  /**
+   * Says why `may` refuses. Without a resource, the action for any resource is enough. Without an action, the answer says
+   * whether the token has ended.
+   */
+  refusal?(action?: string, resource?: Resource): CodedError | undefined
+  /**
+   * Says whether the caller has made the resource itself, which allows an action that its rights do not cover. Without
+   * a resource, the answer says whether there may be such resources. The dispatcher adds this to the caller of a token.
+   */
+  owns?(action: string, resource?: string): boolean
+  /** When the caller's token expires, in Unix milliseconds. */
+  expiresAtMs?: number
+  /** Aborts when the caller's token expires or is revoked. */
+  readonly ended?: AbortSignal
+}
+
+/** The holder of `api.token`. */
+export const OWNER: Caller = Object.freeze({ name: 'owner', right: 'admin' })
+/** The caller of a route that needs no token. */
+export const ANONYMOUS: Caller = Object.freeze({ name: 'anonymous', right: 'none' })
+
+/** What an authenticator sees of a request. Transports other than HTTP give only the `authorization` header. */
+export interface Credentials {
+  headers: IncomingHttpHeaders
+  method?: string | undefined
+  url?: string | undefined
+  socket?: Socket
+}
+
+/** An authenticator. It returns undefined for credentials that are not its own, and may throw to refuse them. */
+export type Admit = (credentials: Credentials) => Caller | undefined | Promise<Caller | undefined>
+
+/** @throws {CodedError} E_UNAUTHORIZED, E_READ_ONLY */
+export function checkRight({ right }: Caller, policy: Policy): void {
+  if (policy === 'none' || right === 'admin' || right === policy) return
+  if (right !== 'read') throw unauthorized('the request has no token')
+  throw new CodedError('E_READ_ONLY', 'this session is read-only', {
+    hint: 'run `kairos ui` to open a page that may change things',
+  })
+}
+
+/** Finds the token after `Bearer` or `Token`, or in the password of basic authentication, whose user name is ignored. */
+export function bearerOf(authorization: string | undefined): string | undefined {
+  const [, basic, value] = /^(?:Bearer|Token|(Basic)) +([\w.~+/=-]+)$/i.exec(authorization ?? '') ?? []
+  if (basic === undefined) return value
+  return /^[^:]*:([\w.~+/=-]+)$/.exec(Buffer.from(value!, 'base64').toString())?.[1]
+}
+
+/** @throws {CodedError} E_UNAUTHORIZED unless the Authorization header holds the node's token */
+export function authenticateOwner(authorization: string | undefined, token: string): Caller {
+  const given = bearerOf(authorization)
+  if (given !== undefined && equalInConstantTime(given, token)) return OWNER
+  throw unauthorized(authorization === undefined ? 'the request has no token' : 'the token is not valid for this node')
+}
+
+function unauthorized(message: string): CodedError {
+  return new CodedError('E_UNAUTHORIZED', message, {
+    hint: 'use a token from `kairos token create`, or the content of api.token in the node’s directory; over HTTP, send "Authorization: Bearer TOKEN"',
+  })
+}
+
+/** The time reveals only the token's length, which is not a secret. */
+function equalInConstantTime(a: string, b: string): boolean {
+  const [one, other] = [Buffer.from(a), Buffer.from(b)]
+  return one.byteLength === other.byteLength && timingSafeEqual(one, other)
+}

@@ -1,0 +1,142 @@
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { authenticateOwner, checkRight, type Admit, type Caller, type Credentials } from './caller.ts'
+import { mediaTypeOf } from './media-type.ts'
+import { validateParams } from './params.ts'
+import { checkAction, checkResources, withoutSuggestion } from './rights.ts'
+import { CAR_TYPE, type Route } from './route.ts'
+import type { Call, Handler } from './serve.ts'
+import { cidIn, subjectOf } from './subject.ts'
+import { Uploads } from './uploads.ts'
+
+/** The journal's record of a call to an `admin` route. It holds no secrets and no content. */
+export interface ApiCall {
+  method: Route['method']
+  /** The path as the route declares it. */
+  path: string
+  caller: string
+  /** What the call was about, such as a CID or a name. */
+  subject: string | null
+  /** `ok`, or an error code. */
+  outcome: string
+}
+
+/** Decides on a call whose parameters are valid, and throws to refuse it. */
+export type Authorizer = (route: Route, call: Pick<Call, 'caller' | 'params'>) => void | Promise<void>
+
+/** Answers `Caller.owns` for the resources of one feature. */
+export type Ownership = (caller: Caller, action: string, resource?: string) => boolean
+
+/** One call as a transport carries it. There are two transports: HTTP and calls within the process. */
+export abstract class Exchange<Response> {
+  readonly route: Route
+  readonly caller: Caller
+  /** Set by the dispatcher once the parameters are valid. */
+  params!: Call['params']
+  /** The last CID that the answer named. */
+  createdCid: string | undefined
+  onCid: ((cid: string) => void) | undefined
+
+  constructor(route: Route, caller: Caller) {
+    this.route = route
+    this.caller = caller
+  }
+
+  readonly answered = (document: unknown): void => {
+    this.createdCid = cidIn(document) ?? this.createdCid
+    if (this.createdCid !== undefined) this.onCid?.(this.createdCid)
+  }
+
+  readonly recheck = (): void => {
+    checkAction(this.caller, this.route)
+    checkResources(this.caller, this.route, this.params)
+  }
+
+  /** Returns the parameters as the caller gave them. */
+  abstract readInput(): unknown
+  /** Converts the handler's answer for this transport. */
+  abstract respond(answer: unknown): Response | Promise<Response>
+  /** Must call `record` exactly once. A change that streams its answer can still fail, so its outcome comes last. */
+  abstract onOutcome(response: Response, record: (outcome: string) => void): void
+}
+
+/** Every call passes through `dispatch`, whatever its transport and its listener. */
+export class Dispatcher {
+  readonly authenticators: Admit[] = []
+  readonly authorizers: Authorizer[] = []
+  readonly callListeners: ((call: ApiCall) => void)[] = []
+  readonly ownerships: Ownership[] = []
+  readonly #uploads = new Uploads()
+  readonly #token: string
+
+  constructor(token: string) {
+    this.#token = token
+  }
+
+  /** @throws {CodedError} E_UNAUTHORIZED */
+  async authenticate(credentials: Credentials): Promise<Caller> {
+    for (const authenticator of this.authenticators) {
+      const caller = await authenticator(credentials)
+      if (caller?.may !== undefined) caller.owns ??= (action, resource) => this.#owns(caller, action, resource)
+      if (caller !== undefined) return caller
+    }
+    return authenticateOwner(credentials.headers.authorization, this.#token)
+  }
+
+  /**
+   * Checks the caller's right and action, validates the parameters, checks the resources, asks the authorisers, runs the
+   * handler and records the call. A call that fails one of the first two steps is not recorded,
+   * so that readers cannot make the journal grow.
+   *
+   * @param handler - undefined if this node's role does not run the route
+   */
+  async dispatch<Response>(handler: Handler | undefined, call: Exchange<Response> & Call): Promise<Response> {
+    const { route } = call
+    checkRight(call.caller, route.policy)
+    checkAction(call.caller, route)
+    call.params = validateParams(route.params, await call.readInput())
+    const record = route.policy === 'admin' && !route.isUnnoted ? this.#recorder(call) : undefined
+    try {
+      checkResources(call.caller, route, call.params)
+      for (const authorize of this.authorizers) await authorize(route, call)
+      if (handler === undefined) throw notInRole(route)
+      this.#watchUpload(call)
+      const response = await call.respond(await handler.answer(call))
+      if (record !== undefined) call.onOutcome(response, record)
+      return response
+    } catch (error) {
+      record?.(codeOf(error))
+      throw withoutSuggestion(call.caller, error)
+    }
+  }
+
+  #owns(caller: Caller, action: string, resource: string | undefined): boolean {
+    const isUpload = action === 'content.read' && resource !== undefined && this.#uploads.has(caller, resource)
+    return isUpload
+      ? caller.refusal?.('job.run') === undefined
+      : this.ownerships.some((owns) => owns(caller, action, resource))
+  }
+
+  /** An archive of blocks does not count, because it can link to content whose bytes the caller does not have. */
+  #watchUpload(call: Exchange<unknown> & Call): void {
+    const { route, caller } = call
+    if (route.path !== '/api/v1/add' || caller.tokenName === undefined) return
+    if (mediaTypeOf(call.header('content-type')) !== CAR_TYPE) call.onCid = this.#uploads.begin(caller.tokenName)
+  }
+
+  #recorder(call: Exchange<unknown>): (outcome: string) => void {
+    const { route, params, caller } = call
+    // The listeners run later, so that the caller does not wait for them.
+    return (outcome) =>
+      void setImmediate(() => {
+        const subject = subjectOf(route, params, call.createdCid)
+        const record = { method: route.method, path: route.path, caller: caller.name, subject, outcome }
+        for (const listener of this.callListeners) listener(record)
+      })
+  }
+}
+
+function notInRole({ path }: Route): CodedError {
+  return new CodedError('E_NOT_IN_ROLE', `the role of this node has nothing at ${path}`, {
+    hint: 'ask a full node of the mesh: kairos --path DIR, or --api URL',
+  })
+}

@@ -1,0 +1,211 @@
+import { readFile } from 'node:fs/promises'
+import { createServer, ServerResponse, type IncomingMessage, type Server, type ServerOptions } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import { isIPv6, type AddressInfo, type Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { Service } from '../host/service.ts'
+import type { Log } from '../telemetry/log.ts'
+import { App, type AppOptions } from './app.ts'
+import { Connections } from './connections.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import { readProtocol, type RawProtocol, type Takeovers } from './first-bytes.ts'
+
+// Slow or idle clients must not hold sockets or memory.
+const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
+const TLS_HANDSHAKE_MS = 10_000
+const TIMEOUT_CHECK_MS = 1000
+const MAX_CONNECTIONS = 512
+const MAX_UPGRADED = 16_384
+/** How long open answers may continue after the listener has begun to stop. */
+const STOP_GRACE_MS = 1000
+
+export interface ListenerOptions extends AppOptions {
+  /** The section of the configuration that holds `host` and `port`. Error messages name it. */
+  name: string
+  host: string
+  /** 0 takes a free port. */
+  port: number
+  /** The paths of two PEM files. */
+  tls?: { cert: string; key: string }
+  maxConnections?: number
+  /** Upgraded connections have their own limit and do not count towards `maxConnections`. */
+  maxUpgraded?: number
+  takeovers?: Takeovers
+}
+
+/** An HTTP server on one port. The API is one, and features can have their own. */
+export class Listener implements Service {
+  readonly name: string
+  /** The address for clients on this machine. It is known after `start`. */
+  url = ''
+  readonly #options: ListenerOptions
+  readonly #app: App
+  readonly #connections: Connections
+  readonly #stopping = new AbortController()
+  readonly #uploads = new WeakSet<Socket>()
+  /** The connections whose first bytes have not arrived. */
+  readonly #undecided = new Set<Socket>()
+  readonly #log: Log
+  #server: Server | undefined
+  #serveHttp: ((socket: Socket) => void) | undefined
+
+  constructor(options: ListenerOptions, dispatcher: Dispatcher, log: Log) {
+    this.name = options.name
+    this.#options = options
+    this.#log = log
+    this.#connections = new Connections(options.maxConnections ?? MAX_CONNECTIONS, options.maxUpgraded ?? MAX_UPGRADED)
+    const expectUpload = ({ socket }: IncomingMessage) => void this.#uploads.add(socket)
+    this.#app = new App(options, dispatcher, { log, signal: this.#stopping.signal, expectUpload })
+  }
+
+  /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
+  async start(): Promise<void> {
+    const options = this.#options
+    const server = await createHttpServer(options, (request) => this.#app.isUpgrade(request))
+    const onRequest = ({ socket }: IncomingMessage, outgoing: ServerResponse): void => {
+      this.#connections.markActive(socket)
+      void this.#app.handle(outgoing)
+    }
+    // The HTTP server still listens itself, because only then does it enforce its timeouts. It gets its connections from us.
+    const event = options.tls === undefined ? 'connection' : 'secureConnection'
+    const [serveHttp] = server.listeners(event)
+    this.#serveHttp = (socket) => void serveHttp!.call(server, socket)
+    server.removeAllListeners(event).on(event, this.#onConnection)
+    // "100 Continue" is sent only when a handler reads the upload, so a client never sends one that is refused.
+    server.on('request', onRequest).on('checkContinue', onRequest).on('clientError', this.#onClientError)
+    server.on('upgrade', this.#onUpgrade)
+    await listen(server, options)
+    this.#server = server
+    this.url = urlOf(options, server.address() as AddressInfo)
+  }
+
+  async stop(): Promise<void> {
+    const server = this.#server
+    this.#server = undefined
+    this.#stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+    if (server === undefined) return
+    const closed = Promise.all([new Promise((resolve) => server.close(resolve)), this.#connections.closed()])
+    for (const socket of this.#undecided) socket.destroy()
+    server.closeIdleConnections()
+    const force = setTimeout(() => {
+      server.closeAllConnections()
+      this.#connections.destroyAll()
+    }, STOP_GRACE_MS)
+    await closed
+    clearTimeout(force)
+  }
+
+  /** Serves a connection to the Unix socket, with the same limits and timeouts as those to the port. */
+  acceptLocal(socket: Socket): void {
+    if (this.#server === undefined) socket.destroy()
+    else if (this.#connections.add(socket)) this.#choose(socket, ['http2', 'lines'])
+  }
+
+  readonly #onConnection = (socket: Socket): void => {
+    const { tls, takeovers } = this.#options
+    if (!this.#connections.add(socket)) return
+    if (takeovers?.http2 === undefined) this.#serveHttp!(socket)
+    else if (tls === undefined) this.#choose(socket, ['http2'])
+    else if ((socket as TLSSocket).alpnProtocol === 'h2') void this.#handOver(socket, 'http2')
+    else this.#serveHttp!(socket)
+  }
+
+  #choose(socket: Socket, offered: readonly RawProtocol[]): void {
+    this.#undecided.add(socket)
+    readProtocol(socket, LIMITS.headersTimeout, (protocol) => {
+      this.#undecided.delete(socket)
+      if (protocol === undefined) return
+      if (protocol !== 'http1' && offered.includes(protocol)) return void this.#handOver(socket, protocol)
+      this.#serveHttp!(socket)
+      socket.resume()
+    })
+  }
+
+  async #handOver(socket: Socket, protocol: RawProtocol): Promise<void> {
+    socket.on('error', destroy)
+    try {
+      const accept = await this.#options.takeovers?.[protocol]?.()
+      if (accept === undefined || socket.destroyed || this.#server === undefined) socket.destroy()
+      else accept({ socket, keep: () => !socket.destroyed && this.#connections.markUpgraded(socket) })
+    } catch (error) {
+      this.#log.error('a connection could not be handed over', { protocol, error })
+      socket.destroy()
+    }
+  }
+
+  /** Node gives an upgrade request no response object. It gets one here, so that it can be refused like any other. */
+  readonly #onUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
+    socket.on('error', destroy)
+    this.#connections.markActive(socket)
+    const outgoing = new ServerResponse(request)
+    outgoing.shouldKeepAlive = false
+    try {
+      outgoing.assignSocket(socket)
+    } catch {
+      // The client has pipelined the upgrade behind a request that is still being answered.
+      return void socket.destroy()
+    }
+    outgoing.once('finish', () => socket.destroySoon())
+    void this.#app.handle(outgoing, ({ accept, isDetached }) => {
+      if (socket.destroyed) return
+      if (!this.#connections.markUpgraded(socket)) return void outgoing.writeHead(503, { 'content-length': 0 }).end()
+      if (isDetached) outgoing.detachSocket(socket)
+      accept(request, socket, head)
+    })
+  }
+
+  readonly #onClientError = (error: NodeJS.ErrnoException, socket: Socket): void => {
+    // An upload has an idle timeout instead, so it may take longer than other requests.
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#uploads.has(socket)) return
+    const status = error.code === 'ERR_HTTP_REQUEST_TIMEOUT' ? '408 Request Timeout' : '400 Bad Request'
+    if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
+    else socket.destroy()
+  }
+}
+
+function destroy(this: Socket): void {
+  this.destroy()
+}
+
+async function createHttpServer(
+  { tls, takeovers }: ListenerOptions,
+  shouldUpgradeCallback: (request: IncomingMessage) => boolean,
+): Promise<Server> {
+  const options = { ...LIMITS, connectionsCheckingInterval: TIMEOUT_CHECK_MS, shouldUpgradeCallback }
+  if (tls === undefined) return createServer(options satisfies ServerOptions)
+  const [cert, key] = await Promise.all([readFile(tls.cert), readFile(tls.key)])
+  // The order is the server's preference. Browsers and curl offer both and must get HTTP/1.1; gRPC offers only h2.
+  const ALPNProtocols = takeovers?.http2 === undefined ? ['http/1.1'] : ['http/1.1', 'h2']
+  return createTlsServer({
+    ...options,
+    cert,
+    key,
+    ALPNProtocols,
+    minVersion: 'TLSv1.2',
+    handshakeTimeout: TLS_HANDSHAKE_MS,
+  })
+}
+
+async function listen(server: Server, { name, host, port }: ListenerOptions): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  server.once('error', reject).listen({ port, host, exclusive: true }, resolve)
+  try {
+    await promise
+  } catch (cause) {
+    if (codeOf(cause) === 'EADDRINUSE')
+      throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, {
+        hint: `choose another one with ${name}.port`,
+        cause,
+      })
+    throw new CodedError('E_LISTEN', `cannot listen on ${host}:${port}: ${messageOf(cause)}`, {
+      hint: `change ${name}.host or ${name}.port`,
+      cause,
+    })
+  }
+}
+
+function urlOf({ host, tls }: ListenerOptions, { port }: AddressInfo): string {
+  const reachable = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host
+  return `${tls === undefined ? 'http' : 'https'}://${isIPv6(reachable) ? `[${reachable}]` : reachable}:${port}`
+}

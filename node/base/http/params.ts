@@ -1,0 +1,18 @@
+import type { z } from 'zod'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { parserOf } from '../../../protocols/shared/schema-parser.ts'
+import { API_DOCUMENT } from './route.ts'
+
+const parsers = new WeakMap<z.ZodObject, ReturnType<typeof parserOf<Record<string, unknown>>>>()
+
+/** Returns the parameters with their defaults filled in. @throws {CodedError} E_PARAMETER */
+export function validateParams(schema: z.ZodObject, input: unknown): Record<string, unknown> {
+  if (!parsers.has(schema)) parsers.set(schema, parserOf(schema))
+  const parsed = parsers.get(schema)!(input)
+  if (parsed.success) return parsed.data
+  const [issue] = parsed.error.issues
+  const where = issue?.path.join('.')
+  throw new CodedError('E_PARAMETER', `${where === '' ? '' : `${where}: `}${issue?.message ?? 'not valid'}`, {
+    hint: `parameters: ${Object.keys(schema.shape).join(', ') || 'none'}; see ${API_DOCUMENT}`,
+  })
+}

@@ -1,0 +1,98 @@
+import type { IncomingMessage } from 'node:http'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { mediaTypeOf } from './media-type.ts'
+import { readQuery } from './query-text.ts'
+import { JSON_TYPE, type Route } from './route.ts'
+
+export const MAX_BODY_BYTES = 1_048_576
+/** An upload that sends nothing for this long is cancelled. */
+export const UPLOAD_IDLE_MS = 30_000
+
+/**
+ * A form on another site cannot send any of the accepted types, which guards against cross-site request forgery.
+ *
+ * @throws {CodedError} E_CONTENT_TYPE
+ */
+export function checkContentType(route: Route, header: string | undefined): void {
+  // A route that anybody may call has no credentials to abuse.
+  if (route.accepts.length === 0 || route.policy === 'none') return
+  const type = mediaTypeOf(header)
+  if (type !== undefined && route.accepts.includes(type)) return
+  throw new CodedError(
+    'E_CONTENT_TYPE',
+    `${route.path} takes ${route.accepts.join(' or ')}, not ${type ?? 'nothing'}`,
+    {
+      hint: `send the header "Content-Type: ${route.accepts[0]}"`,
+    },
+  )
+}
+
+/**
+ * Collects the parameters from the path and from either the JSON body or the query, without validating them.
+ *
+ * @throws {CodedError} E_PARAMETER, E_JSON, E_BODY_TOO_LARGE
+ */
+export async function readInput(
+  route: Route,
+  inPath: [name: string, value: string][],
+  search: string,
+  incoming: IncomingMessage,
+): Promise<unknown> {
+  const query = new URLSearchParams(search)
+  if (!route.accepts.includes(JSON_TYPE)) return readQuery(route, [...query, ...inPath])
+  if (query.size > 0)
+    throw new CodedError('E_PARAMETER', `${route.path} takes its parameters in the body, not in the query`, {
+      hint: `move ${[...query.keys()].join(', ')} into the JSON body`,
+    })
+  const body = parseJson(await readBody(incoming, route.maxBodyBytes))
+  if (inPath.length === 0 || body === null || typeof body !== 'object' || Array.isArray(body)) return body
+  const [repeated] = inPath.find(([name]) => Object.hasOwn(body, name)) ?? []
+  if (repeated !== undefined) throw new CodedError('E_PARAMETER', `${repeated}: belongs in the path, not in the body`)
+  return { ...body, ...readQuery(route, inPath) }
+}
+
+/** Yields the bytes of an upload, with backpressure. */
+export async function* readUpload(incoming: IncomingMessage, proceed: () => void): AsyncIterable<Uint8Array> {
+  proceed()
+  // The timeout applies only while the node is waiting, because a slow node is not the sender's fault.
+  let isWaiting = true
+  const idle = setTimeout(() => {
+    if (isWaiting) incoming.destroy(new CodedError('E_TIMEOUT', 'the upload has stalled'))
+  }, UPLOAD_IDLE_MS)
+  try {
+    // The connection stays open after a refusal, so that a client that is still sending can read the error.
+    for await (const chunk of incoming.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>) {
+      isWaiting = false
+      yield chunk
+      isWaiting = true
+      idle.refresh()
+    }
+  } finally {
+    clearTimeout(idle)
+  }
+}
+
+async function readBody(incoming: IncomingMessage, maxBytes = MAX_BODY_BYTES): Promise<string> {
+  const tooLarge = () => new CodedError('E_BODY_TOO_LARGE', `the body is over the limit of ${maxBytes} bytes`)
+  if (Number(incoming.headers['content-length'] ?? 0) > maxBytes) throw tooLarge()
+  const chunks: Buffer[] = []
+  let length = 0
+  // Events are used because setting up an iterator takes longer than reading a small request.
+  await new Promise<void>((resolve, reject) => {
+    incoming.on('data', (chunk: Buffer) => {
+      length += chunk.length
+      if (length <= maxBytes) chunks.push(chunk)
+      else reject(tooLarge())
+    })
+    incoming.on('end', resolve).on('error', reject)
+  })
+  return Buffer.concat(chunks).toString('utf8')
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return text === '' ? {} : JSON.parse(text)
+  } catch (cause) {
+    throw new CodedError('E_JSON', `the body is not valid JSON: ${messageOf(cause)}`, { cause })
+  }
+}

@@ -1,0 +1,273 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { ClassicLevel, type OpenOptions } from 'classic-level'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { checkFiles } from './check-files.ts'
+import { unseal } from './checksum.ts'
+import { ensureDirectory } from './files.ts'
+import { GroupCommit, type Commit } from './group-commit.ts'
+import { GroupRead } from './group-read.ts'
+import { InlineReads } from './inline-reads.ts'
+import { writeDelayOf } from './slow-writes.ts'
+import { RESTORE_HINT, storageError } from './storage-error.ts'
+import { LevelBackedSublevel, openLevelSublevel, type Level, type LevelOperation } from './sublevel.ts'
+import type { Sublevel, SublevelOptions, Write, WriteOptions } from './sublevel.ts'
+import { SyncMark } from './sync-mark.ts'
+
+/** Version of the data layout. A newer store is refused, an older one is migrated, none is ever downgraded. */
+export const DATA_VERSION = 1
+const META = 'kairos-meta'
+const VERSION_KEY = 'version'
+
+/** The node's database. Writes are durable by default, and every read is checked. */
+export interface Database {
+  /** The same object for the same name; options count at the first call. */
+  sublevel(name: string, options?: SublevelOptions): Sublevel
+  /** One atomic batch over several sublevels. */
+  batch(parts: { sublevel: Sublevel; writes: Write[] }[], options?: WriteOptions): Promise<void>
+  /**
+   * Reads a snapshot of all rows, for a backup; {@link loadRows} writes them. Their checksums are checked, so a
+   * database with a `selfChecked` sublevel cannot be read in this way.
+   *
+   * @param prefix - the prefix of the sublevels' names; a whole name ends in `!`
+   */
+  rows(prefix?: string): AsyncIterable<DatabaseRow>
+  /** Waits for accepted writes. Idempotent. */
+  close(): Promise<void>
+}
+
+/** The key is `!SUBLEVEL!KEY`. */
+type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array]
+
+const SEPARATOR = 0x21
+/** The open databases of this process, by directory. */
+const OPENED = new Map<string, Database>()
+
+/** A database that another part of the node has opened, and will close. @throws {CodedError} E_STORAGE_CLOSED */
+export function openedAt(directory: string): Pick<Database, 'rows'> {
+  const database = OPENED.get(directory)
+  if (database === undefined) throw new CodedError('E_STORAGE_CLOSED', `the database in ${directory} is not open`)
+  return database
+}
+
+/** Writes rows that `rows` has read from another database. */
+export function loadRows(database: Database, rows: readonly DatabaseRow[]): Promise<void> {
+  const parts = Map.groupBy(rows, ([key]) => splitKey(key).name)
+  return database.batch(
+    Array.from(parts, ([name, own]) => ({
+      sublevel: database.sublevel(name),
+      writes: own.map(([key, value]): Write => ({ type: 'put', key: splitKey(key).key, value })),
+    })),
+  )
+}
+
+function splitKey(prefixed: Uint8Array): { name: string; key: Uint8Array } {
+  const end = prefixed.indexOf(SEPARATOR, 1)
+  return { name: Buffer.from(prefixed.subarray(1, end)).toString(), key: prefixed.subarray(end + 1) }
+}
+
+/** LevelDB maps each open 2 MiB table into memory. With its default of 1000, a large database would use most of it. */
+const MAX_OPEN_FILES = 64
+
+export interface DatabaseOptions {
+  /** Called once when the store can no longer be trusted (a failed write or fsync, a corrupt read): stop the node. */
+  onFatal: (error: CodedError) => void
+  /** Configuration key that names the directory, for hints. */
+  configKey?: string
+  /** What the operator is to do when this database is damaged: the hint of E_STORAGE_CORRUPT. */
+  remedy?: string
+  /** LevelDB options that differ from its defaults. */
+  level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
+}
+
+/**
+ * Opens the database, making it where there is none. Damage is refused, and the files stay as they are.
+ *
+ * @throws {CodedError} E_STORAGE_CORRUPT, E_DATA_VERSION, E_LOCKED, E_STORAGE_UNWRITABLE,
+ *   E_MODE_TOO_WIDE, E_DISK_FULL
+ */
+export async function openDatabase(directory: string, options: DatabaseOptions): Promise<Database> {
+  await ensureDirectory(directory, options.configKey)
+  const explain = (error: unknown) => withRemedy(levelError(error, directory, options.configKey), options.remedy)
+  const sequence = await checkFiles(directory).catch((error: unknown) => Promise.reject(explain(error)))
+  const level: Level = new ClassicLevel(directory, {
+    maxOpenFiles: MAX_OPEN_FILES,
+    ...options.level,
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+  })
+  let mark: SyncMark | undefined
+  let opened = false
+  // While the database is opening, a failure is thrown and there is nothing to stop.
+  const onFatal = (error: CodedError) => void (opened && options.onFatal(error))
+  try {
+    await level.open()
+    mark = await SyncMark.open(directory, sequence)
+    const database = new LevelDatabase(level, mark, { explain, onFatal })
+    await checkVersion(level, database, directory)
+    opened = true
+    OPENED.set(directory, database)
+    return database
+  } catch (error) {
+    await level.close()
+    await mark?.close()
+    throw explain(error)
+  }
+}
+
+interface Failures {
+  explain: (error: unknown) => CodedError
+  onFatal: (error: CodedError) => void
+}
+
+class LevelDatabase implements Database {
+  readonly #level: Level
+  readonly #mark: SyncMark
+  readonly #failures: Failures
+  readonly #group: GroupCommit<LevelOperation>
+  readonly #pooled: GroupRead
+  readonly #inline = new InlineReads()
+  readonly #sublevels = new Map<string, LevelBackedSublevel>()
+  #failed = false
+
+  constructor(level: Level, mark: SyncMark, failures: Failures) {
+    this.#mark = mark
+    this.#level = level
+    this.#failures = failures
+    this.#pooled = new GroupRead({ one: (key) => level.get(key), many: (keys) => level.getMany(keys) })
+    this.#group = new GroupCommit(
+      (operations, sync) => this.#write(operations, sync),
+      (error) => this.#fail(failures.explain(error)),
+    )
+  }
+
+  sublevel(name: string, options?: SublevelOptions): Sublevel {
+    return this.#open(name, options)
+  }
+
+  async batch(parts: { sublevel: Sublevel; writes: Write[] }[], options?: WriteOptions): Promise<void> {
+    const prepared = parts.map(({ sublevel, writes }) => this.#open(sublevel.name).prepare(writes, options))
+    await this.#group.commit({
+      operations: prepared.flatMap(({ operations }) => operations),
+      bytes: prepared.reduce((sum, { bytes }) => sum + bytes, 0),
+      sync: options?.sync ?? true,
+    })
+  }
+
+  async *rows(prefix = ''): AsyncGenerator<DatabaseRow> {
+    const gte = Buffer.from(`!${prefix}`)
+    try {
+      for await (const [key, sealed] of this.#level.iterator({ gte, lt: Buffer.concat([gte, Buffer.of(0xff)]) }))
+        yield [key as Uint8Array, unseal(splitKey(key as Uint8Array).key, sealed)]
+    } catch (error) {
+      throw this.#readFailed(error)
+    }
+  }
+
+  async close(): Promise<void> {
+    if (OPENED.get(this.#level.location) === this) OPENED.delete(this.#level.location)
+    await this.#group.close()
+    await this.#level.close()
+    await this.#mark.close()
+  }
+
+  #open(name: string, options?: SublevelOptions): LevelBackedSublevel {
+    const known = this.#sublevels.get(name)
+    if (known !== undefined) return known
+    const host = {
+      commit: (commit: Commit<LevelOperation>) => this.#group.commit(commit),
+      read: (key: Uint8Array) =>
+        this.#inline.run(
+          () => this.#level.getSync(key),
+          () => this.#pooled.get(key),
+        ),
+      readFailed: (error: unknown) => this.#readFailed(error),
+      explain: this.#failures.explain,
+    }
+    const opened = new LevelBackedSublevel(name, openLevelSublevel(this.#level, name), host, options)
+    this.#sublevels.set(name, opened)
+    return opened
+  }
+
+  async #write(operations: LevelOperation[], sync: boolean): Promise<void> {
+    const delayMs = writeDelayOf(this.#level.location)
+    if (delayMs > 0) await delay(delayMs)
+    try {
+      await this.#level.batch(operations, { sync })
+      this.#mark.wrote(operations.length, sync)
+    } catch (error) {
+      throw this.#failures.explain(error)
+    }
+  }
+
+  #readFailed(error: unknown): CodedError {
+    const explained = this.#failures.explain(error)
+    if (explained.code === 'E_STORAGE_CORRUPT' || explained.code === 'E_STORAGE_IO') this.#fail(explained)
+    return explained
+  }
+
+  #fail(error: CodedError): void {
+    if (this.#failed) return
+    this.#failed = true
+    if (error.code === 'E_STORAGE_CORRUPT') this.#mark.suspect()
+    this.#failures.onFatal(error)
+  }
+}
+
+async function checkVersion(level: Level, database: Database, directory: string): Promise<void> {
+  const meta = database.sublevel(META)
+  const stored = await meta.get(VERSION_KEY)
+  if (stored === undefined) {
+    if ((await level.keys({ limit: 1 }).all()).length > 0) throw corrupt(directory, 'it is not a store of Kairos')
+    return meta.put(VERSION_KEY, Buffer.from(String(DATA_VERSION)))
+  }
+  const version = Number(Buffer.from(stored).toString())
+  if (!Number.isInteger(version) || version < 1) throw corrupt(directory, 'its version record is not a number')
+  if (version > DATA_VERSION) {
+    throw new CodedError(
+      'E_DATA_VERSION',
+      `${directory} was written by a newer release (data version ${version}, this one reads up to ${DATA_VERSION})`,
+      { hint: 'install that release again; data is never downgraded' },
+    )
+  }
+}
+
+function corrupt(directory: string, why: string, cause?: unknown): CodedError {
+  return new CodedError('E_STORAGE_CORRUPT', `the database in ${directory} is corrupt: ${why}`, { cause })
+}
+
+function withRemedy(error: CodedError, hint = RESTORE_HINT): CodedError {
+  return error.code === 'E_STORAGE_CORRUPT'
+    ? new CodedError(error.code, error.message, { hint, cause: error.cause })
+    : error
+}
+
+/** What LevelDB says of a table that was cut short or deleted while the database was open. */
+const LOST_TABLE = /\.(ldb|sst): (Invalid argument|No such file)/
+
+/** LevelDB gives the system's text, not its number. */
+const ERRNO_BY_TEXT: [text: string, errno: string][] = [
+  ['No space left on device', 'ENOSPC'],
+  ['Disk quota exceeded', 'EDQUOT'],
+  ['Permission denied', 'EACCES'],
+  ['Read-only file system', 'EROFS'],
+]
+
+/** LevelDB's own errors; opening wraps the reason in `cause`. */
+function levelError(error: unknown, directory: string, configKey?: string): CodedError {
+  if (error instanceof CodedError) return error
+  const { code, cause } = error as { code?: string; cause?: unknown }
+  if (code === 'LEVEL_DATABASE_NOT_OPEN' && cause !== undefined) return levelError(cause, directory, configKey)
+  if (code === 'LEVEL_DATABASE_NOT_OPEN' || code === 'LEVEL_ITERATOR_NOT_OPEN') {
+    return new CodedError('E_STORAGE_CLOSED', 'the database is closed', { cause: error })
+  }
+  if (code === 'LEVEL_LOCKED') {
+    return new CodedError('E_LOCKED', `another process has opened ${directory}`, {
+      hint: 'stop the other node, or choose another directory with --path',
+      cause: error,
+    })
+  }
+  if (code === 'LEVEL_CORRUPTION' || LOST_TABLE.test(messageOf(error)))
+    return corrupt(directory, messageOf(error), error)
+  const errno = ERRNO_BY_TEXT.find(([text]) => messageOf(error).includes(text))?.[1]
+  return storageError(errno === undefined ? error : { code: errno }, directory, configKey)
+}

@@ -1,3 +1,0 @@
-import { timeReset } from '../../consensus/cell-state/index.ts'
-
-export const COMMANDS = [timeReset]

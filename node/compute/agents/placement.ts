@@ -1,0 +1,80 @@
+import { isQuarantined, labelsOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { certifiedName, standing } from '../../mesh/cell/index.ts'
+import { agentRecords } from './records.ts'
+import type { Settings } from './settings.ts'
+
+type Wishes = Pick<Settings, 'labels' | 'near'>
+
+interface Place {
+  peerId: string
+  labels: Map<string, string>
+  /** Why the member takes no agent at all. */
+  obstacle: string | undefined
+}
+
+function standingOf(tree: Tree, { peerId, draining, status }: ReturnType<typeof standing>[number]): string | undefined {
+  if (draining) return 'is being drained'
+  if (status === 'joining') return 'is still joining'
+  return isQuarantined(tree, peerId) ? 'is in quarantine' : undefined
+}
+
+/** Chooses owners among the members of the cell, for one round of decisions. */
+export class Placement {
+  readonly #tree: Tree
+  readonly #places: Place[]
+  #loads: Map<string, number> | undefined
+
+  /** @param absence - says why a member cannot run agents now, as far as this node has observed it */
+  constructor(tree: Tree, absence: (peerId: string) => string | undefined) {
+    this.#tree = tree
+    this.#places = standing(tree).map((member) => ({
+      peerId: member.peerId,
+      labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
+      obstacle: standingOf(tree, member) ?? absence(member.peerId),
+    }))
+  }
+
+  /** Changes whenever a decision could. */
+  get fingerprint(): string {
+    return JSON.stringify(this.#places.map(({ peerId, labels, obstacle }) => [peerId, [...labels], obstacle]))
+  }
+
+  /** Says why a member cannot own an agent. */
+  obstacle(peerId: string, { labels = {} }: Wishes): string | undefined {
+    const place = this.#places.find((one) => one.peerId === peerId)
+    if (place === undefined) return 'is not a member of the cell'
+    const lacking = Object.entries(labels).find(([key, value]) => place.labels.get(key) !== value)
+    return place.obstacle ?? (lacking && `lacks the label ${lacking.join('=')}`)
+  }
+
+  /** Prefers the wished region, and then the member with the fewest agents. */
+  choose(wishes: Wishes, except?: string): string | undefined {
+    const loads = (this.#loads ??= this.#count())
+    const cost = ({ peerId, labels }: Place): number =>
+      (wishes.near === undefined || labels.get('region') === wishes.near ? 0 : 1e6) + (loads.get(peerId) ?? 0)
+    const [best] = this.#places
+      .filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
+      .sort((a, b) => cost(a) - cost(b))
+    if (best !== undefined) loads.set(best.peerId, (loads.get(best.peerId) ?? 0) + 1)
+    return best?.peerId
+  }
+
+  /** @throws {CodedError} E_AGENT_NO_NODE with the reason of each member */
+  require(wishes: Wishes, except?: string): string {
+    const chosen = this.choose(wishes, except)
+    if (chosen !== undefined) return chosen
+    const reasons = this.#places.map(
+      ({ peerId }) => `${certifiedName(this.#tree, peerId) || peerId} ${this.obstacle(peerId, wishes) ?? 'has it now'}`,
+    )
+    throw new CodedError('E_AGENT_NO_NODE', `no node can take the agent: ${reasons.join('; ')}`, {
+      hint: '`kairos members ls` shows the members and their labels',
+    })
+  }
+
+  #count(): Map<string, number> {
+    const loads = new Map<string, number>()
+    for (const [, { owner }] of agentRecords.entries(this.#tree)) loads.set(owner, (loads.get(owner) ?? 0) + 1)
+    return loads
+  }
+}

@@ -1,0 +1,196 @@
+import { execute, memberOf } from '../../../consensus/cell-state/index.ts'
+import { AGENTS_PROTOCOL, serveCalls } from '../../../protocols/agents/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Route } from '../../base/http/route.ts'
+import { parseRights, tokens as tokensFeature, type Right } from '../../state/tokens/index.ts'
+import { Batcher, sharedBarrier } from './batcher.ts'
+import { answerCall, callSchema, type Call } from './calls.ts'
+import { collectiveHandlers } from './collectives.ts'
+import { runsAgents } from './config.ts'
+import type { Context } from './context.ts'
+import { Engine } from './engine.ts'
+import { suspensionOf, tokensInUse } from './grantors.ts'
+import { agentHandlers } from './handlers.ts'
+import { Host } from './host.ts'
+import type { Ports } from './ports.ts'
+import { agentRecords, data, mail, vaultKeys } from './records.ts'
+import { EventRelay } from './relay.ts'
+import { Router } from './router.ts'
+import { settingsOf, type Settings } from './settings.ts'
+import { createSkills, skillsOf } from './skills.ts'
+import { agentSend, agentSteps } from './step-commands.ts'
+import { moved } from './stepper.ts'
+import { Store } from './store.ts'
+import { Supervisor } from './supervisor.ts'
+import { eventRights, mayHear, subscribe, triggerRights } from './triggers.ts'
+import { agentRows } from './views.ts'
+
+const TICK_MS = 500
+
+export async function create(node: NodeContext): Promise<RunningFeature> {
+  const enabled = runsAgents(node.config)
+  const cell = node.cellState!
+  const tokens = await node.load(tokensFeature)
+  const barrier = sharedBarrier(() => cell.read())
+  const store = new Store(cell, tokens)
+  const engine = new Engine(node.clock.now)
+  const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
+  const router = new Router(node, barrier, answer)
+  const supervisor = new Supervisor(node, cell, router, enabled)
+  const letters: Context['letters'] = new Batcher((items) => execute(cell, agentSend, { items }))
+  const context: Context = { node, cell, tokens, barrier, store, router, supervisor, letters, methods: new Map() }
+  const hosting = createHosting(context, engine)
+  const relay = new EventRelay(node, router)
+  const stopping = new AbortController()
+  const ends: (() => void)[] = []
+  const onChange = (keys?: readonly string[]): void => {
+    for (const part of [supervisor, relay]) part.onChange(keys)
+    hosting.host?.update(keys)
+  }
+  const own = () => ({ owned: hosting.host?.size ?? 0, awake: engine.awake })
+  measure(context, own)
+  tokens.retain(() => tokensInUse(cell.tree, tokens))
+  return {
+    async start() {
+      await serveCalls({
+        libp2p: node.network.libp2p,
+        isMember: (peer) => (memberOf(cell.tree, peer.toString())?.status ?? 'removed') !== 'removed',
+        answer: async (json) => JSON.stringify(await answer(callSchema.parse(JSON.parse(json)))),
+      })
+      void relay.run(stopping.signal)
+      ends.push(
+        cell.subscribe(onChange, onChange),
+        every(node, 2 * TICK_MS, async () => supervisor.ping()),
+        every(node, TICK_MS, () => supervisor.supervise()),
+        every(node, TICK_MS, async () => enabled && agentRecords.use(cell.tree).keys > 0 && hosting.open()),
+      )
+    },
+    async stop() {
+      stopping.abort()
+      for (const end of ends.splice(0)) end()
+      hosting.stop()
+      await engine.stop()
+      await node.network.libp2p.unhandle(AGENTS_PROTOCOL)
+    },
+    handlers: [...agentHandlers(context), ...collectiveHandlers(context)],
+    tasks: [
+      { name: 'forget the ids of messages', everyMs: 5000, delayMs: 5000, run: () => supervisor.forgetIds() },
+      { name: 'forget unused scripts', everyMs: 60_000, delayMs: 60_000, run: () => supervisor.forgetScripts() },
+      { name: 'put idle agents to sleep', everyMs: 30_000, delayMs: 30_000, run: () => engine.rest() },
+    ],
+    answers: {
+      async *agents() {
+        yield own()
+      },
+    },
+    checks: () => checkAgents(context),
+  }
+}
+
+/** Failover must not wait for the scheduler, which slows all tasks down on low power. @returns a function that stops it */
+function every({ log }: NodeContext, ms: number, run: () => Promise<unknown>): () => void {
+  let isRunning = false
+  const timer = setInterval(() => {
+    if (isRunning) return
+    isRunning = true
+    void run()
+      .catch((error: unknown) =>
+        log.forComponent('kairos:agents').debug('a round failed', { reason: messageOf(error) }),
+      )
+      .then(() => (isRunning = false))
+  }, ms)
+  return () => clearInterval(timer)
+}
+
+/** The host needs the key of the vault, which a new member gets only after some seconds. */
+function createHosting({ node, cell, tokens, barrier, store }: Context, engine: Engine) {
+  const steps = node.metrics.counter('kairos_agents_steps_total', 'Steps of agents on this node, by result', ['result'])
+  let table: Promise<Map<string, Route>> | undefined
+  let isStopped = false
+  const callerOf = (name: string, rights: Right[], { token, tokenSigner }: Partial<Settings> = {}) =>
+    tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights, tokenName: token, tokenSigner })
+  const after = (ms: number, run: () => void): (() => void) => {
+    const timer = setTimeout(run, ms).unref()
+    return () => clearTimeout(timer)
+  }
+  async function open(): Promise<Host> {
+    if (hosting.host !== undefined) return hosting.host
+    if (vaultKeys.use(cell.tree).keys === 0) throw moved('the agent')
+    const vault = await store.vault()
+    if (isStopped) throw moved('the agent')
+    if (hosting.host !== undefined) return hosting.host
+    const ports: Omit<Ports, 'skills' | 'log'> = {
+      cell,
+      barrier,
+      vault,
+      engine,
+      steps: new Batcher((items) => execute(cell, agentSteps, { items })),
+      script: (code) => store.script(vault, code),
+      clock: { now: node.clock.now, after },
+      count: (result) => steps.inc({ result }),
+    }
+    const routes = () => (table ??= node.api.routes().then(skillsOf))
+    const host = new Host({
+      self: node.membership.self.peerId,
+      ports,
+      skillsOf: (name, record) => {
+        const settings = settingsOf(record)
+        return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings))
+      },
+      suspensionOf: (name, record) => suspensionOf(cell.tree, tokens, name, record),
+      hearingOf: (name, record) => {
+        const caller = callerOf(name, eventRights(settingsOf(record)))
+        return (event) => mayHear(node.events, caller, event)
+      },
+      subscribe: (name, actor, signal, log) =>
+        subscribe({ node, actor, signal, log, caller: callerOf(name, triggerRights(actor.settings)) }),
+    })
+    hosting.host = host
+    host.update()
+    return host
+  }
+  function stop(): void {
+    isStopped = true
+    hosting.host?.stop()
+  }
+  const hosting: { host?: Host; open: typeof open; stop: typeof stop } = { open, stop }
+  return hosting
+}
+
+function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {
+  const gauges = [
+    [metrics.gauge('kairos_agents_owned_entries', 'Agents that this node owns'), () => own().owned],
+    [metrics.gauge('kairos_agents_awake_entries', 'Agents that are awake on this node'), () => own().awake],
+    [metrics.gauge('kairos_agents_mail_entries', 'Messages that wait in the cell'), () => mail.use(cell.tree).keys],
+    [metrics.gauge('kairos_agents_stored_bytes', 'Size of the state of all agents'), () => data.use(cell.tree).bytes],
+  ] as const
+  metrics.beforeScrape(() => {
+    for (const [gauge, read] of gauges) gauge.set(read())
+  })
+}
+
+async function checkAgents(context: Context): Promise<Finding[]> {
+  const rows = await agentRows(context, [...agentRecords.entries(context.cell.tree)])
+  const listed = (some: typeof rows): string =>
+    `${some
+      .slice(0, 5)
+      .map(({ name }) => name)
+      .join(', ')}${some.length > 5 ? ` and ${some.length - 5} more` : ''}`
+  const failing = rows.filter(({ state }) => state === 'failing' || state === 'unreachable')
+  const aside = rows.filter(({ failed }) => failed > 0)
+  const findings: Finding[] = []
+  const [first, member] = failing[0]?.name.split('.') ?? []
+  const remedy = `see \`kairos agent ls${member === undefined ? '' : ` --collective ${first}`}\``
+  if (failing.length > 0)
+    findings.push(bad('agents', `these agents fail or cannot be reached: ${listed(failing)}`, remedy))
+  if (aside.length > 0)
+    findings.push(warning('agents', `messages of ${listed(aside)} were set aside`, 'see `kairos agent failed NAME`'))
+  if (data.use(context.cell.tree).bytes > 0.8 * 2 ** 25)
+    findings.push(warning('agents', 'the state of the agents is close to 32 MiB', 'remove agents that are not needed'))
+  const paused = rows.filter(({ state }) => state === 'paused').length
+  const counts = `${rows.length - paused} running${paused === 0 ? '' : `, ${paused} paused`}`
+  return findings.length > 0 || rows.length === 0 ? findings : [good('agents', counts)]
+}

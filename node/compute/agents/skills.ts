@@ -1,0 +1,89 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { validateParams } from '../../base/http/params.ts'
+import { checkAction, checkResources, demand } from '../../base/http/rights.ts'
+import { JSON_TYPE, type Route } from '../../base/http/route.ts'
+import type { Content } from '../../base/http/serve.ts'
+import type { FeatureApi } from '../../base/http/server.ts'
+import { isEndless, methodsOf } from '../../app/rpc/index.ts'
+import type { SkillCall } from './outcome.ts'
+import type { Skills } from './ports.ts'
+
+const MAX_RESULT_BYTES = 1_048_576
+/** The routes of these actions take a body but change nothing. */
+const READING_ACTIONS = ['model.use']
+
+/**
+ * Finds the routes that can be skills: those with an action. A skill is named like a JSON-RPC method, by its path, or by
+ * its action if no other route has that. A route under /v1/ is named like `chat.completions`.
+ */
+export function skillsOf(routes: readonly Route[]): Map<string, Route> {
+  const granted = routes.filter(({ action, policy, answers }) => action && policy !== 'none' && !answers.upgrade)
+  const byAction = [...Map.groupBy(granted, ({ action }) => action!)].filter(([, some]) => some.length === 1)
+  const foreign = granted.filter(({ path }) => path.startsWith('/v1/'))
+  const methods = [...methodsOf(routes).values()].filter(({ route }) => granted.includes(route))
+  return new Map([
+    ...byAction.map(([action, [route]]) => [action, route!] as const),
+    ...foreign.flatMap((route) => [
+      [route.path, route] as const,
+      [route.path.slice(4).replaceAll('/', '.'), route] as const,
+    ]),
+    ...methods.map(({ name, route }) => [name, route] as const),
+  ])
+}
+
+const refusal = (message: string): CodedError =>
+  new CodedError('E_AGENT_SKILL', message, { hint: 'docs/agents.md, "Skills", says which routes are skills' })
+
+/** The node calls the routes as `caller`, so the dispatcher enforces the grants and the policy, and keeps the journal. */
+export function createSkills(api: FeatureApi, table: () => Promise<Map<string, Route>>, caller: Caller): Skills {
+  async function routeOf({ skill, params }: SkillCall): Promise<Route> {
+    const route = (await table()).get(skill)
+    if (route === undefined) throw refusal(`there is no skill ${skill}`)
+    if (isEndless(route, params)) throw refusal(`${skill} never ends; start the agent with a trigger instead`)
+    if (route.accepts.length > 0 && !route.accepts.includes(JSON_TYPE) && typeof params['body'] !== 'string')
+      throw refusal(`${skill} needs its upload as text in the parameter body`)
+    return route
+  }
+  function split(route: Route, params: SkillCall['params']) {
+    if (route.accepts.length === 0 || route.accepts.includes(JSON_TYPE)) return { params, options: {} }
+    const { body, bodyType = route.accepts[0], ...rest } = params
+    async function* chunks() {
+      yield Buffer.from(String(body))
+    }
+    return { params: rest, options: { upload: { type: String(bodyType), chunks: chunks() } } }
+  }
+  async function call(route: Route, given: SkillCall['params'], signal: AbortSignal): Promise<unknown> {
+    const { params, options } = split(route, given)
+    return collect((await api.call(route, params, { ...options, caller, signal })) as Content)
+  }
+  return {
+    async check(effect) {
+      const route = await routeOf(effect)
+      checkAction(caller, route)
+      checkResources(caller, route, validateParams(route.params, split(route, effect.params).params))
+    },
+    checkSend: (to) => demand(caller, 'agent.call', to),
+    async read(asked, signal) {
+      const route = await routeOf(asked)
+      if (route.method !== 'GET' && route.policy !== 'read' && !READING_ACTIONS.includes(route.action!))
+        throw refusal(`${asked.skill} may change something, so it needs me.do instead of me.call`)
+      return call(route, asked.params, signal)
+    },
+    perform: async (effect, signal) => call(await routeOf(effect), effect.params, signal),
+  }
+}
+
+/** Rows become an array, and bytes become text. */
+async function collect(content: Content): Promise<unknown> {
+  let bytes = 0
+  const counted = <Item>(item: Item): Item => {
+    bytes += item instanceof Uint8Array ? item.length : (JSON.stringify(item)?.length ?? 0)
+    if (bytes <= MAX_RESULT_BYTES) return item
+    throw new CodedError('E_AGENT_TOO_LARGE', 'the result of a skill may have at most 1 MiB')
+  }
+  if ('document' in content) return counted(content.document)
+  const items: unknown[] = []
+  for await (const item of 'rows' in content ? content.rows : content.chunks) items.push(counted(item))
+  return 'rows' in content ? items : Buffer.concat(items as Uint8Array[]).toString()
+}

@@ -1,0 +1,146 @@
+import { featureMapKeys, requestOf } from '../../../consensus/cell-state/index.ts'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { standing, type AttestingState } from '../../mesh/cell/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { agentForget, agentMove, collectiveFit } from './commands.ts'
+import { noteGrantIndexes } from './grantors.ts'
+import { MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
+import { Placement } from './placement.ts'
+import { agentRecords, codeParts, collectives, ids } from './records.ts'
+import type { Router } from './router.ts'
+import { settingsOf } from './settings.ts'
+
+const RECORDS = featureMapKeys('agents')
+const MEMBERS_AT_ONCE = 64
+const IDS_AT_ONCE = 4096
+const OFF = 'has agents turned off'
+
+type Node = Pick<NodeContext, 'network' | 'membership' | 'clock' | 'log'>
+
+/** Places agents. On the leader it also moves them off members that are lost or drained, and removes leftovers. */
+export class Supervisor {
+  readonly #node: Node
+  readonly #cell: AttestingState
+  readonly #router: Router
+  readonly #isEnabled: boolean
+  /** When each member last answered the leader, and whether it runs agents. */
+  readonly #heard = new Map<string, { at: number; isEnabled: boolean }>()
+  #leading: { term: number; since: number; lastPing: number } | undefined
+  /** The fingerprint of the placement under which no agent had to move. */
+  #calm: string | undefined
+  #lastId: string | undefined
+  /** Whether every agent of an earlier release has the index of its grant. */
+  #isNoted = false
+
+  constructor(node: Node, cell: AttestingState, router: Router, isEnabled: boolean) {
+    this.#node = node
+    this.#cell = cell
+    this.#router = router
+    this.#isEnabled = isEnabled
+  }
+
+  onChange(keys?: readonly string[]): void {
+    if (keys?.some((key) => key.startsWith(RECORDS)) ?? true) [this.#calm, this.#isNoted] = [undefined, false]
+  }
+
+  /** For new owners, which must be connected now. */
+  placement(): Placement {
+    const isConnected = (peerId: string): boolean =>
+      peerId === this.#node.membership.self.peerId ||
+      this.#node.network.libp2p.getConnections(peerIdFromString(peerId)).length > 0
+    return new Placement(
+      this.#cell.tree,
+      (peerId) => this.#absence(peerId) ?? (isConnected(peerId) ? undefined : 'is not connected'),
+    )
+  }
+
+  /** Asks the members whether they are there. The node calls this every second, without waiting for `supervise`. */
+  ping(): void {
+    const now = performance.now()
+    const { term } = this.#cell.leadership
+    if (!this.#cell.isLeader || agentRecords.use(this.#cell.tree).keys === 0) {
+      this.#leading = undefined
+      return this.#heard.clear()
+    }
+    // A leader that was paused itself has not heard anybody.
+    if (this.#leading?.term !== term || now - this.#leading.lastPing > OWNER_TIMEOUT_MS / 2)
+      this.#leading = { term, since: now, lastPing: now }
+    this.#leading.lastPing = now
+    for (const { peerId } of standing(this.#cell.tree))
+      this.#router.call(peerId, { op: 'ping' }, AbortSignal.timeout(OWNER_TIMEOUT_MS)).then(
+        (isEnabled) => this.#heard.set(peerId, { at: performance.now(), isEnabled }),
+        () => undefined,
+      )
+  }
+
+  async supervise(): Promise<void> {
+    if (!this.#cell.isLeader) return
+    if (!this.#isNoted) {
+      this.#isNoted = true
+      // The cell refuses this until every member is upgraded.
+      await noteGrantIndexes(this.#cell).catch(() => (this.#isNoted = false))
+    }
+    const present = new Placement(this.#cell.tree, (peerId) => this.#absence(peerId))
+    if (present.fingerprint !== this.#calm) await this.#rescue(present)
+    for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))
+      if (size !== count || isStopping) await this.fit(name).catch(() => undefined)
+  }
+
+  /** Adds or removes members until a collective has its wanted size. */
+  async fit(name: string): Promise<void> {
+    for (;;) {
+      const collective = collectives.get(this.#cell.tree, name)
+      if (collective === undefined || (collective.size === collective.count && !collective.isStopping)) return
+      const placement = this.placement()
+      const wishes = settingsOf(collective)
+      const length = Math.min(MEMBERS_AT_ONCE, collective.count - collective.size)
+      const owners = Array.from({ length }, () => placement.require(wishes))
+      await this.#cell.submit(requestOf(collectiveFit, { name, owners }))
+    }
+  }
+
+  /** Looks at the next ids, and forgets those that have expired. */
+  async forgetIds(): Promise<void> {
+    if (!this.#cell.isLeader) return
+    const page = [...ids.entries(this.#cell.tree, this.#lastId).take(IDS_AT_ONCE)]
+    this.#lastId = page.length === IDS_AT_ONCE ? page.at(-1)![0] : undefined
+    const expired = page.filter(([, [until]]) => until <= this.#node.clock.now()).map(([key]) => key)
+    while (expired.length > 0)
+      await this.#cell.submit(requestOf(agentForget, { keys: expired.splice(0, MAX_BATCH), code: null }))
+  }
+
+  async forgetScripts(): Promise<void> {
+    const { tree, isLeader } = this.#cell
+    if (!isLeader) return
+    const used = new Set([...agentRecords.entries(tree), ...collectives.entries(tree)].map(([, { code }]) => code))
+    const firstParts = new Map(codeParts.keys(tree).map((key) => [key.split('/')[0]!, key]))
+    for (const [code, key] of firstParts)
+      if (!used.has(code) && codeParts.get(tree, key)![0] + RETRY_WINDOW_MS < this.#node.clock.now())
+        await this.#cell.submit(requestOf(agentForget, { keys: [], code }))
+  }
+
+  #absence(peerId: string): string | undefined {
+    if (peerId === this.#node.membership.self.peerId) return this.#isEnabled ? undefined : OFF
+    if (this.#leading === undefined) return undefined
+    const { at = 0, isEnabled = true } = this.#heard.get(peerId) ?? {}
+    if (performance.now() - Math.max(at, this.#leading.since) > OWNER_TIMEOUT_MS) return 'does not answer'
+    return isEnabled ? undefined : OFF
+  }
+
+  async #rescue(present: Placement): Promise<void> {
+    const placement = this.placement()
+    const moves: [string, number, string][] = []
+    let isCalm = true
+    for (const [name, agent] of agentRecords.entries(this.#cell.tree)) {
+      const wishes = settingsOf(agent)
+      if (present.obstacle(agent.owner, wishes) === undefined) continue
+      isCalm = false
+      const owner = placement.choose(wishes)
+      if (owner !== undefined) moves.push([name, agent.generation, owner])
+    }
+    if (isCalm) this.#calm = present.fingerprint
+    if (moves.length > 0)
+      this.#node.log.forComponent('kairos:agents').info('agents move to other members', { count: moves.length })
+    while (moves.length > 0) await this.#cell.submit(requestOf(agentMove, { moves: moves.splice(0, MAX_BATCH) }))
+  }
+}

@@ -1,0 +1,114 @@
+import { hash } from 'node:crypto'
+import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { faultOfVote, signVote, type Vote } from '../../../../protocols/jobs/index.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { fullNodesOf } from '../../../state/kv/index.ts'
+import type { End, Terms } from '../commands.ts'
+import { askPeer } from '../peers.ts'
+import { resultCid, storeFile, storeResult, type Exited } from '../results.ts'
+import { idOf, specCodec, type Spec } from '../spec.ts'
+import { tally } from './tally.ts'
+
+interface Commitment {
+  cell: string
+  node: string
+  hash: Uint8Array
+}
+
+type SignedVote = Vote & { node: string; signature: string }
+
+/** The cells of the other operators. */
+export function otherCells({ mesh, membership }: NodeContext): string[] {
+  const cells = [...mesh.state.operators, ...membership.members().filter(({ role }) => role === 'full')]
+  return [...new Set(cells.map(({ cell }) => cell))].filter((cell) => cell !== membership.self.cell)
+}
+
+const broken = (message: string): CodedError => new CodedError('E_JOB_EXCHANGE', message)
+
+/** Has other operators run a job that this node has run, and compares the results (protocols/jobs/spec.md). */
+export class Checker {
+  readonly #node: NodeContext
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(node: NodeContext) {
+    this.#node = node
+  }
+
+  /** Checks run one after another, because a peer keeps only one round for each asker. */
+  check(spec: Spec, terms: Terms, own: Exited, signal: AbortSignal): Promise<End> {
+    const checked = this.#last.then(() => this.#round(specCodec.encode(spec), terms, own, signal))
+    this.#last = checked.catch(() => {})
+    return unlessAborted(checked, signal)
+  }
+
+  async #round(spec: Uint8Array, terms: Terms, own: Exited, signal: AbortSignal): Promise<End> {
+    const { content, membership, privateKey } = this.#node
+    const job = idOf(spec)
+    const absent: string[] = []
+    const vote = { mesh: membership.meshId, job, cell: membership.self.cell, result: await resultCid(own, signal) }
+    const commitments = await this.#commitments(spec, terms, absent, signal)
+    const revealed = await Promise.all(
+      commitments.map((one) =>
+        this.#reveal(job, one, signal).catch((error: unknown) => void absent.push(`${one.cell}: ${messageOf(error)}`)),
+      ),
+    )
+    signal.throwIfAborted()
+    await storeResult(content, own, signal)
+    const signature = Buffer.from(await signVote(privateKey, vote)).toString('base64')
+    const votes = [{ ...vote, node: membership.self.peerId, signature }, ...revealed.filter((one) => one !== undefined)]
+    const end = tally(votes, terms.agree, absent)
+    end.votes = await storeFile(content, Buffer.from(`${JSON.stringify(votes, null, 2)}\n`), signal)
+    if (end.result === undefined) return end
+    const exitCode = await text(content.cat(`${end.result}/exit-code`, { length: 16 }, signal))
+    return exitCode === '0\n' ? { ...end, exitCode: 0 } : { ...end, state: 'failed', cause: 'exit' }
+  }
+
+  /** A cell that refuses is replaced by the next. The order differs from job to job, which spreads the work. */
+  async #commitments(spec: Uint8Array, terms: Terms, absent: string[], ended: AbortSignal): Promise<Commitment[]> {
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(Math.ceil(2000 * terms.timeLimitSeconds) + 60_000)])
+    const rank = (cell: string): string => hash('sha256', `${idOf(spec)} ${cell}`)
+    const cells = otherCells(this.#node).sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+    const commitments: Commitment[] = []
+    const fillSeat = async (): Promise<unknown> => {
+      for (let cell = cells.pop(); cell !== undefined; cell = cells.pop()) {
+        let reason = 'none of its nodes is known'
+        for (const node of fullNodesOf(this.#node, cell).map(String)) {
+          try {
+            return commitments.push({ cell, node, hash: await this.#commit(node, cell, spec, terms, signal) })
+          } catch (error) {
+            reason = signal.aborted ? 'it did not finish in time' : messageOf(error)
+          }
+        }
+        absent.push(`${cell}: ${reason}`)
+      }
+      return undefined
+    }
+    await Promise.all(Array.from({ length: terms.operators - 1 }, fillSeat))
+    return commitments
+  }
+
+  async #commit(node: string, cell: string, spec: Uint8Array, terms: Terms, signal: AbortSignal): Promise<Uint8Array> {
+    const { timeLimitSeconds } = terms
+    for (;;) {
+      const answer = await askPeer(this.#node, node, { type: 'commit', spec, timeLimitSeconds }, signal)
+      const member = this.#node.membership.member(node)
+      if (member?.cell !== cell || member.role !== 'full') throw broken('the peer is not a full node of that cell')
+      if (answer.type === 'commitment') return answer.hash
+      if (answer.type !== 'pending') throw broken('it did not commit to a result')
+      await delay(100, undefined, { signal })
+    }
+  }
+
+  async #reveal(job: string, { cell, node, hash }: Commitment, signal: AbortSignal): Promise<SignedVote> {
+    const answer = await askPeer(this.#node, node, { type: 'reveal', job }, signal)
+    if (answer.type !== 'vote') throw broken('it did not reveal its result')
+    const vote = { mesh: this.#node.membership.meshId, job, cell, result: answer.result }
+    const fault = faultOfVote(vote, { ...answer, commitment: hash, publicKey: peerIdFromString(node).publicKey!.raw })
+    if (fault !== undefined) throw broken(fault)
+    return { ...vote, node, signature: Buffer.from(answer.signature).toString('base64') }
+  }
+}

@@ -1,0 +1,55 @@
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import { addEntries, type AddEntry, type AddRow, type Content } from '../../files/content/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { claimUntil } from '../../files/pins/index.ts'
+import type { Outcome } from '../sandbox/index.ts'
+
+/** How long a cell remembers a job that has ended. Its content is pinned a little longer. */
+export const RETENTION_MS = 7 * 86_400_000
+
+/** The outcome of a program that has exited by itself. */
+export type Exited = Extract<Outcome, { exitCode: number }>
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes
+}
+
+async function* entriesOf({ exitCode, stdout, out }: Exited): AsyncGenerator<AddEntry> {
+  yield { path: 'exit-code', content: once(Buffer.from(`${exitCode}\n`)) }
+  for (const { path, bytes, link } of out) yield { path, ...(bytes && { content: once(bytes) }), ...(link && { link }) }
+  yield { path: 'stdout', content: once(stdout) }
+}
+
+async function rootOf(rows: AsyncIterable<AddRow>): Promise<string> {
+  let root = ''
+  for await (const { cid } of rows) root = cid
+  return root
+}
+
+/** Computes the CID of a result without storing or announcing it. */
+export function resultCid(outcome: Exited, signal: AbortSignal): Promise<string> {
+  const store = { put: async <Cid>(cid: Cid) => cid }
+  return rootOf(addEntries(entriesOf(outcome), { wrapWithDirectory: true }, { store, signal }))
+}
+
+export function storeResult(content: Content, outcome: Exited, signal: AbortSignal): Promise<string> {
+  return rootOf(content.add(entriesOf(outcome), { wrapWithDirectory: true }, signal))
+}
+
+export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSignal): Promise<string> {
+  async function* entries(): AsyncGenerator<AddEntry> {
+    yield { path: '', content: once(bytes) }
+  }
+  return rootOf(content.add(entries(), { wrapWithDirectory: false }, signal))
+}
+
+/** Pins content for as long as its job is remembered. A job is still of use if that fails, so this never rejects. */
+export async function keep(node: NodeContext, cids: readonly string[], name: string): Promise<void> {
+  if (cids.length === 0) return
+  const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
+  // Whole hours, so that content that is used again and again is not claimed each time.
+  const expires = (Math.ceil((node.clock.now() + RETENTION_MS) / 3_600_000) + 1) * 3_600_000
+  await claimUntil(proposer, cids, { by: 'job', name, expires }).catch((error: unknown) =>
+    node.log.forComponent('kairos:jobs').warn('the content of a job is not pinned', { reason: messageOf(error) }),
+  )
+}

@@ -1,0 +1,130 @@
+import { isDeepStrictEqual } from 'node:util'
+import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { JOBS_PROTOCOL, serveJobs } from '../../../protocols/jobs/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { Assigner } from './assigner.ts'
+import { Book, type Entry } from './book.ts'
+import { jobOffer, offers } from './commands.ts'
+import type { JobsConfig } from './config.ts'
+import { documentOf, stateOf } from './documents.ts'
+import { Executor } from './executor.ts'
+import { changeHandlers, readHandlers, type Parts } from './handlers.ts'
+import { Guests } from './operators/guests.ts'
+import { Roster } from './roster.ts'
+import { Submitters } from './submitters.ts'
+
+const LONG_WAIT_MS = 600_000
+
+function servePeers({ node, executor }: Parts, guests: Guests): Promise<void> {
+  const { membership } = node
+  return serveJobs(node.network.libp2p, async (request, peer) => {
+    const member = membership.member(peer)
+    if (member?.role !== 'full' || (request.type === 'progress' && member.cell !== membership.self.cell))
+      throw new CodedError('E_FORBIDDEN', 'this peer may not ask that about a job')
+    if (request.type === 'progress') return { type: 'progress', ...executor.progress(request.job) }
+    if (request.type === 'reveal') return guests.reveal(member.peerId, request.job)
+    return guests.commit(member.peerId, request.spec, request.timeLimitSeconds)
+  })
+}
+
+function checks(parts: Parts): Finding[] {
+  const { node, book } = parts
+  const isLate = ({ isAssigned, terms, changedMs }: Entry): boolean =>
+    !isAssigned && !terms.isIdle && node.clock.now() - changedMs > LONG_WAIT_MS
+  const late = book.open().find(isLate)
+  const disputed = book.all().find(({ end }) => end?.state === 'disputed')
+  const job = disputed ?? late
+  if (job === undefined) return [good('jobs', `${book.open().length} waiting or running`)]
+  const problem = disputed ? 'has a disputed result' : 'has waited for over 10 minutes'
+  const message = `a job ${problem}: ${documentOf(parts, job).reason}`
+  return [warning('jobs', message, `look at \`kairos job status ${job.id}\``)]
+}
+
+/** Returns the listener that publishes and counts the ends of jobs. */
+function observe({ node, book, executor }: Parts): (changed: readonly Entry[]) => void {
+  const running = node.metrics.gauge('kairos_jobs_running_entries', 'Jobs that run on this node')
+  const waiting = node.metrics.gauge('kairos_jobs_waiting_entries', 'Jobs of the cell that wait for a node')
+  const ended = node.metrics.counter('kairos_jobs_ended_total', 'Jobs that ended on this node', ['state'])
+  node.metrics.beforeScrape(() => {
+    running.set(executor.running)
+    waiting.set(book.open().filter(({ isAssigned }) => !isAssigned).length)
+  })
+  return (changed) => {
+    for (const job of changed.filter(({ end }) => end !== undefined)) {
+      const [state, result] = [stateOf(job), job.end!.result ?? null]
+      if (job.node === node.membership.self.peerId) ended.inc({ state })
+      node.events.publish('job', { id: job.id, name: job.terms.name, state, result })
+    }
+  }
+}
+
+/** Returns a function that has the cell agree on this node's offer, if a job needs it and it has changed. */
+function offering({ node, book, executor }: Parts): () => void {
+  const cell = node.cellState!
+  const self = node.membership.self.peerId
+  let isUnderWay = false
+  return () => {
+    const [offer, agreed] = [executor.offer(), offers.get(cell.tree, self)]
+    if (isUnderWay || isDeepStrictEqual(offer, agreed) || (agreed === undefined && book.open().length === 0)) return
+    isUnderWay = true
+    const done = (): boolean => (isUnderWay = false)
+    cell.submit(requestOf(jobOffer, { node: self, offer })).then(done, done)
+  }
+}
+
+export function create(node: NodeContext, config: JobsConfig): RunningFeature {
+  const cell = node.cellState!
+  const book = new Book(cell)
+  const roster = new Roster(node, book)
+  const executor = new Executor(node, config, book)
+  const submitters = new Submitters(node, book)
+  const assigner = new Assigner(node, book, roster, submitters)
+  const guests = new Guests(node, config)
+  const parts: Parts = { node, book, roster, executor, submitters }
+  const offer = offering(parts)
+  let unfollow: (() => void) | undefined
+  function react(): void {
+    if (unfollow === undefined) return
+    offer()
+    executor.reconcile()
+    submitters.cancelWithdrawn().catch(() => {})
+    void assigner.wake()
+  }
+  function tick(signal: AbortSignal): Promise<void> {
+    executor.tick()
+    if (cell.isLeader && book.open().length > 0) roster.probeAll(signal)
+    else roster.forget()
+    react()
+    return submitters.tidy()
+  }
+  node.api.recognizeOwners((...question) => submitters.owns(...question))
+  book.onChange(observe(parts))
+  // The cell must finish its turn before anything is proposed.
+  book.onChange(() => setImmediate(react))
+  return {
+    async start() {
+      await submitters.start()
+      unfollow = book.follow()
+      await servePeers(parts, guests)
+    },
+    async stop() {
+      unfollow?.()
+      unfollow = undefined
+      await node.network.libp2p.unhandle(JOBS_PROTOCOL)
+      await Promise.all([executor.stop(), guests.stop()])
+    },
+    handlers: [...changeHandlers(parts), ...readHandlers(parts)],
+    tasks: [{ name: 'watch jobs', everyMs: 1000, run: tick }],
+    answers: {
+      async *jobs() {
+        yield { ...executor.offer(), running: executor.running }
+      },
+    },
+    status: () =>
+      book.open().length === 0 ? [] : [{ label: 'jobs', text: `${book.open().length} open, ${executor.running} here` }],
+    checks: () => checks(parts),
+  }
+}

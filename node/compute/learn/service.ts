@@ -1,0 +1,90 @@
+import { LEARN, serveCalls } from '../../../protocols/learn/index.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve, type Handler } from '../../base/http/serve.ts'
+import { costOf } from './data-sets.ts'
+import { Participant } from './participant.ts'
+import { predictRows } from './result.ts'
+import * as routes from './routes.ts'
+
+const OFFER_EVERY_MS = 10_000
+
+function handlersOf(node: NodeContext, participant: Participant): Handler[] {
+  const { data, plans } = participant
+  return [
+    serve(routes.addData, ({ params, signal }) => data.add(params, signal)),
+    serve(routes.listData, () => ({ dataSets: data.list() })),
+    serve(routes.removeData, async ({ params: { name } }) => {
+      await data.remove(name)
+      return { removed: name }
+    }),
+    serve(routes.confirmData, ({ params: { name, spent, spentDelta } }) =>
+      data.confirm(name, costOf(spent, spentDelta)),
+    ),
+    serve(routes.proposePlan, async ({ params, signal }) => {
+      const id = await plans.propose(params)
+      return { ...participant.show(id), unreached: await plans.deliver(id, signal) }
+    }),
+    serve(routes.listPlans, ({ params: { plan } }) => ({
+      plans: (plan === undefined ? [...plans.all.keys()] : plans.matching(plan))
+        .map((id) => participant.show(id))
+        .sort((a, b) => a.expires.localeCompare(b.expires)),
+    })),
+    serve(routes.previewJoin, ({ params, signal }) => participant.preview(params, signal)),
+    serve(routes.joinPlan, ({ params, signal }) => participant.join(params, signal)),
+    serve(routes.leavePlan, ({ params }) => participant.leave(params.plan)),
+    serve(routes.predict, ({ params, signal }) => predictRows(node, params, signal)),
+  ]
+}
+
+function checksOf({ data, runs }: Participant): Finding[] {
+  const frozen = data
+    .list()
+    .filter(({ isFrozen }) => isFrozen)
+    .map(({ name }) =>
+      warning('learning', `the budget of ${name} is frozen`, `run \`kairos data confirm ${name} --spent EPSILON\``),
+    )
+  const stuck = [...runs]
+    .filter(([, { problem }]) => problem !== undefined)
+    .map(([id, { record }]) =>
+      record.refund?.state === 'due'
+        ? warning('learning', `the refund of the plan ${id} is waiting`, `see \`kairos learn status ${id}\``)
+        : bad('learning', `this node makes no progress in the plan ${id}`, `see \`kairos learn status ${id}\``),
+    )
+  return frozen.length + stuck.length === 0
+    ? [good('learning', 'no budget is frozen and no plan is stuck')]
+    : [...frozen, ...stuck]
+}
+
+export function create(node: NodeContext): RunningFeature {
+  const { metrics, network } = node
+  const stopped = new AbortController()
+  const rounds = metrics.counter(
+    'kairos_learn_rounds_total',
+    'Rounds of federated learning that this node has completed',
+  )
+  const participant = new Participant(node, () => rounds.inc())
+  const running = (): number => [...participant.runs.values()].filter(({ record }) => record.ending === null).length
+  const gauge = metrics.gauge('kairos_learn_running_entries', 'Plans that this node has joined and that have not ended')
+  metrics.beforeScrape(() => gauge.set(running()))
+  return {
+    async start() {
+      await participant.start()
+      await serveCalls(network.libp2p, LEARN, (...call) => participant.answer(...call), stopped.signal)
+    },
+    async stop() {
+      stopped.abort()
+      await network.libp2p.unhandle(LEARN.id)
+      await participant.stop()
+    },
+    handlers: handlersOf(node, participant),
+    answers: {
+      async *learn() {
+        yield { running: running() }
+      },
+    },
+    tasks: [{ name: 'offer plans', everyMs: OFFER_EVERY_MS, run: (signal) => participant.plans.maintain(signal) }],
+    checks: () => checksOf(participant),
+  }
+}

@@ -1,0 +1,135 @@
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { removeName, setName, showNameHistory, unfollowName } from '../../files/names/index.ts'
+import { claimsOn, follows } from '../../files/pins/index.ts'
+
+/** The caller's right to the model has been checked, and covers the name and the pins that make it up. */
+const REGISTRY: Caller = { name: 'models', right: 'admin' }
+/** The key in a pin's metadata that names the model for whose rollback the version is kept. */
+const KEPT_FOR = 'kept-for'
+
+export interface Version {
+  cid: string
+  time: string
+  /** The name of the node that added it. */
+  by: string
+}
+
+/**
+ * The agreed side of the registry. A model is a name whose following pin has the metadata `type=model`, so it needs no
+ * command of its own, and exports, backups and cells of mixed releases handle it as they handle any name.
+ */
+export class Catalog {
+  readonly #node: NodeContext
+  readonly #cell: CellState
+
+  constructor(node: NodeContext, cell: CellState) {
+    this.#node = node
+    this.#cell = cell
+  }
+
+  names(): string[] {
+    return [...follows.keys(this.#cell.tree)].filter((name) => this.#metadata(name) !== undefined)
+  }
+
+  isPinned(cid: string): boolean {
+    return pinOf(this.#cell.tree, cid) !== undefined
+  }
+
+  /** Returns a model's versions as this node has applied them, newest first. There are none if it is not a model. */
+  async versions(name: string): Promise<Version[]> {
+    return this.#metadata(name) === undefined ? [] : this.#history(name)
+  }
+
+  keepOf(name: string): number {
+    return Number(this.#metadata(name)?.['keep']) || 0
+  }
+
+  /** @returns the CID that a new version would replace @throws {CodedError} E_MODEL_NAME, E_NO_QUORUM */
+  async prepare(name: string): Promise<string | undefined> {
+    await this.#cell.read()
+    const [current] = await this.#history(name)
+    if (current === undefined || this.#metadata(name) !== undefined) return current?.cid
+    throw new CodedError('E_MODEL_NAME', `${name} is the name of content that is not a model`, {
+      hint: `choose another --name, or free it with \`kairos name rm ${name}\``,
+    })
+  }
+
+  /** Pins the version and then moves the name, unless somebody else has moved it since `prepare`. */
+  async commit(name: string, cid: string, { was, keep }: { was: string | undefined; keep: number }): Promise<void> {
+    const { api, membership, operations } = this.#node
+    // A caller that leaves must not stop these steps half way.
+    const signal = api.stopping
+    const metadata = { ...pinOf(this.#cell.tree, cid)?.metadata, type: 'model', keep: String(keep) }
+    // This node has the blocks, so it should hold a copy.
+    const holder = !this.isPinned(cid) && { name, allocations: [membership.self.peerId] }
+    const follow = () => operations.pins.add(cid, { ...holder, metadata, follows: name }, signal)
+    if (was !== undefined && was !== cid && keep > 0) await this.#keep(name, was)
+    await follow()
+    try {
+      await api.call(setName, { name, cid, was: was ?? 'none' }, { caller: REGISTRY })
+    } catch (error) {
+      const isRefused = codeOf(error) !== 'E_OUTCOME_UNKNOWN' && (await this.#history(name)).length === 0
+      if (isRefused) await api.call(unfollowName, { name }, { caller: REGISTRY }).catch(() => undefined)
+      if ((await this.#history(name))[0]?.cid !== cid) throw error
+    }
+    // Between the two steps, the leader may have turned the pin back to what the name stood for.
+    if (!this.isPinned(cid)) await follow()
+    const earlier = new Set((await this.#history(name)).map((version) => version.cid).filter((one) => one !== cid))
+    await this.#release(name, [...earlier].slice(0, keep))
+  }
+
+  /** Removes the name and every pin that was made for it. It also finishes a removal that was interrupted. */
+  async remove(name: string): Promise<string | undefined> {
+    const { api } = this.#node
+    await this.#cell.read()
+    if (this.#metadata(name) === undefined) return undefined
+    const cid = (await this.#history(name))[0]?.cid
+    if (cid !== undefined) await api.call(removeName, { name, was: cid }, { caller: REGISTRY })
+    await this.#release(name, [])
+    const { document } = await api.call(unfollowName, { name }, { caller: REGISTRY })
+    return cid ?? document.held
+  }
+
+  #metadata(name: string): Readonly<Record<string, string>> | undefined {
+    const { tree } = this.#cell
+    const { next, held } = follows.get(tree, name) ?? {}
+    const pins = [next, held].map((cid) => (typeof cid === 'string' ? pinOf(tree, cid) : undefined))
+    return pins.find((pin) => pin?.metadata['type'] === 'model')?.metadata
+  }
+
+  async #history(name: string): Promise<Version[]> {
+    try {
+      const { document } = await this.#node.api.call(showNameHistory, { name, stale: true }, { caller: REGISTRY })
+      return document.versions.map(({ cid, time, by }) => ({ cid, time, by: document.names[by] ?? by }))
+    } catch (error) {
+      if (codeOf(error) === 'E_NAME_UNKNOWN') return []
+      throw error
+    }
+  }
+
+  async #keep(name: string, cid: string): Promise<void> {
+    const pin = pinOf(this.#cell.tree, cid)
+    // A claim that the owner made by hand is not the registry's to end later.
+    if (pin === undefined || claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')) return
+    await this.#node.operations.pins.add(
+      cid,
+      { metadata: { ...pin.metadata, [KEPT_FOR]: name } },
+      this.#node.api.stopping,
+    )
+  }
+
+  async #release(name: string, kept: readonly string[]): Promise<void> {
+    const { pins } = this.#node.operations
+    const signal = this.#node.api.stopping
+    const page = await pins.list({ metadata: { [KEPT_FOR]: name } }, { limit: 100, order: 'cid' }, signal)
+    for (const { cid } of page.pins) {
+      const pin = pinOf(this.#cell.tree, cid)
+      const isClaimed = pin !== undefined && claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')
+      if (isClaimed && !kept.includes(cid)) await pins.remove(cid, signal)
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import type { PeerId } from '@libp2p/interface'
+import { z } from 'zod'
+import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { begun, failOver, type Inference } from './inference.ts'
+import { askOnce, askPeer, checked } from './peers.ts'
+import { modelRow, origin, psDocument } from './schemas.ts'
+
+const MAX_ASKED = 3
+const listed = z.object({ models: z.array(modelRow) })
+
+/** A light node passes each request to a full node of its cell, which routes it. */
+export function createRelay(node: NodeContext): Inference {
+  const viaFullNode = <T>(signal: AbortSignal, ask: (peer: PeerId) => Promise<T>): Promise<T> =>
+    failOver(
+      fullNodes(node).map((peer) => () => ask(peer)),
+      signal,
+    )
+  return {
+    list: (signal) =>
+      viaFullNode(
+        signal,
+        async (peer) => (await askOnce(askPeer(node, peer, { type: 'list' }, signal), listed)).models,
+      ),
+    ps: (signal) => viaFullNode(signal, (peer) => askOnce(askPeer(node, peer, { type: 'ps' }, signal), psDocument)),
+    run: (name, job, signal) =>
+      viaFullNode(signal, async (peer) => {
+        const messages = askPeer(node, peer, { type: 'route', name, job }, signal)
+        return { origin: checked(origin, (await messages.next()).value), messages: await begun(messages) }
+      }),
+  }
+}
+
+/** Those that are connected come first. */
+function fullNodes({ mesh, network, membership }: NodeContext): PeerId[] {
+  const { cell } = membership.self
+  const connected = network.libp2p.getPeers().filter((peer) => {
+    const member = membership.member(peer)
+    return member?.cell === cell && member.role === 'full'
+  })
+  const known = mesh.state.operators.find((operator) => operator.cell === cell)?.members.map(peerOf) ?? []
+  return [...connected, ...known.filter((peer) => !connected.some((one) => one.equals(peer)))].slice(0, MAX_ASKED)
+}

@@ -1,0 +1,80 @@
+import { readFileSync, statSync } from 'node:fs'
+import { stripTypeScriptTypes } from 'node:module'
+import { basename, dirname, join } from 'node:path'
+import { EvalFlags, JSException } from 'quickjs-wasi'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { createEngine, describeException } from './engine.ts'
+import { encodeScript, isRelative, MAX_SCRIPT_BYTES, resolveImport, type Script } from './script.ts'
+
+const refuse = (message: string, hint = 'correct the script'): CodedError =>
+  new CodedError('E_INVALID_INPUT', message, { hint })
+
+const tooLarge = (path: string): CodedError =>
+  refuse(`${path}: a script and its imports may have at most 4 MiB`, 'pass data as an input instead')
+
+const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
+
+function withoutTypes(path: string, source: string): string {
+  // Node warns once that the function is experimental, which is of no use to the script's author.
+  const { emitWarning } = process
+  process.emitWarning = () => {}
+  try {
+    return stripTypeScriptTypes(source)
+  } catch (error) {
+    const { message, stack = '', code } = error as NodeJS.ErrnoException
+    const hint = code === 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX' ? 'use only syntax that can be erased' : undefined
+    throw refuse(`${path}:${/^.*:(\d+)\n/.exec(stack)?.[1] ?? 1}: SyntaxError: ${message}`, hint)
+  } finally {
+    process.emitWarning = emitWarning
+  }
+}
+
+function readModule(path: string): string {
+  if (!isFile(path)) throw refuse(`${path} is not a file`, 'check the path')
+  if (statSync(path).size > MAX_SCRIPT_BYTES) throw tooLarge(path)
+  const source = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
+  if (path.endsWith('.json')) return `export default JSON.parse(${JSON.stringify(source)})`
+  return /\.m?ts$/.test(path) ? withoutTypes(path, source) : source
+}
+
+function badImport(path: string, source: string, specifier: string): CodedError {
+  const line = source
+    .split('\n')
+    .findIndex((text) => [`'`, `"`].some((quote) => text.includes(quote + specifier + quote)))
+  const place = `${path}:${Math.max(line, 0) + 1}`
+  return isRelative(specifier)
+    ? refuse(`${place}: the file "${specifier}" does not exist`)
+    : refuse(`${place}: cannot import "${specifier}"`, 'import only relative files, and bundle npm packages first')
+}
+
+/**
+ * Reads a script and the files that it imports, and removes their types. Nothing is executed.
+ * A syntax error or a bad import throws E_INVALID_INPUT with the file and line.
+ */
+export async function packScript(path: string): Promise<Script> {
+  const pathOf = (name: string): string => join(dirname(path), name)
+  const script: Script = { main: basename(path), files: { [basename(path)]: readModule(path) } }
+  const { files } = script
+  let refusal: unknown
+  function normalize(from: string, specifier: string): string {
+    try {
+      const name = resolveImport(from, specifier, (candidate) => isFile(pathOf(candidate)))
+      if (name === undefined) throw badImport(pathOf(from), files[from]!, specifier)
+      files[name] ??= readModule(pathOf(name))
+      return name
+    } catch (error) {
+      throw (refusal ??= error)
+    }
+  }
+  // The engine's own parser finds the imports, so that it cannot disagree with the packer later.
+  using vm = await createEngine({ moduleLoader: { normalize, load: (name) => files[name]! }, memoryBytes: 2 ** 28 })
+  try {
+    vm.evalCode(files[script.main]!, script.main, EvalFlags.TYPE_MODULE | EvalFlags.COMPILE_ONLY)
+  } catch (error) {
+    if (refusal !== undefined) throw refusal
+    if (!(error instanceof JSException)) throw refuse(`${path} is nested too deeply to be parsed`)
+    throw refuse(dirname(path) === '.' ? describeException(error) : `${dirname(path)}/${describeException(error)}`)
+  }
+  if (encodeScript(script).byteLength > MAX_SCRIPT_BYTES) throw tooLarge(path)
+  return script
+}

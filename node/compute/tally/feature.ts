@@ -1,0 +1,15 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
+import { ERRORS } from './errors.ts'
+
+/** Sums of counters whose single contributions nobody can read. */
+export const tally = defineFeature({
+  name: 'tally',
+  roles: ['full', 'light'],
+  verbs: { tally: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  queries: { tally: { columns: [['OPEN', 0, (row) => row.at('open').text()]] } },
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/tally/'], isNeeded: (node) => hasStoredState(node, 'tally') },
+})

@@ -1,0 +1,276 @@
+import * as dagCbor from '@ipld/dag-cbor'
+import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
+import {
+  decryptionCodec,
+  holdingsCodec,
+  MAX_CONTRIBUTIONS,
+  shareCodec,
+  tallyCodec,
+  type Contribution,
+  type Decryption,
+  type Draft,
+  type Share,
+  type Tally,
+  type TallyRequest,
+} from '../../../protocols/learn/index.ts'
+import { encode } from '../../../protocols/shared/dag-cbor.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
+import { sha256 } from '../../../protocols/shared/sha256.ts'
+import { Slices } from '../learn/index.ts'
+import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
+import { addCiphertexts, checkCiphertexts, decryptPart, newSecret, shareOf, type Ciphertexts } from './elgamal.ts'
+import { checkTally, idOf, isSame, requireSigned, signAs } from './signatures.ts'
+
+export const MIN_CONTRIBUTIONS = 3
+/** The opener knows its own contributions, so it could subtract them from a sum with only one other operator. */
+const MIN_OTHER_OPERATORS = 2
+const MAX_OPEN_PER_CELL = 64
+const MAX_KEPT_PER_CELL = 1024
+const MAX_AHEAD_MS = 91 * 86_400_000
+
+/** What a trustee stores about a tally. */
+export interface Held {
+  draft: Draft
+  /** The node that opened the tally. */
+  opener: Uint8Array
+  generation: string
+  /** It is dropped at the one decryption. */
+  secret: Uint8Array | null
+  share: Share
+  /** Null until the opener has sent the keys of all trustees. */
+  shares: Share[] | null
+  /** `cell` is the contributor's operator, if it was known when the contribution came. */
+  contributors: { signer: Uint8Array; isDirect: boolean; cell?: string }[]
+  sum: Ciphertexts | null
+  /** Only the opener uses these two. */
+  isClosing: boolean
+  totals: (number | null)[] | null
+  decryption: Decryption | null
+}
+
+export interface TrusteeInit {
+  store: Sublevel
+  privateKey: Ed25519PrivateKey
+  mesh: string
+  cell: string
+  now(): number
+  /** Changes when the cell is restored or recovered. */
+  generation(): string
+  /** The cell of which a peer is a full node. */
+  cellOf(peer: PeerId): string | undefined
+  /** The cell of any member that this node knows, also of a light node. */
+  memberCellOf?(peer: PeerId): string | undefined
+}
+
+type RequestOf<Type> = Extract<TallyRequest, { type: Type }>
+const refused = (message: string, hint?: string) => new CodedError('E_TALLY_REFUSED', message, { hint })
+const keyOf = (id: string, signer: Uint8Array): string => `given/${id}/${Buffer.from(signer).toString('hex')}`
+export const nameOf = ({ trustees, name }: Draft): string => `${trustees[0]}/${name}`
+export const digestOf = (sum: Ciphertexts | null): Uint8Array => sha256(encode(sum))
+
+/** Keeps one share of each tally's key, and uses it for one sum only. */
+export class Trustee {
+  readonly all = new Map<string, Held>()
+  readonly #init: TrusteeInit
+  readonly #own: Uint8Array
+  /** Its keys are the names of tallies, because a decision about one draft depends on the others of that name. */
+  readonly #lock = new KeyedLock()
+
+  constructor(init: TrusteeInit) {
+    this.#init = init
+    this.#own = init.privateKey.publicKey.raw
+  }
+
+  async load(): Promise<void> {
+    for await (const [, value] of this.#init.store.entries({ gt: 'held/', lt: 'held0' })) {
+      const held = dagCbor.decode<Held>(value)
+      this.all.set(idOf(held.draft), held)
+    }
+  }
+
+  /** Finds a tally that this node has opened. */
+  opened(name: string): string | undefined {
+    const isMeant = ({ draft, opener, shares }: Held) =>
+      draft.name === name && shares !== null && isSame(opener, this.#own) && draft.expiresMs >= this.#init.now()
+    return [...this.all].find(([, held]) => isMeant(held))?.[0]
+  }
+
+  async answer(request: TallyRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array | undefined> {
+    if (request.type === 'find') {
+      const held = this.all.get(this.opened(request.name) ?? '')
+      return held && tallyCodec.encode({ draft: held.draft, shares: held.shares! })
+    }
+    const [from, slices] = [peer.publicKey!.raw, new Slices(signal)]
+    if (request.type === 'share') {
+      const share = () => this.#lock.run(nameOf(request.draft), signal, () => this.#share(request.draft, peer, slices))
+      return this.#lock.run('share', signal, share)
+    }
+    const id = request.type === 'seal' ? idOf(request.tally.draft) : request.id
+    return this.#lock.run(nameOf(this.#held(id).draft), signal, async () => {
+      const held = this.#held(id)
+      if (request.type === 'add') return this.#add(held, request, from, slices)
+      if (!isSame(from, held.opener))
+        throw new CodedError('E_FORBIDDEN', 'only the node that opened the tally may ask that')
+      if (request.type === 'seal') return this.#seal(held, request.tally, slices)
+      if (request.type === 'decrypt') return this.#decrypt(held, request, slices)
+      // Refusing here keeps the tally open, because the opener stops taking contributions before it asks to decrypt.
+      this.#requireSafeSum(held)
+      const direct = held.contributors.filter(({ isDirect }) => isDirect).length
+      return holdingsCodec.encode({ signers: held.contributors.map(({ signer }) => signer), direct })
+    })
+  }
+
+  update(id: string, changes: Partial<Held>): Promise<void> {
+    return this.#lock.run(nameOf(this.#held(id).draft), undefined, () => this.#save({ ...this.#held(id), ...changes }))
+  }
+
+  async contribution(id: string, signer: Uint8Array): Promise<Contribution> {
+    return dagCbor.decode((await this.#init.store.get(keyOf(id, signer)))!)
+  }
+
+  receiptFor(id: string, { signer, a, b }: Contribution): Promise<Uint8Array> {
+    return signAs('receipt', this.#init.privateKey, [id, signer, a, b])
+  }
+
+  async sweep(): Promise<void> {
+    for (const [id, { draft }] of this.all) {
+      if (draft.expiresMs >= this.#init.now()) continue
+      await this.#lock.run(nameOf(draft), undefined, () => this.#drop(id))
+    }
+  }
+
+  async #drop(id: string): Promise<void> {
+    const given = this.all.get(id)?.contributors.map(({ signer }) => keyOf(id, signer)) ?? []
+    await this.#init.store.batch([`held/${id}`, ...given].map((key) => ({ type: 'del', key })))
+    this.all.delete(id)
+  }
+
+  /** The other drafts of the same name that have not expired. */
+  #rivalsOf(draft: Draft): Held[] {
+    const isRival = (other: Draft) => nameOf(other) === nameOf(draft) && other.expiresMs >= this.#init.now()
+    const id = idOf(draft)
+    return [...this.all].flatMap(([other, held]) => (other !== id && isRival(held.draft) ? [held] : []))
+  }
+
+  #operatorOf(signer: Uint8Array): string | undefined {
+    return this.#init.cellOf(peerOf(signer)) ?? this.#init.memberCellOf?.(peerOf(signer))
+  }
+
+  /** Only direct contributions count, because the opener could make up those that it passes on. */
+  #requireSafeSum({ draft, contributors, decryption }: Held): void {
+    if (decryption !== null) return
+    const direct = contributors.filter(({ isDirect }) => isDirect)
+    const cells = new Set(direct.flatMap(({ signer, cell }) => cell ?? this.#operatorOf(signer) ?? []))
+    const opener = draft.trustees[0]!
+    cells.delete(opener)
+    const hint = 'the tally stays open; close it when more operators have contributed'
+    const tooFew = (message: string) => new CodedError('E_TALLY_TOO_FEW', message, { hint })
+    if (direct.length < MIN_CONTRIBUTIONS) throw tooFew(`fewer than ${MIN_CONTRIBUTIONS} nodes have contributed`)
+    if (cells.size < MIN_OTHER_OPERATORS)
+      throw tooFew(`fewer than ${MIN_OTHER_OPERATORS} operators other than ${opener} have contributed`)
+    // An earlier release stored several drafts of one name.
+    if (this.#rivalsOf(draft).some((rival) => rival.decryption !== null))
+      throw refused(`another tally called ${nameOf(draft)} has been decrypted`, 'open one with another name')
+  }
+
+  #held(id: string): Held {
+    const held = this.all.get(id)
+    if (held === undefined || held.draft.expiresMs < this.#init.now())
+      throw new CodedError('E_TALLY_UNKNOWN', 'the trustee does not know the tally, or it has expired')
+    // A restored trustee may have forgotten that it has decrypted, and a second sum would reveal the difference.
+    if (held.generation !== this.#init.generation() && held.decryption === null)
+      throw refused('the trustee was restored or recovered, so the tally is lost', 'open a new one')
+    return held
+  }
+
+  async #share(draft: Draft, peer: PeerId, slices: Slices): Promise<Uint8Array> {
+    const { mesh, cell, now, cellOf, privateKey } = this.#init
+    const id = idOf(draft)
+    if (draft.mesh !== mesh || !draft.trustees.includes(cell) || cellOf(peer) !== draft.trustees[0])
+      throw new CodedError('E_FORBIDDEN', 'only a full node of the first trustee may open a tally')
+    if (this.all.has(id)) return shareCodec.encode(this.all.get(id)!.share)
+    if (draft.expiresMs > now() + MAX_AHEAD_MS) throw refused('a tally may last at most 90 days')
+    const rivals = this.#rivalsOf(draft)
+    if (rivals.some(({ shares }) => shares !== null))
+      throw refused(`the trustee already holds a tally called ${nameOf(draft)}`, 'choose another name')
+    // An opening that failed may be repeated. The earlier draft loses its secret, so it can never be decrypted.
+    for (const rival of rivals) await this.#drop(idOf(rival.draft))
+    const kept = [...this.all.values()].filter((held) => held.draft.trustees[0] === draft.trustees[0])
+    const open = kept.filter(({ secret, shares }) => secret !== null && shares !== null)
+    if (kept.length >= MAX_KEPT_PER_CELL || open.length >= MAX_OPEN_PER_CELL)
+      throw refused(`${draft.trustees[0]} has too many tallies`, 'close some, or wait until they expire')
+    const [secret, signer] = [newSecret(), this.#own]
+    const { key, proof } = await shareOf(secret, { id, signer }, slices)
+    const share = { key, proof, signer, signature: await signAs('share', privateKey, [id, key]) }
+    const empty = { shares: null, contributors: [], sum: null, isClosing: false, totals: null, decryption: null }
+    await this.#save({
+      ...empty,
+      draft,
+      opener: peer.publicKey!.raw,
+      generation: this.#init.generation(),
+      secret,
+      share,
+    })
+    return shareCodec.encode(share)
+  }
+
+  async #seal(held: Held, tally: Tally, slices: Slices): Promise<undefined> {
+    await checkTally(tally, this.#init.cellOf, slices)
+    if (!tally.shares.some(({ key }) => isSame(key, held.share.key)))
+      throw new CodedError('E_TALLY_INVALID', 'the tally lacks the key of this trustee')
+    if (held.shares === null) await this.#save({ ...held, shares: tally.shares })
+  }
+
+  /** The opener accepts a contribution first. Other trustees need its receipt, so that they never hold one that it lacks. */
+  async #add(held: Held, { id, contribution, receipt }: RequestOf<'add'>, from: Uint8Array, slices: Slices) {
+    const { signer, a, b } = contribution
+    const [isOpener, isDirect] = [isSame(held.opener, this.#own), isSame(signer, from)]
+    const cell = this.#operatorOf(signer)
+    const contributor = { signer, isDirect, ...(cell !== undefined && { cell }) }
+    if (!isDirect && !isSame(from, held.opener))
+      throw new CodedError('E_FORBIDDEN', 'the contribution is another node’s')
+    if (held.shares === null || [a, b].some(({ length }) => length !== held.draft.counters.length))
+      throw new CodedError('E_TALLY_INVALID', 'the contribution does not fit the tally')
+    requireSigned('contribution', contribution, [id, a, b])
+    if (!isOpener)
+      requireSigned('receipt', { signer: held.opener, signature: receipt ?? new Uint8Array() }, [id, signer, a, b])
+    if (held.contributors.some((one) => isSame(one.signer, signer))) {
+      if (!isSame(encode(await this.contribution(id, signer)), encode(contribution)))
+        throw refused('this node has already contributed')
+      const contributors = held.contributors.map((one) =>
+        isDirect && isSame(one.signer, signer) ? { ...one, ...contributor } : one,
+      )
+      await this.#save({ ...held, contributors })
+    } else {
+      if (held.isClosing || held.secret === null) throw refused('the tally is closed')
+      if (held.contributors.length >= MAX_CONTRIBUTIONS)
+        throw refused(`the tally has its ${MAX_CONTRIBUTIONS} contributions`)
+      await checkCiphertexts(contribution, { id, signer }, slices)
+      const changes = {
+        contributors: [...held.contributors, contributor],
+        sum: await addCiphertexts(held.sum, contribution, slices),
+      }
+      await this.#save({ ...held, ...changes }, [{ type: 'put', key: keyOf(id, signer), value: encode(contribution) }])
+    }
+    return isOpener ? this.receiptFor(id, contribution) : undefined
+  }
+
+  /** The sum is that of everything this trustee holds, so the opener cannot leave a contribution out to isolate another. */
+  async #decrypt(held: Held, { id, sum }: RequestOf<'decrypt'>, slices: Slices): Promise<Uint8Array> {
+    this.#requireSafeSum(held)
+    if (!isSame(sum, digestOf(held.sum)))
+      throw new CodedError('E_TALLY_INVALID', 'the trustee holds other contributions')
+    const decryption =
+      held.decryption ?? (await decryptPart(held.secret!, held.sum!, { id, signer: this.#own }, slices))
+    await this.#save({ ...held, decryption, secret: null })
+    return decryptionCodec.encode(decryption)
+  }
+
+  async #save(held: Held, writes: Write[] = []): Promise<void> {
+    const id = idOf(held.draft)
+    await this.#init.store.batch([{ type: 'put', key: `held/${id}`, value: dagCbor.encode(held) }, ...writes])
+    this.all.set(id, held)
+  }
+}

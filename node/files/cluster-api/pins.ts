@@ -1,0 +1,149 @@
+import { isCid } from '../../../protocols/shared/content-path.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { json } from '../../base/http/answer.ts'
+import { jsonLines } from '../../base/http/imitation.ts'
+import type { Reply } from '../../base/http/reply.ts'
+import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { addArchives, addFiles, refuseOptions } from '../kubo-api/index.ts'
+import {
+  addPin,
+  getPin,
+  listPins,
+  pinStatus,
+  recoverPins,
+  removePin,
+  showPinStatus,
+  timeOf,
+  updatePin,
+  type PinDocument,
+} from '../pins/index.ts'
+import { clusterPin, clusterStatus, listedCid, pinOptionsOf } from './documents.ts'
+import * as endpoint from './endpoints.ts'
+
+/** Cluster's filters that stand for several statuses. */
+const GROUPS = new Map<string, readonly string[]>([
+  ['error', ['cluster_error', 'pin_error', 'unpin_error']],
+  ['queued', ['pin_queued', 'unpin_queued']],
+  ['sharded', []],
+  ['undefined', pinStatus.options],
+])
+const ASKED_AT_ONCE = 32
+
+const from = ({ caller, signal }: Call<unknown>) => ({ caller, signal })
+const pathOf = (rest: string): string => (rest.startsWith('ipns/') ? `/${rest}` : rest.replace(/^ip(fs|ld)\//, ''))
+const spelled = (pin: PinDocument, path: string) => clusterPin(pin, isCid(path) ? path : listedCid(pin))
+
+export function pinHandlers(node: NodeContext): Handler[] {
+  const { api } = node
+  /** The answers of a recovery are statuses, so the caller must also be able to read them. */
+  const recover = (call: Call<{ local: boolean }>, which: { path?: string }) => {
+    demand(call.caller, 'pin.read', ALL_RESOURCES)
+    return api.call(recoverPins, { ...which, local: call.params.local }, from(call))
+  }
+  return [
+    serve(endpoint.add, (call) => add(node, call)),
+    serve(endpoint.pin, async (call) => {
+      const [path, source] = [pathOf(call.params.rest), call.params['pin-update']]
+      const options = pinOptionsOf(call.params, node.clock.system(), /^Qm\w+$/.test(path))
+      if (source !== '') await api.call(updatePin, { from: source, to: path, keep: true }, from(call))
+      const answer = await api.call(addPin, { path, ...options }, from(call))
+      return json(spelled((answer as { document: PinDocument }).document, path))
+    }),
+    serve(endpoint.unpin, async (call) => {
+      const path = pathOf(call.params.rest)
+      return json(spelled((await api.call(removePin, { path }, from(call))).document, path))
+    }),
+    serve(endpoint.allocation, async (call) => {
+      const path = call.params.cid
+      return json(spelled((await api.call(getPin, { path }, from(call))).document, path))
+    }),
+    serve(endpoint.allocations, (call) => {
+      async function* rows() {
+        const { filter } = call.params
+        if (filter.length > 0 && !filter.includes('pin') && !filter.includes('all')) return
+        for await (const page of pages(node, call)) yield* page.map((pin) => clusterPin(pin))
+      }
+      return jsonLines(call, rows())
+    }),
+    serve(endpoint.status, async (call) => json(await statusOf(node, call, call.params.cid))),
+    serve(endpoint.statuses, (call) => jsonLines(call, statuses(node, call, call.params))),
+    serve(endpoint.recover, async (call) => {
+      await recover(call, { path: call.params.cid })
+      return json(await statusOf(node, call, call.params.cid))
+    }),
+    serve(endpoint.recoverAll, async (call) => {
+      await recover(call, {})
+      return jsonLines(call, statuses(node, call, { cids: [], filter: ['error', 'queued', 'pinning'] }))
+    }),
+  ]
+}
+
+async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>): Promise<Reply> {
+  const { params } = call
+  refuseOptions(params, ['mode'])
+  const isV0 = params['cid-version'] === 0 && params.format !== 'car'
+  const { name, mode: _, origins: _origins, ...options } = pinOptionsOf(params, node.clock.system(), isV0)
+  const pinning = { ...options, pin: !params['no-pin'], pinName: name }
+  const rows =
+    params.format === 'car'
+      ? (await addArchives(node, call, pinning)).map(({ path, cid, size }) => ({ name: path, cid, bytes: size }))
+      : (await addFiles(node, call, pinning)).map(({ path, cid, dagSize }) => ({ name: path, cid, size: dagSize }))
+  const { allocations = [] } = pinning.pin ? await node.operations.pins.get(rows.at(-1)!.cid, call.signal) : {}
+  const added = rows.map((row) => ({ ...row, allocations }))
+  return params['stream-channels'] ? jsonLines(call, added) : json(added)
+}
+
+async function* pages({ api }: NodeContext, call: Call<unknown>): AsyncGenerator<PinDocument[]> {
+  let after: string | null = null
+  do {
+    const page: { limit: number; after?: string } = { limit: ASKED_AT_ONCE, ...(after !== null && { after }) }
+    const { document } = await api.call(listPins, page, from(call))
+    yield document.pins
+    after = document.next
+  } while (after !== null)
+}
+
+/** Cluster reports a CID that it does not know as unpinned. */
+async function statusOf(
+  { api, membership, clock }: NodeContext,
+  call: Call<{ local: boolean }>,
+  path: string,
+  known?: PinDocument,
+) {
+  try {
+    const pin = known ?? (await api.call(getPin, { path }, from(call))).document
+    const { copies } = (await api.call(showPinStatus, { path, local: call.params.local }, from(call))).document
+    return clusterStatus(path, copies, pin)
+  } catch (error) {
+    if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
+    const { peerId, name } = membership.self
+    return clusterStatus(
+      path,
+      [{ peerId, name, status: 'unpinned', since: timeOf(clock.now()), reason: null, attempts: 0 }],
+      undefined,
+    )
+  }
+}
+
+async function* statuses(
+  node: NodeContext,
+  call: Call<{ local: boolean }>,
+  { cids, filter }: { cids: string[]; filter: string[] },
+) {
+  const wanted = filter.flatMap((word) => GROUPS.get(word) ?? [word])
+  if (!wanted.every((word) => pinStatus.safeParse(word).success))
+    throw new CodedError('E_PARAMETER', `filter: give some of ${[...pinStatus.options, 'error', 'queued'].join(', ')}`)
+  /** As in Cluster, a filter leaves out the peers that do not match, and the pins that then have none. */
+  const filtered = (one: ReturnType<typeof clusterStatus>) => {
+    if (filter.length === 0) return [one]
+    const peers = Object.entries(one.peer_map).filter(([, { status }]) => wanted.includes(status))
+    return peers.length === 0 ? [] : [{ ...one, peer_map: Object.fromEntries(peers) }]
+  }
+  for (const cid of cids) yield* filtered(await statusOf(node, call, cid))
+  if (cids.length > 0) return
+  for await (const page of pages(node, call))
+    yield* (await Promise.all(page.map((pin) => statusOf(node, call, listedCid(pin), pin)))).flatMap(filtered)
+}

@@ -1,0 +1,117 @@
+import type { CID } from 'multiformats/cid'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Chunker } from './chunker.ts'
+import type { AddEntry, AddOptions } from './types.ts'
+import type { AddRow } from './schemas.ts'
+import type { BlockStore } from './blocks/index.ts'
+import { checkEncoding } from './file-names.ts'
+import { InFlight } from './in-flight.ts'
+import { USUAL_LAYOUT, type Layout } from './layout.ts'
+import { importLeaves } from './leaves.ts'
+import { checkName } from '../../../protocols/shared/content-path.ts'
+
+type Files = ReturnType<typeof import('@helia/unixfs').unixfs>
+type ImportOptions = NonNullable<Parameters<Files['addAll']>[1]>
+type Candidate =
+  | { path: string; content: AsyncIterable<Uint8Array> }
+  | { path: string; link: string }
+  | { path: string }
+
+export interface AddTarget {
+  store: Pick<BlockStore, 'put'>
+  signal: AbortSignal
+  /** The store keeps no bytes once `put` has resolved, so their buffer may take the next block. */
+  isCopying?: boolean
+}
+
+/**
+ * Cuts files into blocks as they stream in and yields each file when it is stored, directories at
+ * the end, the root last. Modes are not kept: the profile has none.
+ *
+ * @throws {CodedError} E_PATH_UNSAFE, E_NAME_ENCODING, E_NAME_MISSING, E_QUOTA, E_DISK_FULL, E_STORAGE_*
+ */
+export async function* addEntries(
+  entries: AsyncIterable<AddEntry>,
+  options: AddOptions,
+  target: AddTarget,
+): AsyncGenerator<AddRow & { root: CID }> {
+  // These are loaded on demand, which saves an idle node 3 MB.
+  const [{ unixfs }, { directoriesFromBelow }] = await Promise.all([
+    import('@helia/unixfs'),
+    import('./directories.ts'),
+  ])
+  // With a mode or a time, the importer would read the only leaf of a file again after `put`.
+  const { layout = USUAL_LAYOUT } = options
+  const leaves = new Chunker(layout.leafBytes)
+  const blocks = new InFlight(target.store, (bytes) => target.isCopying === true && leaves.recycle(bytes))
+  const files = unixfs({ blockstore: blocks } as unknown as Parameters<typeof unixfs>[0])
+  const profile = importOptions(options, layout)
+  const treeBuilder = directoriesFromBelow(options.wrapWithDirectory, layout)
+  const chunker = (file: AsyncIterable<Uint8Array>) => leaves.cut(file)
+  const made = files.addAll(candidates(entries, options, target.signal), {
+    ...profile,
+    chunker,
+    treeBuilder,
+    bufferImporter: (file, store) => importLeaves(file, store, layout),
+  })
+  for await (const result of blocks.rows(made)) {
+    const isDirectory = result.unixfs?.isDirectory() === true
+    const size = isDirectory ? 0 : Number(result.unixfs?.fileSize() ?? result.size)
+    const whole = options.layout && { dagSize: Number(result.size) }
+    yield { path: result.path ?? '', cid: result.cid.toString(), size, ...whole, root: result.cid }
+  }
+}
+
+function importOptions(options: AddOptions, { cidVersion, maxLinks }: Layout): ImportOptions {
+  return {
+    profile: 'unixfs-v1-2025',
+    cidVersion,
+    layout: (leaves, join) => balanced(leaves, join, maxLinks),
+    wrapWithDirectory: options.wrapWithDirectory,
+    // The content of an entry is read to its end before the next comes: both are parts of one stream.
+    fileImportConcurrency: 1,
+    // `InFlight` writes many at once.
+    blockWriteConcurrency: 1,
+  }
+}
+
+/** Joins the blocks of a file level by level, until one is left. */
+async function balanced<Node>(
+  level: AsyncIterable<Node> | Iterable<Node>,
+  join: (children: Node[]) => Promise<Node>,
+  maxLinks: number,
+): Promise<Node> {
+  const parents: Node[] = []
+  const children: Node[] = []
+  for await (const node of level) if (children.push(node) === maxLinks) parents.push(await join(children.splice(0)))
+  if (children.length > 0) parents.push(await join(children))
+  return parents.length > 1 ? balanced(parents, join, maxLinks) : parents[0]!
+}
+
+async function* candidates(
+  entries: AsyncIterable<AddEntry>,
+  options: AddOptions,
+  signal: AbortSignal,
+): AsyncGenerator<Candidate> {
+  for await (const { path, content, link } of entries) {
+    signal.throwIfAborted()
+    checkEncoding(path, link)
+    if (path !== '') for (const name of path.split('/')) checkName(name)
+    else if (options.wrapWithDirectory) throw nameMissing()
+    if (link !== undefined) yield { path, link }
+    else yield content === undefined ? { path } : { path, content: abortable(content, signal) }
+  }
+}
+
+async function* abortable(content: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  for await (const chunk of content) {
+    signal.throwIfAborted()
+    yield chunk
+  }
+}
+
+function nameMissing(): CodedError {
+  return new CodedError('E_NAME_MISSING', 'a stream without a name cannot be an entry of a directory', {
+    hint: 'leave out -w, or write the stream to a file first',
+  })
+}

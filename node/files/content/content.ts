@@ -1,0 +1,318 @@
+import type { PeerId } from '@libp2p/interface'
+import { statfs } from 'node:fs/promises'
+import { NamespaceDatastore } from 'datastore-core'
+import { Key } from 'interface-datastore'
+import type { CID } from 'multiformats/cid'
+import type { Push } from '../../../protocols/blocks/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type {
+  AddEntry,
+  AddHooks,
+  AddOptions,
+  Content,
+  ContentInit,
+  ContentOperations,
+  OriginOptions,
+  RepoOperations,
+  WalkEntry,
+  YieldingContent,
+} from './types.ts'
+import type { AddRow, LsRow, StatDocument } from './schemas.ts'
+import { addEntries } from './add.ts'
+import { importCar } from './import-car.ts'
+import { createBlockService, type BlockService } from './block-service.ts'
+import { BlockStore, collect } from './blocks/index.ts'
+import { isRecorded, markAsRecorded } from './blocks/records-mark.ts'
+import { BUILT_BATCH, BuiltRoots } from './built.ts'
+import { MAX_BLOCK_BYTES } from './constants.ts'
+import type { GetBlock } from './dag.ts'
+import { Fetcher, type FetchOptions } from './fetcher.ts'
+import { createBlockExchange, type BlockExchange } from './helia.ts'
+import { coded, inOurCodes } from './error-mapping.ts'
+import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
+import { createLocalPins, type Lease, type LocalPins } from './pins/index.ts'
+import { readFile } from './read.ts'
+import { createRepo } from './repo.ts'
+import { createRouter, routedProviders } from './routing.ts'
+import { originPeers } from './origins.ts'
+import { list, resolvePath, walkTree, type TreeOptions } from './tree.ts'
+import { exportCar, statDag } from './whole-dag.ts'
+
+export function createContent(init: ContentInit): Content {
+  return new ContentService(init)
+}
+
+type ByteRange = Parameters<ContentOperations['cat']>[1]
+type Read<T> = (cid: CID, tree: TreeOptions) => AsyncIterable<T>
+
+class ContentService implements Content {
+  readonly name = 'content'
+  readonly #init: ContentInit
+  readonly local: LocalPins
+  readonly repo: RepoOperations
+  readonly built: BuiltRoots
+  readonly #store: BlockStore
+  #blocks: BlockService | undefined
+  #exchange: BlockExchange | undefined
+  #fetcher: Fetcher | undefined
+  #yielding: YieldingContent | undefined
+
+  constructor(init: ContentInit) {
+    this.#init = init
+    const maxBlockBytes = Math.min(init.limits.maxBlockBytes ?? MAX_BLOCK_BYTES, MAX_BLOCK_BYTES)
+    this.#store = new BlockStore({
+      path: init.blocksPath,
+      quotaBytes: init.limits.quotaBytes,
+      maxBlockBytes,
+      makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
+      onStored: (cid) => {
+        this.local.stored(cid)
+        this.#exchange?.announce(cid)
+      },
+      onDamaged: (cid) => {
+        init.log.forComponent('kairos:content').error('block %c was damaged and is removed', cid)
+        this.local.damaged(cid)
+      },
+      onIndexDamaged: (error) =>
+        init.log
+          .forComponent('kairos:content')
+          .error('the index of the block store is damaged and is rebuilt - %e', error),
+      ...(init.onFatal !== undefined && { onFatal: init.onFatal }),
+    })
+    this.local = createLocalPins({
+      sublevel: init.pinIndex,
+      now: init.now ?? machineTime,
+      store: this.#store,
+      onSettled: (root, isPinned) => {
+        this.#blocks?.settled(root)
+        if (isPinned) init.provide?.(root)
+      },
+    })
+    this.built = new BuiltRoots(init.builtIndex, this.#store)
+    this.repo = createRepo({
+      store: this.#store,
+      pins: this.local,
+      path: init.blocksPath,
+      quotaBytes: init.limits.quotaBytes,
+      fetch: () => this.fetching({ isRemote: true }),
+      epochs: async () => this.#yielding?.usage(),
+    })
+  }
+
+  async start(): Promise<void> {
+    if (this.#exchange !== undefined) return
+    const { libp2p, datastore, log } = this.#init
+    await this.#store.open()
+    if (!(await isRecorded(this.#init.blocksPath))) {
+      await this.built.inherit()
+      await markAsRecorded(this.#init.blocksPath)
+    }
+    await this.local.open()
+    await this.#store.checkIfNew(async () => {
+      const broken = await this.local.recheck()
+      if (broken > 0)
+        log.forComponent('kairos:content').error('%d pins have lost blocks, which are fetched again', broken)
+    })
+    const findProviders = this.#init.findProviders ?? routedProviders.bind(undefined, libp2p.contentRouting)
+    const exchange = await createBlockExchange({
+      libp2p,
+      // Helia would start and stop a datastore that has such methods; this one is shared.
+      datastore: new NamespaceDatastore(datastore, new Key('/helia')),
+      blockstore: this.#store,
+      router: createRouter(findProviders, libp2p.peerStore),
+      log,
+    })
+    await exchange.helia.start()
+    const { blockTimeoutMs } = this.#init.limits
+    const { members } = this.#init
+    const blocks = createBlockService({
+      libp2p,
+      store: this.#store,
+      members: members && { ...members, lease: () => this.local.hold() },
+      log,
+    })
+    await blocks.start()
+    this.#blocks = blocks
+    this.#fetcher = new Fetcher({
+      helia: exchange.helia,
+      store: this.#store,
+      libp2p,
+      client: blocks.client,
+      log,
+      onFetched: (bytes) => members?.transferred?.('fetched', 1, bytes),
+      ...(blockTimeoutMs === undefined ? {} : { blockTimeoutMs }),
+    })
+    this.#exchange = exchange
+  }
+
+  async stop(): Promise<void> {
+    const exchange = this.#exchange
+    this.#exchange = undefined
+    this.#fetcher?.stop()
+    this.#fetcher = undefined
+    await this.#blocks?.stop()
+    this.#blocks = undefined
+    await exchange?.helia.stop()
+    await this.local.close()
+    await this.#store.close()
+  }
+
+  fetching(options?: FetchOptions): GetBlock {
+    return this.#running().operation(options)
+  }
+
+  async pushTo(peer: PeerId, signal: AbortSignal): Promise<Push> {
+    this.#running()
+    return this.#blocks!.pushTo(peer, signal)
+  }
+
+  async usage(): Promise<{ usedBytes: number; quotaBytes: number }> {
+    return { usedBytes: await this.#store.usedBytes(), quotaBytes: this.#init.limits.quotaBytes }
+  }
+
+  async *add(
+    entries: AsyncIterable<AddEntry>,
+    options: AddOptions,
+    signal: AbortSignal,
+    hooks: AddHooks = {},
+  ): AsyncGenerator<AddRow> {
+    this.#running()
+    const lease = hooks.lease ?? this.local.hold()
+    let told: Promise<unknown> = Promise.resolve()
+    const store = {
+      put: async (cid: CID, bytes: Uint8Array): Promise<CID> => {
+        const stored = this.put(cid, bytes, lease)
+        stored.catch(() => undefined)
+        // Blocks are reported in order, whatever order they are stored in, because receivers take the last one for the
+        // root.
+        const turn = told.then(() => stored).then(() => hooks.onBlock?.(cid, bytes))
+        told = turn.catch(() => undefined)
+        await turn
+        return cid
+      },
+    }
+    const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
+    const target = { store, held, signal, isCopying: hooks.onBlock === undefined }
+    let last: CID | undefined
+    const built: CID[] = []
+    const made = options.car === true ? importCar : addEntries
+    try {
+      for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
+        last = root
+        // An archive brings its own links, so its watch decides whether it is complete.
+        if (options.car !== true && built.push(root) === BUILT_BATCH) await this.built.add(built.splice(0))
+        yield row
+      }
+      await this.built.add(built)
+    } finally {
+      if (hooks.lease === undefined) lease.release()
+    }
+    if (last !== undefined) this.#init.provide?.(last)
+  }
+
+  async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void> {
+    this.#running()
+    await lease.add(cid)
+    await this.#store.put(cid, bytes, options)
+    this.#fetcher?.stored(cid)
+  }
+
+  yieldRoom(content: YieldingContent): void {
+    this.#yielding = content
+  }
+
+  async resolve(path: string, signal: AbortSignal): Promise<CID> {
+    try {
+      return (await this.#resolve(path, signal)).cid
+    } catch (error) {
+      throw inOurCodes(signal, error)
+    }
+  }
+
+  fetch(origins: readonly string[], { members = [], ...options }: OriginOptions = {}): GetBlock {
+    const { libp2p } = this.#init
+    const isConnected = (peer: PeerId): boolean => libp2p.getConnections(peer).length > 0
+    const connected = members.map(memberId).filter(isConnected)
+    return this.fetching({ ...options, holders: [...originPeers(libp2p, origins), ...connected] })
+  }
+
+  has(cid: CID): Promise<boolean> {
+    return this.#store.has(cid)
+  }
+
+  async isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean> {
+    this.#running()
+    const take = async (bytes: Uint8Array): Promise<void> => void (await this.#store.put(cid, bytes))
+    const sent = await this.#blocks!.client.want(memberId(peerId), cid, { take, signal }).catch(() => undefined)
+    return sent !== undefined
+  }
+
+  async stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined> {
+    const bytes = check === undefined ? collect(this.#store.get(cid)) : this.#store.getToSend(cid)
+    return bytes.catch((error: unknown) => {
+      if (error instanceof Error && error.name === 'NotFoundError') return undefined
+      throw error
+    })
+  }
+
+  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    const { quotaBytes } = this.#init.limits
+    const [held, used, disk] = [
+      await this.local.stat(),
+      await this.#store.usedBytes(),
+      await statfs(this.#init.blocksPath),
+    ]
+    // What no pin holds can go, so it counts as free.
+    const onDisk = disk.bavail * disk.bsize + Math.max(0, used - held.bytes)
+    return { freeBytes: Math.max(0, Math.min(quotaBytes - held.bytes, onDisk)), totalBytes: quotaBytes }
+  }
+
+  async *cat(path: string, range: ByteRange, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    yield* coded(
+      signal,
+      this.#read(path, signal, (cid, tree) => readFile(cid, { ...tree, ...range })),
+    )
+  }
+
+  async *walk(path: string, signal: AbortSignal): AsyncGenerator<WalkEntry> {
+    for await (const entry of coded(signal, this.#read(path, signal, walkTree))) {
+      yield entry.content === undefined ? entry : { ...entry, content: coded(signal, entry.content) }
+    }
+  }
+
+  async *car(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    yield* coded(signal, this.#read(path, signal, exportCar))
+  }
+
+  async *ls(path: string, signal: AbortSignal): AsyncGenerator<LsRow> {
+    yield* coded(signal, this.#read(path, signal, list))
+  }
+
+  async stat(path: string, signal: AbortSignal): Promise<StatDocument> {
+    try {
+      const { cid, tree } = await this.#resolve(path, signal)
+      return await statDag(cid, tree)
+    } catch (error) {
+      throw inOurCodes(signal, error)
+    }
+  }
+
+  async *#read<T>(path: string, signal: AbortSignal, read: Read<T>): AsyncGenerator<T> {
+    const { cid, tree } = await this.#resolve(path, signal)
+    yield* read(cid, tree)
+  }
+
+  async #resolve(path: string, signal: AbortSignal): Promise<{ cid: CID; tree: TreeOptions }> {
+    const { resolveName } = this.#init
+    const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
+    const tree = { get: this.#running().operation(), signal }
+    return { cid: await resolvePath(parsed, tree), tree }
+  }
+
+  #running(): Fetcher {
+    if (this.#fetcher === undefined) throw new CodedError('E_STOPPING', 'the content service is not running')
+    return this.#fetcher
+  }
+}

@@ -1,0 +1,67 @@
+import { createWriteStream } from 'node:fs'
+import { chmod, lutimes, mkdir, symlink } from 'node:fs/promises'
+import { sep } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { createWhole } from '../../base/cli/output.ts'
+import { encodeName } from './file-names.ts'
+import { readTar } from './tar/read.ts'
+import type { FileAttributes } from './types.ts'
+
+/** Content may come from anybody, so the setuid and setgid bits are not restored. */
+const RESTORED_BITS = 0o1777
+
+/** A path below the first entry of the archive; empty for that entry itself. */
+type Below = string
+
+/**
+ * Unpacks an archive whose entries all lie under its first one, which becomes `target`.
+ *
+ * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
+ */
+export async function extractTar(archive: AsyncIterable<Uint8Array>, target: string): Promise<void> {
+  const directories: [Below, FileAttributes][] = []
+  await createWhole(target, (place) => unpack(archive, place, directories))
+  // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
+  for (const [below, attributes] of directories.toReversed()) await restore(encodeName(target + below), attributes)
+}
+
+async function unpack(
+  archive: AsyncIterable<Uint8Array>,
+  place: string,
+  directories: [Below, FileAttributes][],
+): Promise<void> {
+  let root: string | undefined
+  const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
+  for await (const { path, type, content = [], link, size: _size, ...attributes } of readTar(archive)) {
+    root ??= path
+    if (path !== root && !path.startsWith(`${root}/`))
+      throw new CodedError('E_TAR', `the entry ${path} is not under ${root}`)
+    const below = path.slice(root.length)
+    if (sep === '\\' && below.includes(sep))
+      throw new CodedError('E_PATH_UNSAFE', `${path} has a backslash, which no name can have on this system`)
+    // readTar gives no path with `..`, and all that is under `place` was made here; links come last, so none is followed.
+    const file = encodeName(place + below)
+    if (link !== undefined) links.push([file, link, attributes])
+    else if (type === 'directory') {
+      // A private directory is private from the start.
+      await mkdir(file, { mode: ((attributes.mode ?? 0o777) & 0o777) | 0o700 })
+      if (Object.keys(attributes).length > 0) directories.push([below, attributes])
+    } else {
+      await pipeline(content, createWriteStream(file, { flags: 'wx' }))
+      await restore(file, attributes)
+    }
+  }
+  for (const [file, link, { mtime }] of links) {
+    await symlink(encodeName(link), file)
+    // A link has no mode of its own: chmod would change what it leads to.
+    await restore(file, mtime === undefined ? {} : { mtime })
+  }
+  if (root === undefined) throw new CodedError('E_TAR', 'the archive is empty')
+}
+
+async function restore(file: Buffer, { mode, mtime }: FileAttributes): Promise<void> {
+  // As text, because Node takes a negative number for the present.
+  if (mtime !== undefined) await lutimes(file, mtime, mtime)
+  if (mode !== undefined) await chmod(file, mode & RESTORED_BITS)
+}

@@ -1,0 +1,37 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+/** Content-addressed files, and the store of their blocks. */
+export const content = defineFeature({
+  name: 'content',
+  verbs: {
+    add: () => import('./cli-add.ts'),
+    cat: () => import('./cli-cat.ts'),
+    get: () => import('./cli-get.ts'),
+    ls: () => import('./cli-ls.ts'),
+    stat: () => import('./cli-stat.ts'),
+    repo: () => import('./cli-repo.ts'),
+  },
+  otherNames: {
+    dag: 'stat CID',
+    'dag import': 'add --car FILE',
+    'dag export': 'get --car CID',
+    'dag stat': 'stat CID',
+    'dag get': 'get --car CID',
+    block: 'repo stat',
+    'block stat': 'stat CID',
+    'object stat': 'stat CID',
+    files: 'ls CID',
+    'files ls': 'ls CID',
+    'files stat': 'stat CID',
+    'files read': 'cat CID',
+    refs: 'ls CID',
+    'refs local': 'repo stat',
+    stats: 'repo stat',
+    'ipfs gc': 'repo gc',
+    'stats repo': 'repo stat',
+  },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  service: () => import('./handlers.ts'),
+})

@@ -1,0 +1,52 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+
+// On Linux and in UnixFS a name is bytes. In a string, each byte that is not UTF-8 stands as a lone surrogate, U+DC80 to
+// U+DCFF, as in Python's `surrogateescape`. No name changes on its way through a string, and a leading BOM stays.
+
+const ESCAPE = 0xdc00
+const ESCAPED = /([\udc80-\udcff])/u
+
+/** The page uses this file too, and a browser has no `isUtf8`. Only valid UTF-8 comes back unchanged from a string. */
+function isUtf8(bytes: Buffer): boolean {
+  return Buffer.from(bytes.toString()).equals(bytes)
+}
+
+export function decodeName(bytes: Uint8Array): string {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  if (isUtf8(buffer)) return buffer.toString()
+  let name = ''
+  for (let at = 0; at < buffer.length;) {
+    const length = [1, 2, 3, 4].find((count) => isUtf8(buffer.subarray(at, at + count)))
+    name += length === undefined ? String.fromCharCode(ESCAPE + buffer[at]!) : buffer.toString('utf8', at, at + length)
+    at += length ?? 1
+  }
+  return name
+}
+
+export function encodeName(name: string): Buffer {
+  if (name.isWellFormed()) return Buffer.from(name)
+  const parts = name.split(ESCAPED)
+  return Buffer.concat(
+    parts.map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(part.charCodeAt(0) - ESCAPE))),
+  )
+}
+
+/**
+ * The API names files in JSON, so only what is UTF-8 can be added.
+ *
+ * @throws {CodedError} E_NAME_ENCODING
+ */
+export function checkEncoding(path: string, link = ''): void {
+  if (!path.isWellFormed()) throw notUtf8(`the name of ${shown(path)}`)
+  if (!link.isWellFormed()) throw notUtf8(`the target of the link ${path}, ${shown(link)},`)
+}
+
+export function notUtf8(what: string): CodedError {
+  return new CodedError('E_NAME_ENCODING', `${what} is not valid UTF-8`, {
+    hint: 'rename it, for example with `convmv -f latin1 -t utf8 -r --notest DIR`, or pack it with tar and add the archive',
+  })
+}
+
+function shown(name: string): string {
+  return name.replace(new RegExp(ESCAPED, 'gu'), (byte) => `\\x${(byte.charCodeAt(0) - ESCAPE).toString(16)}`)
+}

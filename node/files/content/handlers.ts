@@ -1,0 +1,93 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { mediaTypeOf } from '../../base/http/media-type.ts'
+import { CAR_TYPE, MULTIPART_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
+import { serve, type Call } from '../../base/http/serve.ts'
+import { ipfs } from '../external-ipfs/index.ts'
+import { type PinOptions, addContent, addPublic } from '../pins/index.ts'
+import { kuboLayout } from './layout.ts'
+import { readMultipart } from './multipart.ts'
+import * as route from './routes.ts'
+import { besideQuota, checkGrowth } from './space.ts'
+import { cleanPath, readTar } from './tar/read.ts'
+import { writeTar, type TarEntry } from './tar/write.ts'
+import type { AddEntry, PinningAddOptions, WalkEntry } from './types.ts'
+
+const DAY_MS = 86_400_000
+
+/** What a node answers about content, and about its block store. */
+export function create(node: NodeContext): RunningFeature {
+  const { content, repo } = node.operations
+  const beside = besideQuota(node.paths)
+  return {
+    handlers: [
+      serve(addContent, (call) => {
+        const add = () => content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
+        return call.params.public ? addPublic(node, call.params.pin, add) : add()
+      }),
+      serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
+      serve(route.getContent, ({ params: { path, car }, signal }) => {
+        if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
+        return { type: TAR_TYPE, chunks: writeTar(asTarEntries(content.walk(path, signal), path)) }
+      }),
+      serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
+      serve(route.statContent, ({ params, signal }) => content.stat(params.path, signal)),
+      serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await beside() })),
+      serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
+      serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
+    ],
+    tasks: [
+      { name: 'built roots', everyMs: DAY_MS, delayMs: DAY_MS / 24, run: (signal) => node.content.built.sweep(signal) },
+    ],
+    checks: () => checkGrowth(node),
+  }
+}
+
+type AddParams = ParamsOf<typeof addContent>
+
+function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
+  if (isOf(call, MULTIPART_TYPE)) return readMultipart(call.upload(), call.header('content-type'))
+  return isOf(call, TAR_TYPE) ? readTar(call.upload()) : oneFile(call)
+}
+
+function isOf(call: Call<AddParams>, type: string): boolean {
+  return mediaTypeOf(call.header('content-type')) === type
+}
+
+async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
+  yield { path: cleanPath(call.params.name), content: call.upload() }
+}
+
+function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
+  const { name: _, wrap, pin, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
+  const { cidVersion, rawLeaves, chunker, ...given } = rest
+  const layout = kuboLayout({ cidVersion, rawLeaves, chunker })
+  const watchArchive = async () => (await node.load(ipfs)).watchArchive()
+  const archive = { car: true as const, watchArchive, ...(isPublic && { isSelfContained: true as const }) }
+  const added = { wrapWithDirectory: wrap, ...(layout && { layout }), ...(isOf(call, CAR_TYPE) && archive) }
+  if (!pin) return added
+  const options: PinOptions = {
+    ...(pinName !== undefined && { name: pinName }),
+    ...given,
+    ...(isPublic && { publishes: true, marksPublic: true }),
+  }
+  if (!wait) return { ...added, pin: options }
+  const copies = waitCopies === undefined ? {} : { copies: waitCopies }
+  const timeout = waitTimeoutMs === undefined ? {} : { timeoutMs: waitTimeoutMs }
+  return { ...added, pin: options, wait: { ...copies, ...timeout } }
+}
+
+/** Names start with the root's own, as in kubo: the last part of what was asked for. */
+async function* asTarEntries(entries: AsyncIterable<WalkEntry>, asked: string): AsyncIterable<TarEntry> {
+  const name =
+    asked
+      .replace(/^@/, '')
+      .split('/')
+      .findLast((part) => part !== '') ?? asked
+  let root: string | undefined
+  for await (const entry of entries) {
+    root ??= entry.path
+    const below = entry.path.slice(root.length).replace(/^\//, '')
+    yield { ...entry, path: below === '' ? name : `${name}/${below}` }
+  }
+}

@@ -1,0 +1,88 @@
+import type { CID } from 'multiformats/cid'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
+import type { AddTarget } from './add.ts'
+import { matches } from './blocks/hashes.ts'
+import { pipelined } from './blocks/pipelined.ts'
+import { MAX_BLOCK_BYTES } from './constants.ts'
+import type { AddRow } from './schemas.ts'
+import type { AddEntry, AddOptions } from './types.ts'
+import { checkWhole, type HeldBlocks } from './whole-dag.ts'
+
+type BytesReader = Parameters<typeof import('@ipld/car/decoder').createDecoder>[0]
+
+const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
+
+/**
+ * Stores the blocks of CAR archives, each checked against its hash, and yields their roots at the end, once this node has
+ * all blocks below them.
+ *
+ * @throws {CodedError} E_CAR_INCOMPLETE, E_CODEC_UNSUPPORTED, E_CONTENT_MALFORMED, E_BLOCKS_WRONG, and as the store
+ */
+export async function* importCar(
+  entries: AsyncIterable<AddEntry>,
+  { isSelfContained, watchArchive }: AddOptions,
+  { store, held, signal }: AddTarget & { held: HeldBlocks },
+): AsyncGenerator<AddRow & { root: CID }> {
+  const { asyncIterableReader, createDecoder } = await import('@ipld/car/decoder')
+  for await (const { content = [] } of entries) {
+    const archive = createDecoder(bounded(asyncIterableReader(content as AsyncIterable<Uint8Array>)))
+    let size = 0
+    const own = new Set<string>()
+    const has = async (cid: CID): Promise<boolean> => {
+      if (isSelfContained === true && !own.has(keyOf(cid.multihash.bytes))) throw notInArchive(cid)
+      return held.has(cid)
+    }
+    const watch = await watchArchive?.()
+    try {
+      const { roots } = await archive.header()
+      const limits = { ...AHEAD, weightOf: ({ bytes }: { bytes: Uint8Array }) => bytes.length }
+      const stored = pipelined(archive.blocks(), limits, async ({ cid, bytes }) => {
+        signal.throwIfAborted()
+        if (!(await matches(cid, bytes)))
+          throw new CodedError('E_BLOCKS_WRONG', `the archive has other bytes for ${cid} than its hash says`)
+        await watch?.beforeStore(cid, bytes)
+        await store.put(cid, bytes)
+        if (isSelfContained === true) own.add(keyOf(cid.multihash.bytes))
+        return bytes.length
+      })
+      try {
+        for await (const bytes of stored) size += bytes
+      } finally {
+        await watch?.end()
+      }
+      if (roots.length === 0) throw new CodedError('E_CONTENT_MALFORMED', 'the archive names no root')
+      for (const root of roots) await checkWhole(root, { ...held, has }, signal)
+      for (const root of roots) yield { path: '', cid: root.toString(), size, root }
+    } catch (error) {
+      if (error instanceof CodedError || signal.aborted) throw error
+      throw new CodedError('E_CONTENT_MALFORMED', `the CAR archive cannot be read: ${messageOf(error)}`, {
+        hint: /end of data/i.test(messageOf(error))
+          ? 'the archive ends too early: copy or export it again'
+          : 'give an archive from `kairos get --car` or `ipfs dag export`, and decompress it first if it is compressed',
+        cause: error,
+      })
+    }
+  }
+}
+
+function notInArchive(cid: CID): CodedError {
+  return new CodedError('E_CAR_INCOMPLETE', `the archive links to ${cid} and does not contain it`, {
+    hint: 'a public archive must be complete, or it could publish private content that this node holds',
+  })
+}
+
+/** An archive may state any length; no more than a block is read into memory for it. */
+export function bounded(reader: BytesReader): BytesReader {
+  return {
+    upTo: (length) => reader.upTo(length),
+    seek: (length) => reader.seek(length),
+    exactly(length, seek) {
+      if (length <= MAX_BLOCK_BYTES) return reader.exactly(length, seek)
+      throw new CodedError('E_BLOCK_TOO_LARGE', `the archive has a block of ${length} bytes, over the limit of 2 MiB`)
+    },
+    get pos() {
+      return reader.pos
+    },
+  }
+}

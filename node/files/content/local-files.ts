@@ -1,0 +1,168 @@
+import { createReadStream, type Stats } from 'node:fs'
+import { lstat, open, readdir, readlink, stat } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readInput } from '../../base/cli/input.ts'
+import { createTemporary, writeNew } from '../../base/cli/output.ts'
+import { countBuffers } from '../../base/host/heap.ts'
+import { temporaryParent } from '../../base/storage/temporary.ts'
+import { checkEncoding, decodeName, encodeName, notUtf8 } from './file-names.ts'
+import type { TarEntry } from './tar/write.ts'
+
+/** This many skipped files are named individually. */
+const MAX_NAMED = 5
+
+export interface FilesOptions {
+  recursive: boolean
+  /** Wraps all paths in one directory. */
+  wrap: boolean
+  /** Includes names below the given paths that begin with a dot. As in Kubo, this is off by default. */
+  hidden: boolean
+  /** Adds the targets of symbolic links instead of the links. */
+  dereference: boolean
+  /** Ends the wait for a pipe. */
+  signal?: AbortSignal
+  /** Reports what is left out. */
+  note(text: string): void
+}
+
+/** The files that cannot be added as content, by kind. */
+type Others = Map<string, string[]>
+
+/**
+ * Files, directories and links as entries of an archive, a directory before what it holds, names sorted so that the same
+ * tree always gives the same archive. A link that is itself one of the paths is followed, and a pipe is read.
+ *
+ * @throws {CodedError} E_PATH_KIND, E_NAME_ENCODING; E_USAGE where one would take the place of another
+ */
+export async function* localEntries(paths: string[], options: FilesOptions): AsyncIterable<TarEntry> {
+  const others: Others = new Map()
+  const roots = await Promise.all(paths.map((path) => rootAt(path, options)))
+  if (options.wrap || roots.some(({ found }) => found.isDirectory())) refuseSameNames(roots)
+  for (const root of roots) yield* entriesAt(root, { ...options, others })
+  for (const [kind, names] of others) options.note(`left out: ${counted(names, kind)}: ${someOf(names)}`)
+}
+
+async function rootAt(path: string, { recursive }: FilesOptions): Promise<Place> {
+  const name = basename(resolve(path))
+  // Node has replaced such bytes in arguments and in the working directory, so the file cannot be found under its name.
+  if ((path + name).includes('\uFFFD') && !(await stat(resolve(path)).catch(() => false)))
+    throw notUtf8(`a name in ${resolve(path)}`)
+  const found = await stat(path)
+  if (found.isDirectory() && !recursive)
+    throw new CodedError('E_PATH_KIND', `${path} is a directory`, { hint: 'add a directory with -r' })
+  if (!found.isFile() && !found.isDirectory() && !found.isFIFO())
+    throw new CodedError('E_PATH_KIND', `${path} is a ${kindOf(found)}, neither a file nor a directory`)
+  return { path, name, found, above: [] }
+}
+
+/** An archive states the size of a file before its bytes, so what comes through a pipe is kept in a temporary file. */
+async function* entryOfPipe({ path, name }: Place, { signal }: FilesOptions): AsyncIterable<TarEntry> {
+  const temporary = createTemporary(temporaryParent())
+  try {
+    const file = join(temporary.path, 'content')
+    await writeNew(file, readInput(path, signal ?? new AbortController().signal))
+    const { size } = await stat(file)
+    yield { path: name, type: 'file', size, content: contentOf(file, size) }
+  } finally {
+    await temporary.remove()
+  }
+}
+
+/** In one directory the second would take the place of the first, and two directories would become one. */
+function refuseSameNames(roots: readonly Place[]): void {
+  for (const { path, name } of roots) {
+    const other = roots.find((root) => root.name === name)!.path
+    if (resolve(other) !== resolve(path))
+      throw new CodedError('E_USAGE', `${other} and ${path} would both be called ${name}`, {
+        hint: 'add one after the other, rename one, or add the directory that holds both: -r',
+      })
+  }
+}
+
+interface Place {
+  path: string
+  name: string
+  found: Stats
+  /** The directories that it lies in, by device and number: a link may lead back to one. */
+  above: readonly string[]
+}
+
+type Walk = FilesOptions & { others: Others }
+
+/** A pipe that was named itself has no size, and the files of /proc state a size of 0 although they have content. */
+async function hasUnknownSize({ path, found, above }: Place): Promise<boolean> {
+  if (found.isFIFO()) return above.length === 0
+  if (!found.isFile() || found.size > 0) return false
+  // Empty lock files often belong to another user, and need not be read.
+  const file = await open(path).catch(() => undefined)
+  try {
+    return file !== undefined && (await file.read(Buffer.alloc(1))).bytesRead > 0
+  } finally {
+    await file?.close()
+  }
+}
+
+async function* entriesAt(place: Place, walk: Walk): AsyncIterable<TarEntry> {
+  const { path, name, found, above } = place
+  const link = found.isSymbolicLink() ? decodeName(await readlink(encodeName(path), 'buffer')) : undefined
+  if (link !== undefined || found.isFile() || found.isDirectory()) checkEncoding(path, link)
+  if (link !== undefined && walk.dereference) walk.note(`kept as a link, because its target cannot be read: ${path}`)
+  if (link !== undefined) yield { path: name, type: 'symlink', size: 0, link }
+  else if (await hasUnknownSize(place)) yield* entryOfPipe(place, walk)
+  else if (found.isFile()) yield { path: name, type: 'file', size: found.size, content: contentOf(path, found.size) }
+  else if (found.isDirectory()) {
+    const self = `${found.dev}:${found.ino}`
+    if (above.includes(self)) leaveOut(walk.others, 'link back to a directory that it lies in', path)
+    else yield* entriesOf({ path, name, above: [...above, self] }, walk)
+  } else leaveOut(walk.others, kindOf(found), path)
+}
+
+async function* entriesOf({ path, name, above }: Omit<Place, 'found'>, walk: Walk): AsyncIterable<TarEntry> {
+  yield { path: name, type: 'directory', size: 0 }
+  const children = (await readdir(path, 'latin1')).map((child) => decodeName(Buffer.from(child, 'latin1'))).sort()
+  const hidden = walk.hidden ? [] : children.filter((child) => child.startsWith('.'))
+  if (hidden.length > 0) walk.note(`left out: ${hidden.length} hidden in ${path}: ${someOf(hidden)}; -H adds them`)
+  for (const child of children) {
+    if (!walk.hidden && child.startsWith('.')) continue
+    const below = join(path, child)
+    yield* entriesAt({ path: below, name: `${name}/${child}`, found: await look(below, walk), above }, walk)
+  }
+}
+
+/** A link that leads nowhere stays a link. */
+async function look(path: string, { dereference }: Walk): Promise<Stats> {
+  const found = await lstat(encodeName(path))
+  return dereference && found.isSymbolicLink() ? stat(encodeName(path)).catch(() => found) : found
+}
+
+function kindOf(found: Stats): string {
+  if (found.isSocket()) return 'socket'
+  return found.isFIFO() ? 'named pipe' : 'device'
+}
+
+function leaveOut(others: Others, kind: string, path: string): void {
+  if (!others.has(kind)) others.set(kind, [])
+  others.get(kind)!.push(path)
+}
+
+function counted({ length }: readonly string[], kind: string): string {
+  return length === 1 ? `1 ${kind}` : `${length} ${kind.replace(/^(\w+(?: pipe)?)/, '$1s')}`
+}
+
+function someOf(names: readonly string[]): string {
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
+  return `${names.slice(0, MAX_NAMED).join(', ')}${more}`
+}
+
+/** Opened when its turn comes; a file that grows meanwhile is read to the size that was announced. */
+async function* contentOf(path: string, size: number): AsyncIterable<Uint8Array> {
+  if (size === 0) return
+  for await (const chunk of createReadStream(path, {
+    end: size - 1,
+    highWaterMark: 1_048_576,
+  }) as AsyncIterable<Buffer>) {
+    countBuffers(chunk.byteLength)
+    yield chunk
+  }
+}

@@ -1,0 +1,107 @@
+import { CID } from 'multiformats/cid'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
+import type { OwnLease } from './leases.ts'
+import { isLeaf, linksOf } from './links.ts'
+import { asV1 } from './records.ts'
+import type { PinStore } from './types.ts'
+
+/** Error codes that mean that a block has no links to follow here. A disk failure is not among them. */
+const NO_LINKS = /^E_(BLOCK_CORRUPT|CONTENT_|CODEC_|DAG_|HASH_)/
+
+/** Roots that are about to be pinned. Their stored blocks are not garbage, although no pin counts them yet. */
+export class ExpectedRoots {
+  readonly #roots = new Set<string>()
+  #version = 0
+
+  /** Changes whenever a root is added. */
+  get version(): number {
+    return this.#version
+  }
+
+  add(root: string): void {
+    if (this.#roots.has(root)) return
+    this.#roots.add(root)
+    this.#version++
+  }
+
+  delete(root: CID): void {
+    this.#roots.delete(root.toString())
+  }
+
+  /** @returns the roots that are not in the set, after adding them to it */
+  unseen(seen: Set<string>): string[] {
+    const unseen = [...this.#roots].filter((root) => !seen.has(root))
+    for (const root of unseen) seen.add(root)
+    return unseen
+  }
+}
+
+export interface SparingInit {
+  expected: ExpectedRoots
+  store: Pick<PinStore, 'has' | 'get'>
+  lease: OwnLease
+  signal: AbortSignal
+}
+
+/** Leases the stored blocks of all expected roots for the duration of one sweep. */
+export class Sparing {
+  readonly #init: SparingInit
+  readonly #seen = new Set<string>()
+  #version = -1
+
+  constructor(init: SparingInit) {
+    this.#init = init
+  }
+
+  /** Whether every expected root has been leased. */
+  get isCurrent(): boolean {
+    return this.#version === this.#init.expected.version
+  }
+
+  async update(): Promise<void> {
+    const { expected } = this.#init
+    while (!this.isCurrent) {
+      const { version } = expected
+      for (const root of expected.unseen(this.#seen)) await this.#lease(asV1(CID.parse(root)))
+      this.#version = version
+    }
+  }
+
+  async #lease(root: CID): Promise<void> {
+    const { lease } = this.#init
+    for await (const cid of storedBlocks(root, this.#init)) {
+      // Memory is bounded for every DAG.
+      if (lease.isOfAll()) return
+      await lease.add(cid)
+    }
+  }
+}
+
+/** Yields each block below a root that is in the store once, parents before their children. */
+export async function* storedBlocks(
+  root: CID,
+  { store, signal }: Pick<SparingInit, 'store' | 'signal'>,
+): AsyncGenerator<CID> {
+  const seen = new Set<string>()
+  const waiting = [root]
+  for (let cid = waiting.pop(); cid !== undefined; cid = waiting.pop()) {
+    signal.throwIfAborted()
+    const name = keyOf(cid.multihash.bytes)
+    if (seen.has(name) || !(await store.has(cid))) continue
+    seen.add(name)
+    yield cid
+    if (!isLeaf(cid)) waiting.push(...(await storedLinks(cid, store)))
+  }
+}
+
+async function storedLinks(cid: CID, store: SparingInit['store']): Promise<CID[]> {
+  const parts: Uint8Array[] = []
+  try {
+    for await (const part of store.get(cid)) parts.push(part)
+    return linksOf(cid, Buffer.concat(parts))
+  } catch (error) {
+    if (NO_LINKS.test(codeOf(error))) return []
+    throw error
+  }
+}

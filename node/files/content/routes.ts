@@ -1,0 +1,79 @@
+import { z } from 'zod'
+import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
+import { nothing, cidPath as path } from '../../base/http/shapes.ts'
+import { gcRow, lsRow, repoStatDocument, statDocument, verifyRow } from './schemas.ts'
+
+const onePath = z.strictObject({ path })
+const byteCount = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
+
+export const readContent = defineRoute({
+  method: 'GET',
+  path: '/api/v1/cat',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  summary: 'Returns the contents of a file.',
+  params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional() }),
+  answers: { bytes: [BYTES_TYPE] },
+})
+
+export const getContent = defineRoute({
+  method: 'GET',
+  path: '/api/v1/get',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
+  params: z.strictObject({ path, car: z.boolean().default(false) }),
+  answers: { bytes: [TAR_TYPE, CAR_TYPE] },
+})
+
+export const listDirectory = defineRoute({
+  method: 'GET',
+  path: '/api/v1/ls',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  summary: 'What a directory holds.',
+  params: onePath,
+  answers: { rows: lsRow },
+})
+
+export const statContent = defineRoute({
+  method: 'GET',
+  path: '/api/v1/stat',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  summary: 'Returns the size and type of a CID’s content.',
+  params: onePath,
+  answers: { document: statDocument },
+})
+
+export const showRepo = defineRoute({
+  method: 'GET',
+  path: '/api/v1/repo',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Returns the usage and quota of this node’s block store.',
+  params: nothing,
+  answers: { document: repoStatDocument },
+})
+
+export const collectGarbage = defineRoute({
+  method: 'POST',
+  path: '/api/v1/repo/gc',
+  policy: 'admin',
+  summary: 'Removes unpinned blocks while reads and writes continue.',
+  params: nothing,
+  answers: { rows: gcRow },
+})
+
+export const verifyRepo = defineRoute({
+  method: 'POST',
+  path: '/api/v1/repo/verify',
+  policy: 'admin',
+  summary: 'Checks every block of this node against its hash; `repair` fetches damaged blocks from other nodes.',
+  params: z.strictObject({ repair: z.boolean().default(false) }),
+  answers: { rows: verifyRow },
+})

@@ -1,0 +1,84 @@
+import { z } from 'zod'
+import { count } from '../../base/http/shapes.ts'
+
+const bytes = count.describe('Bytes')
+
+export const addRow = z
+  .object({
+    path: z.string(),
+    cid: z.string(),
+    size: bytes,
+    dagSize: bytes
+      .exactOptional()
+      .describe('Includes all linked blocks; present with cidVersion, rawLeaves or chunker'),
+  })
+  .meta({ id: 'AddRow' })
+export type AddRow = z.output<typeof addRow>
+
+export const lsRow = z
+  .object({ name: z.string(), cid: z.string(), type: z.enum(['file', 'directory', 'symlink']), size: bytes })
+  .meta({ id: 'LsRow' })
+export type LsRow = z.output<typeof lsRow>
+
+export const statDocument = z
+  .object({
+    cid: z.string(),
+    type: z.enum(['file', 'directory', 'raw', 'symlink']),
+    size: bytes,
+    dagSize: bytes.describe('Includes all linked blocks'),
+    blocks: count,
+  })
+  .meta({ id: 'StatDocument' })
+export type StatDocument = z.output<typeof statDocument>
+
+export const verifyRow = z
+  .object({
+    type: z.enum(['progress', 'damaged', 'missing', 'repaired', 'failed', 'end']),
+    cid: z.string().exactOptional(),
+    message: z.string().exactOptional(),
+    blocks: count.describe('Number checked so far'),
+    bytes,
+    totalBlocks: count.exactOptional().describe('Total number of blocks to check, as far as it is known'),
+  })
+  .meta({ id: 'VerifyRow' })
+export type VerifyRow = z.output<typeof verifyRow>
+
+export const repoStatDocument = z
+  .object({
+    blocks: count,
+    usedBytes: bytes,
+    quotaBytes: bytes,
+    pins: z.object({ pinned: count, pinning: count, failed: count }),
+    freeBytes: bytes.describe('Space available for pins, including what garbage collection would free'),
+    path: z.string(),
+    uses: z
+      .object({
+        pinBytes: bytes.describe('Held by pins other than those of epochs'),
+        epochBytes: bytes.describe('Epochs that the node pins automatically'),
+        epochBudgetBytes: bytes.nullable().describe('The most space that these epochs may use; null without a limit'),
+        unpinnedBytes: bytes.describe('Unpinned blocks, which are removed when space is needed'),
+      })
+      .exactOptional()
+      .describe('Breakdown of `usedBytes`; earlier releases omit it'),
+    beside: z
+      .object({ chainBytes: bytes, cellBytes: bytes, journalBytes: bytes, databaseBytes: bytes })
+      .exactOptional()
+      .describe('The other stores of the node, which do not count towards the quota'),
+  })
+  .meta({ id: 'RepoStatDocument' })
+export type RepoStatDocument = z.output<typeof repoStatDocument>
+
+export const gcRow = z
+  .object({
+    done: z.boolean(),
+    examined: count,
+    removed: count,
+    freedBytes: bytes,
+    spared: count.describe(
+      'Unpinned blocks that are in use: by an `add` or a pin in progress, or by epochs that are not pinned yet',
+    ),
+    sparedBytes: bytes,
+    totalBlocks: count.exactOptional().describe('Total number of blocks to examine, as far as it is known'),
+  })
+  .meta({ id: 'GcRow' })
+export type GcRow = z.output<typeof gcRow>

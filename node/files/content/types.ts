@@ -1,0 +1,197 @@
+import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
+import type { Datastore } from 'interface-datastore'
+import type { CID } from 'multiformats/cid'
+import type { Push } from '../../../protocols/blocks/index.ts'
+import type { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Service } from '../../base/host/service.ts'
+import type { AddPinRow, PinOptions, PinWait } from '../pins/index.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+import type { MemberPorts } from './block-service.ts'
+import type { BuiltRoots } from './built.ts'
+import type { GetBlock } from './dag.ts'
+import type { FetchOptions } from './fetcher.ts'
+import type { Layout } from './layout.ts'
+import type { Lease, LocalPins } from './pins/index.ts'
+import type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './schemas.ts'
+
+export interface ContentInit {
+  /** A running libp2p, which is restarted only together with this service. */
+  libp2p: Libp2p
+  datastore: Datastore
+  blocksPath: string
+  /** The sublevel for the index of local pins. */
+  pinIndex: Sublevel
+  /** Holds the records of the roots that this node has built. */
+  builtIndex: Sublevel
+  limits: ContentLimits
+  log: ComponentLogger
+  /** The disk of the blocks can no longer be trusted: stop the node. */
+  onFatal?: (error: CodedError) => void
+  /** What other members may do with the blocks here; nobody pushes when absent. */
+  members?: Omit<MemberPorts, 'lease'>
+  /** Tells the DHT that this node holds a root. */
+  provide?: (root: CID) => void
+  /** Turns `@NAME[/path]` into `CID[/path]`. */
+  resolveName?: NameResolver
+  /** Peers that the DHT names as holders; libp2p's content routing when absent. */
+  findProviders?: (cid: CID, signal: AbortSignal | undefined) => AsyncIterable<PeerId>
+  /** The machine's time, Unix milliseconds. */
+  now?: () => number
+}
+
+export interface ContentLimits {
+  /** Bytes of blocks that are kept, ≥ 0. */
+  quotaBytes: number
+  /** ≤ 2 MiB, the default. */
+  maxBlockBytes?: number
+  /** How long a block may take to come from the mesh; default 30 000. */
+  blockTimeoutMs?: number
+}
+
+export interface OriginOptions extends Pick<FetchOptions, 'isRemote' | 'onProblem'> {
+  /** The peer ids of likely holders. Those that are connected are asked before a search begins. */
+  members?: readonly string[]
+}
+
+/** Hooks for the blocks that an `add` creates. */
+export interface AddHooks {
+  /** Keeps them from gc for longer than the add takes. */
+  lease?: Lease
+  /** Called for each new block once it is durable here. The add waits for it. */
+  onBlock?: (cid: CID, bytes: Uint8Array) => Promise<void>
+}
+
+export type NameResolver = (path: string, signal: AbortSignal) => Promise<string>
+
+/** Content that the node pins by itself: its epochs. */
+export interface YieldingContent {
+  /** `pinnedBytes` is the part of `bytes` that pins hold. `budgetBytes` is null where all of it is to be kept. */
+  usage(): Promise<{ bytes: number; pinnedBytes: number; budgetBytes: number | null }>
+  /** @returns whether some of it has left the store */
+  free(): Promise<boolean>
+}
+
+export interface Content extends Service, ContentOperations {
+  /** What is pinned on this node. */
+  readonly local: LocalPins
+  readonly repo: RepoOperations
+  /** `add` records its own roots. Whoever builds a DAG from bytes with `put` records its root here. */
+  readonly built: Pick<BuiltRoots, 'add' | 'find' | 'sweep'>
+  add(
+    entries: AsyncIterable<AddEntry>,
+    options: AddOptions,
+    signal: AbortSignal,
+    hooks?: AddHooks,
+  ): AsyncGenerator<AddRow>
+  /** A block that was made here; durable, and held by the lease, when it resolves. @throws {CodedError} E_QUOTA */
+  put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void>
+  /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
+  yieldRoom(content: YieldingContent): void
+  /** CID of `CID[/path]`; what is on the way is fetched. */
+  resolve(path: string, signal: AbortSignal): Promise<CID>
+  /** As `fetching`, from peers whose multiaddresses are given before all others; they are dialled. */
+  fetch(origins: readonly string[], options?: OriginOptions): GetBlock
+  /** Whether the block is in the store. */
+  has(cid: CID): Promise<boolean>
+  /** Whether this peer sends the block when it is asked. A failure counts as no. */
+  isHeldBy(peerId: string, cid: CID, signal: AbortSignal): Promise<boolean>
+  /**
+   * Reads only from the store, and fetches nothing. A `checksum` finds damage at a fraction of the cost of the hash.
+   */
+  stored(cid: CID, check?: 'checksum'): Promise<Uint8Array | undefined>
+  /** The space for pinned blocks, limited by both the quota and the disk. */
+  space(): Promise<{ freeBytes: number; totalBytes: number }>
+  /** A way to get blocks for one operation: from the store, else from the mesh, and then they are stored. */
+  fetching(options?: FetchOptions): GetBlock
+  /**
+   * Sends blocks to another full or light member of the cell, which keeps them for ten minutes after the end.
+   *
+   * @throws {CodedError} E_BLOCKS_DIAL, E_BLOCKS_UNSUPPORTED
+   */
+  pushTo(peer: PeerId, signal: AbortSignal): Promise<Push>
+  usage(): Promise<{ usedBytes: number; quotaBytes: number }>
+}
+
+export interface ContentOperations {
+  add(entries: AsyncIterable<AddEntry>, options: AddOptions, signal: AbortSignal): AsyncIterable<AddRow>
+  /** Bytes of the file at `CID[/path]`. */
+  cat(path: string, options: { offset?: number; length?: number }, signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Every file and directory under `CID[/path]`, parents before children, for `get`. */
+  walk(path: string, signal: AbortSignal): AsyncIterable<WalkEntry>
+  /** A CARv1 of the whole DAG. */
+  car(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
+  ls(path: string, signal: AbortSignal): AsyncIterable<LsRow>
+  stat(path: string, signal: AbortSignal): Promise<StatDocument>
+}
+
+export interface AddEntry {
+  path: string
+  /** Absent for a directory and a link. */
+  content?: AsyncIterable<Uint8Array>
+  /** Where a symbolic link leads. */
+  link?: string
+  mode?: number
+}
+
+/** Content operations whose `add` can also pin. */
+export interface PinningContentOperations extends Omit<ContentOperations, 'add'> {
+  /**
+   * If `options.pin` is set, the rows are followed by the outcome of the pin of each root, which is each path without
+   * `/`.
+   */
+  add(
+    entries: AsyncIterable<AddEntry>,
+    options: PinningAddOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<AddRow | AddPinRow>
+}
+
+export interface AddOptions {
+  wrapWithDirectory: boolean
+  /** The default is the profile unixfs-v1-2025. */
+  layout?: Layout
+  /** The entries are CAR archives: their blocks are stored as they are. */
+  car?: true
+  /** An archive may not rely on blocks that the node already has. */
+  isSelfContained?: true
+  /** Called once for each archive. */
+  watchArchive?: () => Promise<ArchiveWatch>
+}
+
+/** Sees the blocks of an archive that is being imported. */
+export interface ArchiveWatch {
+  beforeStore(cid: CID, bytes: Uint8Array): Promise<void>
+  /** Also called when the import fails. */
+  end(): Promise<void>
+}
+
+export interface PinningAddOptions extends AddOptions {
+  pin?: PinOptions
+  /** With `pin`: goes on until copies are held. */
+  wait?: PinWait
+}
+
+/** What UnixFS may store with a file. A field is absent if it was not stored. */
+export interface FileAttributes {
+  mode?: number
+  /** Unix seconds as a decimal number with up to nine places, which is more than a `number` holds. */
+  mtime?: string
+}
+
+export interface WalkEntry extends FileAttributes {
+  path: string
+  cid: string
+  type: 'file' | 'directory' | 'symlink'
+  size: number
+  content?: AsyncIterable<Uint8Array>
+  /** Where a symbolic link leads. */
+  link?: string
+}
+
+export interface RepoOperations {
+  stat(): Promise<RepoStatDocument>
+  /** One row of progress after each step, the last one with `done: true`. Reads and writes go on meanwhile. */
+  gc(signal: AbortSignal): AsyncIterable<GcRow>
+  /** Every block of the store against its hash; `repair` fetches from replicas what is damaged. */
+  verify(options: { repair: boolean }, signal: AbortSignal): AsyncIterable<VerifyRow>
+}

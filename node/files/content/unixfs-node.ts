@@ -1,0 +1,117 @@
+import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
+import type { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { decodeName } from './file-names.ts'
+import { fieldsIn } from './protobuf-fields.ts'
+import type { FileAttributes } from './types.ts'
+
+/** Numbers of protobuf fields: PBNode.Links, PBLink.Name, and the mode in the data of UnixFS. */
+const [LINKS, NAME, MODE] = [2, 2, 7]
+/** What the decoder of dag-pb drops, or puts in the place of other bytes. */
+const [BOM, REPLACEMENT] = [Buffer.from('\uFEFF'), '\uFFFD']
+
+/** A child of a file, with the bytes of the file that it holds, as its parent states them. */
+export interface FileLink {
+  cid: CID
+  size: number
+}
+
+/** An entry of a directory, or (`name` of two hex digits in a shard) a part of its table. */
+export interface DirectoryLink {
+  cid: CID
+  name: string
+}
+
+export type UnixFsNode = Shape & { attributes?: FileAttributes }
+
+type Shape =
+  | { type: 'raw'; size: number; data: Uint8Array }
+  | { type: 'file'; size: number; data: Uint8Array; links: FileLink[] }
+  | { type: 'symlink'; size: number; target: string }
+  | { type: 'directory'; links: DirectoryLink[] }
+  | { type: 'shard'; fanout: number; prefixLength: number; links: DirectoryLink[] }
+
+/**
+ * One block as UnixFS. What the author states is checked against itself here, and against the
+ * children when they are read.
+ *
+ * @throws {CodedError} E_NOT_UNIXFS
+ */
+export function decodeNode(cid: CID, bytes: Uint8Array): UnixFsNode {
+  if (cid.code === raw.code) return { type: 'raw', size: bytes.byteLength, data: bytes }
+  if (cid.code !== dagPb.code) throw notUnixFs(cid, `its codec is 0x${cid.code.toString(16)}`)
+  const { node, unixfs } = decodeDagPb(cid, bytes)
+  const { mtime } = unixfs
+  const mode = fieldsIn(node.Data!, MODE).length > 0 ? unixfs.mode : undefined
+  const shape = shapeOf(cid, bytes, node, unixfs)
+  if (mode === undefined && mtime === undefined) return shape
+  return { ...shape, attributes: { ...(mode !== undefined && { mode }), ...(mtime && { mtime: secondsOf(mtime) }) } }
+}
+
+function secondsOf({ secs, nsecs = 0 }: NonNullable<UnixFS['mtime']>): string {
+  const nanoseconds = secs * 1_000_000_000n + BigInt(nsecs)
+  const digits = String(nanoseconds < 0 ? -nanoseconds : nanoseconds).padStart(10, '0')
+  return `${nanoseconds < 0 ? '-' : ''}${digits.slice(0, -9)}.${digits.slice(-9)}`
+}
+
+function shapeOf(cid: CID, bytes: Uint8Array, node: dagPb.PBNode, unixfs: UnixFS): Shape {
+  switch (unixfs.type) {
+    case 'file':
+    case 'raw':
+      return fileNode(cid, node, unixfs)
+    case 'symlink':
+      return { type: 'symlink', size: 0, target: decodeName(unixfs.data ?? new Uint8Array()) }
+    case 'directory':
+      return { type: 'directory', links: directoryLinks(node, bytes) }
+    case 'hamt-sharded-directory':
+      return { type: 'shard', ...tableOf(cid, unixfs), links: directoryLinks(node, bytes) }
+    default:
+      throw notUnixFs(cid, `a ${unixfs.type} is not supported`)
+  }
+}
+
+function decodeDagPb(cid: CID, bytes: Uint8Array): { node: dagPb.PBNode; unixfs: UnixFS } {
+  try {
+    const node = dagPb.decode(bytes)
+    if (node.Data === undefined) throw new Error('no data')
+    return { node, unixfs: UnixFS.unmarshal(node.Data) }
+  } catch (cause) {
+    throw notUnixFs(cid, messageOf(cause), cause)
+  }
+}
+
+function fileNode(cid: CID, node: dagPb.PBNode, unixfs: UnixFS): Shape {
+  if (node.Links.length !== unixfs.blockSizes.length) throw notUnixFs(cid, 'it has not one size for each link')
+  const data = unixfs.data ?? new Uint8Array()
+  let size = data.byteLength
+  const links = node.Links.map((link, index) => {
+    const linkSize = Number(unixfs.blockSizes[index])
+    size += linkSize
+    return { cid: link.Hash, size: linkSize }
+  })
+  if (!Number.isSafeInteger(size)) throw notUnixFs(cid, 'its size is impossible')
+  return { type: 'file', size, data, links }
+}
+
+function directoryLinks({ Links }: dagPb.PBNode, block: Uint8Array): DirectoryLink[] {
+  const bytes = Buffer.from(block.buffer, block.byteOffset, block.byteLength)
+  const isExact = !bytes.includes(BOM) && !Links.some(({ Name }) => Name?.includes(REPLACEMENT))
+  const names = isExact ? [] : fieldsIn(block, LINKS).map((link) => decodeName(fieldsIn(link, NAME)[0] ?? Buffer.of()))
+  return Links.map((link, at) => ({ cid: link.Hash, name: names[at] ?? link.Name ?? '' }))
+}
+
+/** Names in a table of `fanout` places begin with the place in hex: 2 digits for 256. */
+function tableOf(cid: CID, unixfs: UnixFS): { fanout: number; prefixLength: number } {
+  const fanout = Number(unixfs.fanout ?? 0n)
+  if (fanout < 2 || fanout > 1024) throw notUnixFs(cid, `a table of ${fanout} places`)
+  return { fanout, prefixLength: (fanout - 1).toString(16).length }
+}
+
+function notUnixFs(cid: CID, why: string, cause?: unknown): CodedError {
+  return new CodedError('E_NOT_UNIXFS', `${cid} is not a file or directory: ${why}`, {
+    hint: 'it can still be fetched as an archive with --car',
+    cause,
+  })
+}

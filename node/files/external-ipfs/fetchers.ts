@@ -1,0 +1,10 @@
+import { requestOf } from '../../../consensus/cell-state/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { fetcherAdd, fetchers } from './commands.ts'
+
+/** Tells members of an earlier release to ask this node before they publish. Call it before a foreign block is stored. */
+export async function announceFetcher({ cellState, membership }: NodeContext): Promise<void> {
+  const peer = membership.self.peerId
+  if (cellState !== undefined && fetchers.get(cellState.tree, peer) === undefined)
+    await cellState.submit(requestOf(fetcherAdd, { peer }))
+}

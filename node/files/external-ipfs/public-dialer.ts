@@ -1,0 +1,68 @@
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { connect, isIP, type Socket } from 'node:net'
+import { AddressRanges } from '../../mesh/network/index.ts'
+
+/** The special-purpose ranges of RFC 6890, and multicast. */
+const SPECIAL_V4 = new AddressRanges(
+  (
+    '0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 ' +
+    '192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3'
+  ).split(' '),
+)
+/** Mapped and translated IPv4 addresses lie outside this range. Teredo and 6to4 lie within it, and embed one too. */
+const GLOBAL_V6 = new AddressRanges(['2000::/3'])
+const SPECIAL_V6 = new AddressRanges(['2001::/23', '2001:db8::/32', '2002::/16', '3fff::/20'])
+const MAX_ADDRESSES = 4
+const CONNECT_MS = 10_000
+
+export interface Wires {
+  resolve(host: string): Promise<string[]>
+  dial(address: string, port: number, signal: AbortSignal): Promise<Socket>
+}
+
+export const SYSTEM_WIRES: Wires = {
+  resolve: async (host) => (await lookup(host, { all: true })).map(({ address }) => address),
+  async dial(host, port, signal) {
+    const socket = connect({ host, port })
+    try {
+      await once(socket, 'connect', { signal })
+      return socket
+    } catch (error) {
+      socket.destroy()
+      throw error
+    }
+  },
+}
+
+function isPublicAddress(address: string): boolean {
+  if (isIP(address) === 4) return !SPECIAL_V4.has(address)
+  return !address.includes('%') && GLOBAL_V6.has(address) && !SPECIAL_V6.has(address)
+}
+
+/**
+ * Connects to a host that a router has named. The name is resolved once and the checked address itself is dialled, so a
+ * second answer of the name server cannot lead the connection into a private network.
+ */
+export async function dialPublic(host: string, port: number, wires: Wires): Promise<Socket> {
+  const addresses = isIP(host) === 0 ? await wires.resolve(host) : [host]
+  const refused = addresses.find((address) => !isPublicAddress(address))
+  if (refused !== undefined) throw notPublic(refused)
+  let failure: unknown = new Error('the name has no address')
+  for (const address of addresses.slice(0, MAX_ADDRESSES)) {
+    try {
+      const socket = await wires.dial(address, port, AbortSignal.timeout(CONNECT_MS))
+      const { remoteAddress = 'an unknown address' } = socket
+      if (isPublicAddress(remoteAddress)) return socket
+      socket.destroy()
+      failure = notPublic(remoteAddress)
+    } catch (error) {
+      failure = error
+    }
+  }
+  throw failure
+}
+
+function notPublic(address: string): Error {
+  return new Error(`${address} is not a public address, so a router may not name it`)
+}

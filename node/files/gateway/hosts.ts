@@ -1,0 +1,76 @@
+import { isIP } from 'node:net'
+import { base36 } from 'multiformats/bases/base36'
+import type { CID } from 'multiformats/cid'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { headerOf, HttpError, type Request } from './answer.ts'
+import type { GatewayConfig } from './config.ts'
+
+const MAX_LABEL_CHARS = 63
+/** Labels such as the `co` of `co.uk`, below which domains are registered. */
+const SECOND_LEVEL = /^(ac|co|com|edu|gov|ne|net|or|org)\.[a-z]{2}$/
+
+export type Namespace = 'ipfs' | 'ipns'
+
+/** What the host of a request means. */
+export interface Place {
+  /** The scheme and the host as the client sees them. */
+  scheme: string
+  host: string
+  /** The host, with its port, below which sites have subdomains. It is absent where there are none. */
+  base?: string
+  /** The site whose origin this is. */
+  site?: { namespace: Namespace; label: string }
+}
+
+/** Decides which host names the gateway answers to, so that no other website can rebind its name to this port. */
+export class Hosts {
+  readonly #domains: readonly string[]
+  readonly #pathHosts: readonly string[]
+
+  constructor({ domain, allow_hosts: allowed, url }: GatewayConfig) {
+    this.#domains = domain === undefined ? ['localhost'] : [domain, 'localhost']
+    this.#pathHosts = url === undefined ? allowed : [...allowed, new URL(url).hostname]
+  }
+
+  /** @throws {HttpError} 421 for an unknown host */
+  placeOf(request: Request): Place {
+    const scheme = request.isTls || headerOf(request, 'x-forwarded-proto') === 'https' ? 'https' : 'http'
+    const place = this.#find(request.host, scheme)
+    const forwarded = headerOf(request, 'x-forwarded-host')
+    // The scripts of a site can set any header on a request to their own origin, so a site cannot forward.
+    return forwarded === undefined || place.site !== undefined ? place : this.#find(forwarded, scheme)
+  }
+
+  #find(host: string, scheme: string): Place {
+    const [, given = '', port = ''] = /^([a-z0-9.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?$/i.exec(host) ?? []
+    const name = given.toLowerCase()
+    if (this.#domains.includes(name)) return { scheme, host, base: name + port }
+    const [, label = '', namespace, parent = ''] = /^(.+?)\.(ipfs|ipns)\.(.+)$/.exec(name) ?? []
+    if (this.#domains.includes(parent)) {
+      const site = { namespace: namespace as Namespace, label: given.slice(0, label.length) }
+      return { scheme, host, base: parent + port, site }
+    }
+    if (isIP(name.replace(/^\[|\]$/g, '')) !== 0 || this.#pathHosts.includes(name)) return { scheme, host }
+    throw new HttpError(421, 'this is not a host name of the gateway; its operator can add it to gateway.allow_hosts')
+  }
+}
+
+/** Host names ignore case, so a label is in base32, or in base36 if that is too long. @returns undefined if neither fits */
+export function labelOf(cid: CID): string | undefined {
+  return [cid.toV1().toString(), cid.toV1().toString(base36)].find(({ length }) => length <= MAX_LABEL_CHARS)
+}
+
+/** A site could set cookies for an API that shares its registrable domain. @throws {CodedError} E_CONFIG_INVALID */
+export function checkDomain(domain: string | undefined, apiHosts: readonly string[]): void {
+  if (domain === undefined || domain === 'localhost') return
+  const shared = apiHosts.find((host) => registrable(host) === registrable(domain))
+  if (shared === undefined) return
+  throw new CodedError('E_CONFIG_INVALID', `gateway.domain ${domain} shares its domain with the API's host ${shared}`, {
+    hint: 'sites on the gateway could set cookies for the API; register a separate domain for the gateway',
+  })
+}
+
+function registrable(host: string): string {
+  const labels = host.toLowerCase().split('.')
+  return labels.slice(SECOND_LEVEL.test(labels.slice(-2).join('.')) ? -3 : -2).join('.')
+}

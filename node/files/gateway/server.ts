@@ -1,0 +1,197 @@
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import { createSecureServer, Http2ServerResponse } from 'node:http2'
+import type { Server, Socket } from 'node:net'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { ownerOf } from '../../mesh/network/index.ts'
+import { HttpError, type Answer, type Request } from './answer.ts'
+import type { GatewayApp } from './app.ts'
+import type { GatewayConfig } from './config.ts'
+
+const LIMITS = { answers: 256, answersPerAddress: 32, connections: 2048, connectionsPerAddress: 256, stallMs: 30_000 }
+const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
+
+export interface ServerInit extends Pick<GatewayConfig, 'host' | 'tls'> {
+  port: number
+  app: Pick<GatewayApp, 'answer' | 'refusal'>
+  onAnswered(status: number, bytes: number): void
+  limits?: Partial<typeof LIMITS>
+}
+
+/** Counts what each address has in use. All addresses of one IPv6 network count as one. */
+class Shares {
+  total = 0
+  readonly #counts = new Map<string, number>()
+
+  /** @returns a function that gives the share back, or undefined if a limit is reached */
+  take({ remoteAddress = '' }: Socket, maxTotal: number, maxEach: number): (() => void) | undefined {
+    const owner = ownerOf(remoteAddress.replace(/^::ffff:(?=\d+\.)/, ''))
+    const change = (by: number): void => {
+      const count = (this.#counts.get(owner) ?? 0) + by
+      this.total += by
+      if (count === 0) this.#counts.delete(owner)
+      else this.#counts.set(owner, count)
+    }
+    if (this.total >= maxTotal || (this.#counts.get(owner) ?? 0) >= maxEach) return undefined
+    change(1)
+    return () => change(-1)
+  }
+}
+
+/** The gateway's port. It does not use the API's listener, because Kubo fetches from a gateway only over HTTP/2. */
+export class GatewayServer {
+  readonly #init: ServerInit
+  readonly #limits: typeof LIMITS
+  readonly #answers = new Shares()
+  readonly #connections = new Shares()
+  readonly #sockets = new Set<Socket>()
+  #server: Server | undefined
+
+  constructor(init: ServerInit) {
+    this.#init = init
+    this.#limits = { ...LIMITS, ...init.limits }
+  }
+
+  /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
+  async start(): Promise<void> {
+    const { host, port } = this.#init
+    try {
+      const server = await this.#create()
+      server.on('request', (incoming, outgoing) => void this.#handle(incoming, outgoing))
+      server.on('connection', (socket: Socket) => this.#admit(socket))
+      await once(server.listen({ host, port, exclusive: true }), 'listening')
+      this.#server = server
+    } catch (cause) {
+      if (codeOf(cause) === 'EADDRINUSE') {
+        const hint = 'choose another one with gateway.port'
+        throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, { hint, cause })
+      }
+      const hint = 'check gateway.host, gateway.port, gateway.tls.cert and gateway.tls.key'
+      throw new CodedError('E_LISTEN', `the gateway cannot listen on ${host}:${port}: ${messageOf(cause)}`, {
+        hint,
+        cause,
+      })
+    }
+  }
+
+  async stop(): Promise<void> {
+    const server = this.#server
+    this.#server = undefined
+    for (const socket of this.#sockets) socket.destroy()
+    if (server !== undefined) await new Promise((resolve) => server.close(resolve))
+  }
+
+  async #create(): Promise<Server> {
+    const { cert, key } = this.#init.tls
+    // The timeout of an answer comes first, so that the client gets its 504.
+    const idleMs = this.#limits.stallMs + 5000
+    if (cert === undefined && key === undefined) return createServer(HEADER_LIMITS).setTimeout(idleMs)
+    if (cert === undefined || key === undefined) throw new Error('TLS needs both a certificate and a key')
+    const server = createSecureServer({
+      cert: await readFile(cert),
+      key: await readFile(key),
+      allowHTTP1: true,
+      minVersion: 'TLSv1.2',
+      handshakeTimeout: HEADER_LIMITS.headersTimeout,
+      settings: {
+        maxConcurrentStreams: this.#limits.answersPerAddress,
+        maxHeaderListSize: HEADER_LIMITS.maxHeaderSize,
+      },
+      // Each stream may have one block queued. A session over this many megabytes would refuse further streams.
+      maxSessionMemory: 3 * this.#limits.answersPerAddress,
+    })
+    server.setTimeout(idleMs)
+    return server
+  }
+
+  #admit(socket: Socket): void {
+    const release = this.#connections.take(socket, this.#limits.connections, this.#limits.connectionsPerAddress)
+    if (release === undefined) return void socket.destroy()
+    this.#sockets.add(socket)
+    socket.once('close', () => {
+      this.#sockets.delete(socket)
+      release()
+    })
+  }
+
+  async #handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    const { app, onAnswered } = this.#init
+    const release = this.#answers.take(incoming.socket, this.#limits.answers, this.#limits.answersPerAddress)
+    const exchange = new Exchange(incoming, outgoing, this.#limits.stallMs)
+    try {
+      if (release === undefined) throw new HttpError(429, 'too many requests at once')
+      await exchange.send(await app.answer(exchange.request))
+    } catch (error) {
+      const { signal } = exchange.request
+      const refusal = app.refusal(signal.aborted ? signal.reason : error)
+      if (outgoing.headersSent) exchange.cut()
+      else await exchange.send(refusal).catch(() => exchange.cut())
+    } finally {
+      exchange.end()
+      release?.()
+      onAnswered(outgoing.statusCode, exchange.sentBytes)
+    }
+  }
+}
+
+/** One request and its response. */
+class Exchange {
+  readonly request: Request
+  sentBytes = 0
+  readonly #outgoing: ServerResponse
+  readonly #ended = new AbortController()
+  readonly #stall: NodeJS.Timeout
+  readonly #onClose = (): void => this.#ended.abort(new HttpError(499, 'the client has gone'))
+
+  constructor({ method = '', url = '', headers, socket }: IncomingMessage, outgoing: ServerResponse, stallMs: number) {
+    // A client that takes the gateway for a proxy sends the host in the request line.
+    const [, authority, path = '', search = ''] = /^(?:https?:\/\/([^/?]*))?([^?]*)(.*)$/s.exec(url) ?? []
+    const host = authority ?? String(headers[':authority'] ?? headers.host ?? '')
+    const query = new URLSearchParams(search)
+    const { signal } = this.#ended
+    this.request = { method, host, path: path || '/', search, query, headers, isTls: 'encrypted' in socket, signal }
+    this.#outgoing = outgoing.once('close', this.#onClose)
+    this.#stall = setTimeout(() => this.#ended.abort(new HttpError(504, 'the content did not arrive in time')), stallMs)
+  }
+
+  async send({ status, headers, body, onSent }: Answer): Promise<void> {
+    const outgoing = this.#outgoing
+    const isHead = this.request.method === 'HEAD'
+    if (typeof body !== 'function') {
+      const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) }
+      outgoing.writeHead(status, { ...headers, ...length })
+      if (!isHead && body !== undefined && body.length > 0) await this.#write(body)
+    } else if (isHead) outgoing.writeHead(status, headers)
+    else {
+      // The headers wait for the first chunk, so that a failure before it still gets its own status.
+      for await (const chunk of body()) {
+        if (!outgoing.headersSent) outgoing.writeHead(status, headers)
+        await this.#write(chunk, () => onSent?.(chunk))
+      }
+      if (!outgoing.headersSent) outgoing.writeHead(status, headers)
+    }
+    outgoing.end()
+  }
+
+  /** Ends the answer so that no client can take it for complete. */
+  cut(): void {
+    const outgoing: unknown = this.#outgoing
+    if (outgoing instanceof Http2ServerResponse) {
+      // Closing the stream would first end it as if it were complete.
+      outgoing.stream.destroy(new Error('the answer is incomplete'))
+    } else this.#outgoing.destroy()
+  }
+
+  end(): void {
+    clearTimeout(this.#stall)
+    this.#outgoing.off('close', this.#onClose)
+  }
+
+  async #write(chunk: string | Uint8Array, onSent?: () => void): Promise<void> {
+    this.sentBytes += chunk.length
+    const hasRoom = this.#outgoing.write(chunk, (error) => error ?? onSent?.())
+    if (!hasRoom) await once(this.#outgoing, 'drain', { signal: this.request.signal })
+    this.#stall.refresh()
+  }
+}

@@ -1,0 +1,135 @@
+import { CID } from 'multiformats/cid'
+import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { names } from '../names/index.ts'
+import { changesMarks, publicRoots, type PublicRoot } from '../pins/index.ts'
+import { Access } from './access.ts'
+import { GatewayApp } from './app.ts'
+import type { GatewayConfig } from './config.ts'
+import { checkDomain } from './hosts.ts'
+import { PublicIndex } from './public-index.ts'
+import { listPublic, showGatewayUrl } from './routes.ts'
+import { GatewayServer } from './server.ts'
+import { baseUrlOf, urlsOf } from './urls.ts'
+
+export function create(node: NodeContext, config: GatewayConfig): RunningFeature {
+  const { port } = config
+  if (port === undefined)
+    return { handlers: [serve(showGatewayUrl, refuseOff), serve(listPublic, async function* () {})] }
+  checkDomain(config.domain, node.config.api.allow_hosts)
+  const { index, start, stop } = followPublicPins(node)
+  const access = new Access({
+    content: node.content,
+    index,
+    names: node.use(names).ipns,
+    servesAll: config.serve === 'all',
+  })
+  const log = node.log.forComponent('kairos:gateway')
+  const app = new GatewayApp(config, access, (error) => log.error('the gateway could not answer a request', { error }))
+  const server = new GatewayServer({ ...config, port, app, onAnswered: observe(node, index) })
+  const summary = (): string => `${index().pins} public pins with ${index().blocks} blocks`
+  return {
+    async start() {
+      start()
+      await server.start()
+    },
+    async stop() {
+      await server.stop()
+      await stop()
+    },
+    handlers: [
+      serve(showGatewayUrl, ({ params, signal }) => findUrls(node, config, access, params.path, signal)),
+      serve(listPublic, async function* () {
+        for (const { root, blocks, problem = limitOf(root) } of index().list())
+          yield { cid: root.cid, name: root.name, url: urlsOf(config, CID.parse(root.cid)).url, blocks, problem }
+      }),
+    ],
+    status: () => [{ label: 'gateway', text: `${baseUrlOf(config).origin}, ${summary()}` }],
+    checks: () => check(node, config, index(), summary()),
+  }
+}
+
+function refuseOff(): never {
+  throw new CodedError('E_GATEWAY_OFF', 'this node has no gateway', {
+    hint: 'run `kairos config set gateway.port 8080`, and restart the node',
+  })
+}
+
+function limitOf({ withheld }: PublicRoot): string | null {
+  if (withheld === null) return 'only blocks from outside are public, and none are confirmed yet'
+  return withheld.length === 0 ? null : `not from outside, and so not public: ${withheld.join(', ')}`
+}
+
+/** The index is brought up to date before each use, so no request sees a pin that has stopped being public. */
+function followPublicPins({ cellState: cell, content, clock }: NodeContext) {
+  const counted = new PublicIndex(() => content.fetching())
+  let isStale = false
+  let changesAtMs = Infinity
+  let unsubscribe: (() => void) | undefined
+  const index = (): PublicIndex => {
+    if (cell !== undefined && (isStale || (changesAtMs !== Infinity && clock.now() >= changesAtMs))) {
+      const roots = [...publicRoots(cell.tree, clock.now())]
+      changesAtMs = roots.reduce((first, root) => Math.min(first, root.changesAtMs ?? Infinity), Infinity)
+      counted.update(roots)
+    }
+    isStale = false
+    return counted
+  }
+  const invalidate = (): void => {
+    if (!isStale) setTimeout(index, 100).unref()
+    isStale = true
+  }
+  return {
+    index,
+    start(): void {
+      unsubscribe = cell?.subscribe((keys) => changesMarks(cell.tree, keys) && invalidate(), invalidate)
+      invalidate()
+    },
+    async stop(): Promise<void> {
+      unsubscribe?.()
+      isStale = false
+      changesAtMs = Infinity
+      await counted.stop()
+    },
+  }
+}
+
+async function findUrls(node: NodeContext, config: GatewayConfig, access: Access, path: string, signal: AbortSignal) {
+  const { resolvePath, ipns } = node.use(names)
+  const { root, segments } = parsePath(isNamed(path) ? await resolvePath(path, signal) : path)
+  const address = ipns.addressIn(path)
+  const isStable = address !== undefined && (access.servesAll || (await access.versionOf(address)) !== undefined)
+  if (!isStable && !access.servesAll && !(await access.isPublic(root)))
+    throw new CodedError('E_NOT_PUBLIC', `${root} is not public, so the gateway does not serve it`, {
+      hint: `to let anybody read it, run \`kairos pin add ${root} --public\`; \`kairos gateway ls\` lists what is public`,
+    })
+  return { ...urlsOf(config, isStable ? address : root, segments), isStable }
+}
+
+function observe({ metrics }: NodeContext, index: () => PublicIndex): (status: number, bytes: number) => void {
+  const requests = metrics.counter('kairos_gateway_requests_total', 'Requests that the gateway answered', ['status'])
+  const sent = metrics.counter('kairos_gateway_sent_bytes_total', 'Bytes of the bodies that the gateway sent')
+  const blocks = metrics.gauge('kairos_gateway_index_entries', 'Blocks that the gateway serves to anybody')
+  metrics.beforeScrape(() => blocks.set(index().blocks))
+  return (status, bytes) => {
+    requests.inc({ status })
+    sent.inc(bytes)
+  }
+}
+
+function check({ cellState }: NodeContext, config: GatewayConfig, index: PublicIndex, summary: string): Finding[] {
+  if (config.serve === 'all') {
+    const message = 'every program on this machine can read all content of the mesh from the gateway, without a token'
+    return [warning('gateway', message, 'set gateway.serve to public, especially if a proxy forwards to the gateway')]
+  }
+  if (cellState === undefined)
+    return [warning('gateway', 'only full nodes know which pins are public', 'run the gateway on a full node')]
+  const stuck = index.list().find(({ problem }) => problem !== undefined)
+  if (stuck === undefined) return [good('gateway', summary)]
+  const message = `the gateway cannot serve all of ${stuck.root.cid}: ${stuck.problem}`
+  return [warning('gateway', message, `see \`kairos pin status ${stuck.root.cid}\``)]
+}

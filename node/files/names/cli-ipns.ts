@@ -1,0 +1,117 @@
+import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readBounded } from '../../mesh/chain/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { contentPath } from '../../../protocols/shared/content-path.ts'
+import { staleFlag } from '../../base/cli/stale.ts'
+import { writeOutput } from '../../base/cli/output.ts'
+import { MAX_RECORD_BYTES } from './ipns/record.ts'
+import { importName, publishName, readNameKey, readNameRecord, unpublishName } from './routes.ts'
+import { plainName } from './schemas.ts'
+
+const IPNS = '/ipns/k51qzi5uqu5djmw2yvf8kk5cdjc1ddc00o4d5sjwi6f79xzcay9j3gkddw5uu4'
+
+/** Adds to the verb `name` what has to do with IPNS. */
+export function registerIpns(name: Command, io: Io): void {
+  routeVerb(name, io, publishName, {
+    name: 'publish',
+    arguments: ['name'],
+    description:
+      'publish a name over IPNS, so that nodes outside the cell can follow it; the record is renewed automatically',
+    flags: { key: { value: 'file' } },
+    examples: ['kairos name publish site'],
+    meant: async ({ name, key }) => ({
+      name: ownName(name),
+      ...(key !== undefined && { key: await base64Of(key, KEY_FILE, io.signal) }),
+    }),
+    text: ({ ipns, cid, holders }) => {
+      const lonely = 'no other node has taken the record yet: it is offered again every 30 s'
+      io.note(`${cid} is published; ${holders === 0 ? lonely : `${holders} other nodes have the record`}`)
+      return ipns
+    },
+  })
+  routeVerb(name, io, unpublishName, {
+    name: 'unpublish',
+    arguments: ['name'],
+    description: 'stop publishing a name; its last record expires within two days',
+    examples: ['kairos name unpublish site'],
+    meant: async (given) => ({ ...given, name: ownName(given.name) }),
+    text: ({ name, ipns }) => `${name} is no longer published as ${ipns}`,
+  })
+  routeVerb(name, io, importName, {
+    name: 'import',
+    arguments: ['ipns', 'name'],
+    flags: { record: { value: 'file' } },
+    description: 'make a name follow someone else’s IPNS name until it is set by hand',
+    examples: [`kairos name import ${IPNS} docs`],
+    meant: async ({ record, ...given }) => ({
+      ...given,
+      name: plainName(given.name),
+      ...(record !== undefined && { record: await base64Of(record, RECORD_FILE, io.signal) }),
+    }),
+    text: ({ name, cid, was, follows }) =>
+      `${name} is ${cid}, and follows ${follows.ipns}${was === null || was === cid ? '' : `\nbefore it was ${was}`}`,
+  })
+  registerRecord(name, io)
+  registerKey(name, io)
+}
+
+function registerRecord(name: Command, io: Io): void {
+  const command = name
+    .command('record <name>')
+    .description('export the IPNS record of a published name or of /ipns/…, for Kubo’s `ipfs routing put`')
+    .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
+    .action(async (asked: string, { output }: { output: string }) => {
+      const chunks = createClient(io).bytes(readNameRecord, { name: plainName(asked) })
+      if (!(await writeOutput(io, output, chunks))) return
+      await io.document({ name: asked, output }, () => `saved to ${output}`)
+    })
+  examples(command, 'kairos name record site -o site.ipns-record')
+}
+
+function registerKey(name: Command, io: Io): void {
+  const command = name
+    .command('key <name>')
+    .description(
+      'export the private key of a published name, for a backup or for Kubo; anyone who has it can publish the name',
+    )
+    .requiredOption('-o, --output <file>', 'a new file (0600), or - for stdout')
+    .action(async (asked: string, { output }: { output: string }) => {
+      const chunks = createClient(io).bytes(readNameKey, { name: plainName(asked) })
+      if (!(await writeOutput(io, output, chunks, { mode: 0o600 }))) return
+      await io.document({ name: asked, output }, () => `saved to ${output}: keep it secret`)
+    })
+  examples(staleFlag(command, io), 'kairos name key site -o site.key')
+}
+
+interface Kind {
+  what: string
+  maxBytes: number
+  /** Who writes such a file. */
+  from: string
+}
+
+const RECORD_FILE = {
+  what: 'IPNS record',
+  maxBytes: MAX_RECORD_BYTES,
+  from: '`kairos name record` or `ipfs routing get`',
+}
+const KEY_FILE = { what: 'ed25519 key', maxBytes: 128, from: '`kairos name key` or `ipfs key export`' }
+
+async function base64Of(file: string, { what, maxBytes, from }: Kind, signal: AbortSignal): Promise<string> {
+  const hint = `name what ${from} wrote`
+  const bytes = await readBounded(file, hint, signal)
+  if (bytes.length <= maxBytes) return Buffer.from(bytes).toString('base64')
+  throw new CodedError('E_INVALID_INPUT', `${file} is no ${what}: it is longer than ${maxBytes} bytes`, { hint })
+}
+
+/** `ipfs name publish` takes a CID, and publishes it under the key of the node. */
+function ownName(text: string): string {
+  if (contentPath(text) === undefined) return plainName(text)
+  throw new CodedError('E_USAGE', 'a name is published, not a CID: it moves on when the name does', {
+    hint: `kairos name set site ${text}, then kairos name publish site`,
+  })
+}

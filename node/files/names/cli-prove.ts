@@ -1,0 +1,65 @@
+import type { Command } from 'commander'
+import { recoveryRow, recoveryText } from '../../../consensus/light/recovery.ts'
+import { verifyBytes } from '../../../protocols/shared/signature.ts'
+import { readBounded, trustFlags, trustOf, type TrustFlags } from '../../mesh/chain/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples } from '../../base/cli/program.ts'
+import { list } from '../../base/cli/text.ts'
+import { writeOutput } from '../../base/cli/output.ts'
+import { proveName } from './routes.ts'
+
+/** Adds `prove` and `verify` to the verb `name`. */
+export function registerProofs(name: Command, io: Io): void {
+  const prove = name
+    .command('prove <name>')
+    .description('export a proof of a name’s value, in any cell, that a third party can verify')
+    .requiredOption('-o, --output <file>', 'a new file, or - for stdout')
+    .action(async (asked: string, { output }: { output: string }) => {
+      const chunks = createClient(io).bytes(proveName, { name: asked })
+      if (!(await writeOutput(io, output, chunks))) return
+      await io.document({ name: asked, output }, () => `saved to ${output}`)
+    })
+  examples(prove, 'kairos name prove site -o site.proof')
+
+  const verify = name
+    .command('verify <file>')
+    .description('verify such a proof and print the name’s value; no node is needed')
+  trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
+    const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote', io.signal)
+    const document = await verified(bytes, await trustOf(io, flags))
+    await io.document(document, (width) =>
+      list(
+        [
+          ['name', `${document.cell}/${document.name}`],
+          ['stands for', document.cid],
+          ['set', `${document.time}, asked of ${document.by}`],
+          ['proved by', `epoch ${document.epoch.height}, and entry ${document.index} of the cell`],
+          ['trusted', `the ${document.trust} of the mesh “${document.mesh.name}” (${document.mesh.id})`],
+          ...document.recoveries.map((recovery): [string, string] => ['break', recoveryText(recovery)]),
+        ],
+        width,
+      ),
+    )
+  })
+  examples(verify, 'kairos name verify site.proof', 'kairos name verify site.proof --genesis genesis.json --json')
+}
+
+async function verified(bytes: Uint8Array, trust: Awaited<ReturnType<typeof trustOf>>) {
+  const { verifyName } = await import('../../../consensus/light/name-proof.ts')
+  const { cidText } = await import('../../../consensus/light/text.ts')
+  const { cell, name, versions, index, epoch } = verifyName(bytes, { ...trust, now: Date.now(), verify: verifyBytes })
+  const { header, mesh } = epoch
+  const timed = versions.map(({ cid, by, time }) => ({ cid, by, time: new Date(time).toISOString() }))
+  return {
+    cell,
+    name,
+    ...timed[0]!,
+    versions: timed,
+    index,
+    epoch: { height: header.height, time: new Date(header.time).toISOString() },
+    trust: epoch.trust,
+    recoveries: epoch.recoveries.map(recoveryRow),
+    mesh: { id: cidText(mesh), name: epoch.name },
+  }
+}

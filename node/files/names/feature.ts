@@ -1,0 +1,22 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
+
+/** What content is called in a cell, and which version of it is the newest. */
+export const names = defineFeature({
+  name: 'names',
+  verbs: { name: () => import('./cli.ts') },
+  otherNames: {
+    'name resolve': 'name get NAME',
+    'routing get': 'name record /ipns/… -o FILE',
+    'routing put': 'name import /ipns/… NAME --record FILE',
+  },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./all-commands.ts'),
+  events: ['name'],
+  eventRights: { name: { action: 'name.read', resource: 'name' } },
+  queries: QUERIES,
+  dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
+  service: () => import('./service.ts'),
+})

@@ -1,0 +1,134 @@
+import { pinOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { notInCell, type CellState } from '../../mesh/cell/index.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { serve, type Call } from '../../base/http/serve.ts'
+import { ipfs } from '../external-ipfs/index.ts'
+import {
+  cellForMarks,
+  claimsOn,
+  editClaims,
+  claimDocumentOf,
+  dropEndedMarks,
+  follows,
+  liftLimit,
+  markedPin,
+  marksAskedBy,
+  publicMarks,
+  publishesAll,
+  requirePublishable,
+  setMarks,
+} from '../pins/index.ts'
+import { Follower } from './follower.ts'
+import { typedName } from './ipns/address.ts'
+import { imports } from './ipns/commands.ts'
+import type { IpnsNames } from './ipns/lookup.ts'
+import { PublicGate } from './public-gate.ts'
+import type { Resolver } from './resolver.ts'
+import * as route from './routes.ts'
+
+/** Whether the name belongs to another cell or to an IPNS key, whose owner could make it point to private content. */
+export function isForeignName(tree: Tree, name: string): boolean {
+  return name.includes('/') || imports.get(tree, name) !== undefined
+}
+
+/** Pins that follow names. */
+export function createFollowing(
+  node: NodeContext,
+  resolver: Resolver,
+  ipns: IpnsNames,
+): Required<Pick<RunningFeature, 'tasks' | 'handlers'>> & { checks(): Finding[] } {
+  const { cellState, membership, operations } = node
+  const { pins } = operations
+  const cell = () => {
+    if (cellState === undefined) throw notInCell(node)
+    return cellState
+  }
+  const gate = new PublicGate(node)
+  const follower =
+    cellState &&
+    new Follower({
+      cell: cellState,
+      self: membership.self.peerId,
+      pins,
+      newest: (name, signal) => resolver.newest(name, signal),
+      gate,
+      log: node.log.forComponent('kairos:names'),
+    })
+  return {
+    tasks: follower === undefined ? [] : [follower.task],
+    checks: () => (cellState === undefined ? [] : gate.findings()),
+    handlers: [
+      serve(route.listFollowed, async function* ({ params, caller }) {
+        if (params.stale !== true) await cell().read()
+        for (const [name, { held, next }] of follows.entries(cell().tree))
+          if (mayAccess(caller, 'name.read', name)) yield { name: typedName(name), held, next }
+      }),
+      serve(route.followName, (call) => follow({ node, cell: cell(), resolver, ipns }, call)),
+      serve(route.unfollowName, async ({ params: { name: asked } }) => {
+        await cell().read()
+        const name = resolver.called(asked)
+        const follow = follows.get(cell().tree, name)
+        if (follow === undefined)
+          throw new CodedError('E_NAME_NOT_FOLLOWED', `no pin follows ${name}`, {
+            hint: '`kairos name followed` lists the names that pins follow',
+          })
+        await editClaims({ cell: cell(), self: membership.self.peerId }, (edit) => edit.unfollow(name))
+        const pin = pinOf(cell().tree, follow.held)
+        const remaining = pin && { remaining: claimsOn(cell().tree, pin).map(claimDocumentOf) }
+        return {
+          name: typedName(name),
+          held: follow.held,
+          next: follow.next,
+          isPinned: pin !== undefined,
+          ...remaining,
+        }
+      }),
+    ],
+  }
+}
+
+async function follow(
+  { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
+  { params: { name: asked, pin: options, ...given }, caller, signal }: Call<ParamsOf<typeof route.followName>>,
+) {
+  const { peerId: self } = node.membership.self
+  const marks = marksAskedBy(caller, given)
+  await cell.read()
+  if (marks.public !== undefined || marks.outside === true) await cellForMarks(cell)
+  const name = resolver.called(asked)
+  if (marks.outside === true) {
+    ;(await node.load(ipfs)).requireSources()
+    await ipns.fetchOutside(asked, signal)
+  }
+  const [[cid]] = await resolver.read(asked, { signal })
+  const key = `@${name}`
+  await dropEndedMarks(cell, key)
+  const setsTerms = options.mode !== undefined || options.expiresInSeconds !== undefined
+  if (setsTerms && publicMarks.get(cell.tree, key) !== undefined) demand(caller, 'pin.public', ALL_RESOURCES)
+  const isForeign = isForeignName(cell.tree, name)
+  if (isForeign && marks.confirmPublic === true)
+    throw new CodedError('E_INVALID_INPUT', `${asked} is somebody else's name, so its versions cannot be confirmed`, {
+      hint: `follow it with --outside --public, or confirm one version: kairos pin add ${cid} --confirm-public`,
+    })
+  const wasWhole = publishesAll(cell.tree, key)
+  if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {
+    // The version that the name still holds becomes public too.
+    const held = wasWhole ? cid : (follows.get(cell.tree, name)?.held ?? cid)
+    for (const version of new Set([cid, held])) await requirePublishable(node, version, signal)
+  }
+  // A mark that ends or limits the publication goes first, because the name is about to claim an unchecked version.
+  if (wasWhole && (marks.public === false || marks.outside === true))
+    await setMarks({ cell, self }, key, { ...marks, isForeign })
+  // The node that fetches from outside should hold a copy, since it has the blocks anyway.
+  const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
+  const claim = { ...holder, ...options, follows: name, publishes: true, marksPublic: marks.public === true }
+  const pin = await node.operations.pins.add(cid, claim, signal)
+  await setMarks({ cell, self }, key, { ...marks, isForeign })
+  if (marks.confirmPublic === true) await liftLimit(cell, cid)
+  return markedPin(node, pin)
+}

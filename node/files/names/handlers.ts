@@ -1,0 +1,140 @@
+import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
+import { serve, type Handler } from '../../base/http/serve.ts'
+import {
+  doubtAbout,
+  isWhollyPublic,
+  namesOf,
+  pinCidOf,
+  publishesAll,
+  requirePublishable,
+  timeOf,
+} from '../pins/index.ts'
+import type { Version } from './commands.ts'
+import type { Ipns } from './ipns/service.ts'
+import type { OwnNames } from './own-names.ts'
+import type { NameProofs } from './proofs.ts'
+import type { Resolver } from './resolver.ts'
+import * as route from './routes.ts'
+import { plainName } from './schemas.ts'
+
+interface Names {
+  /** @throws {CodedError} E_NOT_IN_ROLE */
+  own: () => OwnNames
+  proofs: NameProofs
+  resolver: Resolver
+  ipns: Pick<Ipns, 'about' | 'onSet'>
+  nameOf: (peerId: string) => string
+}
+
+export function rowOf(name: string, [cid, by, time]: Version) {
+  return { name, cid, by, time: timeOf(time) }
+}
+
+/** Routes of names. */
+export function createHandlers(node: NodeContext, names: Names): Handler[] {
+  return [...reading(names), ...changing(node, names)]
+}
+
+function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
+  return [
+    serve(route.listNames, async ({ params, caller }) => {
+      const { found, next } = await own().page(params, (name) => mayAccess(caller, 'name.read', name))
+      const authors = new Set(found.map(([, [, by]]) => by))
+      return {
+        entries: found.map(([name, newest]) => ({ ...rowOf(name, newest), ...ipns.about(name) })),
+        next,
+        names: namesOf(authors, nameOf),
+      }
+    }),
+    serve(route.getName, async (call) => {
+      const { name, stale } = call.params
+      const [newest] = await resolver.read(name, call, stale)
+      return {
+        ...rowOf(plainName(name), newest),
+        ...ipns.about(resolver.called(name)),
+        names: namesOf([newest[1]], nameOf),
+      }
+    }),
+    serve(route.showNameHistory, async ({ params: { name, stale }, signal }) => {
+      const versions = await resolver.read(name, { signal }, stale)
+      const rows = versions.map(([cid, by, time]) => ({ cid, by, time: timeOf(time) }))
+      return { name: plainName(name), versions: rows, names: namesOf(new Set(rows.map(({ by }) => by)), nameOf) }
+    }),
+    serve(route.proveName, async function* ({ params: { name }, signal }) {
+      yield await proofs.file(...resolver.parts(name), signal)
+    }),
+    serve(route.exportNames, async function* ({ params, caller }) {
+      for await (const row of own().export(params.stale)) if (mayAccess(caller, 'name.read', row.name)) yield row
+    }),
+  ]
+}
+
+/** Each change is an event, and so in the journal of this node. */
+function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
+  const { cellState, clock, content, events, membership } = node
+  const { peerId: by } = membership.self
+  return [
+    serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
+      own().checkNew(name)
+      const cid = pinCidOf(await content.resolve(path, signal))
+      await checkPublishing(cellState!, caller, [[name, cid]])
+      let heldBack: string | undefined
+      if (publishesAll(cellState!.tree, `@${name}`) && !isWhollyPublic(cellState!.tree, cid)) {
+        // The follower sees only the CID, and not the directory of a stranger that may have led to it.
+        const plain = isNamed(path) ? await resolver.path(path, signal) : path
+        if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
+        else heldBack = await doubtAbout(node, cid, signal)
+      }
+      const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was))
+      await ipns.onSet(name)
+      const version = own()
+        .get(name)
+        ?.find((one) => one[0] === cid) ?? [cid, by, clock.now()]
+      if (before !== cid) events.publish('name', { change: 'set', name, cid, was: before, by })
+      const about = { ...ipns.about(name), ...(heldBack && { heldBack }) }
+      return { ...rowOf(name, version), ...about, names: namesOf([version[1]], nameOf), was: before }
+    }),
+    serve(route.removeName, async ({ params: { name, was } }) => {
+      const version = await own().remove(name, was && cidIn(was))
+      events.publish('name', { change: 'removed', name, was: version[0], by })
+      return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
+    }),
+    serve(route.importNames, async ({ params: { rows }, caller }) => {
+      const names = own()
+      await checkPublishing(
+        cellState!,
+        caller,
+        rows.map(({ name, versions }) => [name, versions[0]!.cid]),
+      )
+      const document = await names.import(rows)
+      const refused = new Set(document.refused.map(({ name }) => name))
+      for (const { name, versions } of rows)
+        if (!refused.has(name)) events.publish('name', { change: 'set', name, cid: versions[0]!.cid, by })
+      return document
+    }),
+  ]
+}
+
+/** Setting a name that a public pin follows publishes the new value. @throws {CodedError} E_FORBIDDEN */
+async function checkPublishing(
+  cell: NonNullable<NodeContext['cellState']>,
+  caller: Caller,
+  changes: readonly (readonly [name: string, cid: string])[],
+): Promise<void> {
+  if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
+  await cell.read()
+  for (const [name, cid] of changes)
+    if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))
+      throw new CodedError('E_FORBIDDEN', `a public pin follows ${name}, so this would make ${cid} public`, {
+        hint: 'use a token that also allows pin.public, or make the content public first',
+      })
+}
+
+/** @throws {CodedError} E_CID_INVALID */
+function cidIn(text: string): string {
+  return pinCidOf(parsePath(text).root)
+}

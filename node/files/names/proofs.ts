@@ -1,0 +1,190 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { PeerId } from '@libp2p/interface'
+import { z } from 'zod'
+import { equalBytes } from '../../../consensus/light/bytes.ts'
+import { cidText, parseCid } from '../../../consensus/light/text.ts'
+import { decodeExport } from '../../../consensus/light/file.ts'
+import { attestedIn, encodeNameProof, versionsIn } from '../../../consensus/light/name-proof.ts'
+import type { Operator } from '../../../consensus/chain/types.ts'
+import { MAX_PATH } from '../../../consensus/light/state-entry.ts'
+import { query } from '../../../protocols/query/index.ts'
+import { defineCodec } from '../../../protocols/shared/codec.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { AttestedStates } from './attested-states.ts'
+import type { Versions } from './commands.ts'
+
+/** Members that are asked one after the other, and how long each may take. */
+const MAX_ASKED = 4
+const PATIENCE_MS = 5_000
+/** How long a proof waits for the chain to attest a change, and how often it looks. */
+const ATTESTED_MS = 15_000
+const LOOK_MS = 250
+/** The bytes of a proof per row. As base64 they fit with room to spare. */
+const PART_BYTES = 36_000
+/** A few blocks, each of a few KiB. */
+const MAX_PATH_BYTES = 4_194_304
+/** Names of other cells whose proof is kept: one page is often made of many files below one name. */
+const MAX_KEPT = 1024
+
+const pathSchema: z.ZodType<readonly Uint8Array[]> = z.array(z.instanceof(Uint8Array)).max(MAX_PATH)
+const pathCodec = defineCodec('a proof of a name', MAX_PATH_BYTES, pathSchema)
+const partSchema = z.strictObject({ part: z.base64() })
+
+/** How the blocks of a proof go into the rows of a query: mostly into one. */
+export function* partsOf(path: readonly Uint8Array[]): Generator<z.output<typeof partSchema>> {
+  const bytes = pathCodec.encode(path)
+  for (let at = 0; at < bytes.length; at += PART_BYTES)
+    yield { part: Buffer.from(bytes.subarray(at, at + PART_BYTES)).toString('base64') }
+}
+
+async function pathIn(rows: AsyncIterable<unknown>): Promise<readonly Uint8Array[]> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  for await (const row of rows) {
+    const part = Buffer.from(partSchema.parse(row).part, 'base64')
+    bytes += part.length
+    if (bytes > MAX_PATH_BYTES) throw new RangeError('the proof is too long')
+    parts.push(part)
+  }
+  return pathCodec.decode(Uint8Array.from(Buffer.concat(parts)))
+}
+
+type ProofNode = Pick<NodeContext, 'mesh' | 'network' | 'membership'>
+
+interface Question {
+  cell: string
+  name: string
+  /** The root of the state that the cell has attested. */
+  root: Uint8Array
+}
+
+/** Names of any cell of the mesh, each proved by the state that its cell has attested. */
+export class NameProofs {
+  readonly #node: ProofNode
+  readonly #own: AttestedStates | undefined
+  /** What was proved last, by cell and name; it holds as long as the cell attests nothing newer. */
+  readonly #proved = new Map<string, { root: Uint8Array; versions: Versions | undefined }>()
+
+  constructor(node: ProofNode, own: AttestedStates | undefined) {
+    this.#node = node
+    this.#own = own
+  }
+
+  isCell(cell: string): boolean {
+    return this.#node.mesh.state.operators.some((operator) => operator.cell === cell)
+  }
+
+  /** @returns undefined where the cell has no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
+  async find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
+    const root = this.#operator(cell).attested?.root
+    if (root === undefined) throw unproven(cell, 'it has not said anything of itself yet')
+    const known = this.#proved.get(`${cell}/${name}`)
+    if (known !== undefined && equalBytes(known.root, root)) return known.versions
+    const { versions } = await this.#prove({ cell, name, root }, signal)
+    if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
+    this.#proved.set(`${cell}/${name}`, { root, versions })
+    return versions
+  }
+
+  /**
+   * A file that proves to a stranger what a name stands for. For a name of the own cell that has just changed, this waits
+   * until the change is attested, since a proof of the version before would mislead.
+   *
+   * @throws {CodedError} as `find`
+   */
+  async file(cell: string, name: string, signal: AbortSignal): Promise<Uint8Array> {
+    const own = cell === this.#node.membership.self.cell ? this.#own : undefined
+    const changedAt = own?.changedAt ?? 0
+    const until = performance.now() + ATTESTED_MS
+    for (;;) {
+      const { index, versions, ...proof } = await this.#newest(cell, name, signal)
+      if (own === undefined || index >= changedAt || own.isCurrent(name, versions))
+        return versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...proof })
+      if (performance.now() > until)
+        throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch attests the change yet`, {
+          hint: 'try again in a moment; `kairos status` tells whether the chain advances',
+        })
+      await delay(LOOK_MS, undefined, { signal })
+    }
+  }
+
+  async #newest(cell: string, name: string, signal: AbortSignal) {
+    this.#operator(cell)
+    const epoch = await this.#node.mesh.exportEpoch('latest')
+    const { root, index } = attestedIn(decodeExport(epoch), cell)
+    return { epoch, index, ...(await this.#prove({ cell, name, root }, signal)) }
+  }
+
+  #operator(cell: string): Operator {
+    const { operators } = this.#node.mesh.state
+    const found = operators.find((one) => one.cell === cell)
+    if (found !== undefined) return found
+    throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {
+      hint: `there are ${operators.map((one) => one.cell).join(', ')}`,
+    })
+  }
+
+  async #prove({ cell, name, root }: Question, signal: AbortSignal) {
+    let why = 'none of its members is known'
+    for (const peer of this.#inOrder(this.#operator(cell).members)) {
+      try {
+        const path = await this.#ask(peer, { name, root }, signal)
+        return { path, versions: versionsOf(root, name, path) }
+      } catch (error) {
+        signal.throwIfAborted()
+        why = messageOf(error)
+      }
+    }
+    throw unproven(cell, why)
+  }
+
+  /** This node first, then those that are connected. */
+  #inOrder(members: readonly Uint8Array[]): PeerId[] {
+    const { libp2p } = this.#node.network
+    const far = (peer: PeerId): number => (this.#isSelf(peer) ? 0 : libp2p.getConnections(peer).length > 0 ? 1 : 2)
+    const peers = members.map((key) => ({ peer: peerOf(key), far: far(peerOf(key)) }))
+    return peers
+      .sort((a, b) => a.far - b.far)
+      .slice(0, MAX_ASKED)
+      .map(({ peer }) => peer)
+  }
+
+  #isSelf(peer: PeerId): boolean {
+    return peer.toString() === this.#node.membership.self.peerId
+  }
+
+  async #ask(peer: PeerId, { name, root }: { name: string; root: Uint8Array }, signal: AbortSignal) {
+    if (this.#isSelf(peer) && this.#own !== undefined) return this.#own.prove(name, root)
+    const { libp2p } = this.#node.network
+    const until = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+    if (libp2p.getConnections(peer).length === 0) await this.#node.network.connect(peer.toString(), until)
+    const params = { name, root: cidText(root) }
+    return pathIn(query(libp2p, peer, { what: 'names', params }, { signal: until }))
+  }
+}
+
+function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[]): Versions | undefined {
+  return versionsIn(root, name, path)?.map(({ cid, by, time }) => [cid, by, time]) as unknown as Versions | undefined
+}
+
+/** @throws {CodedError} E_NAME_UNKNOWN */
+export function refuseUnknown(cell: string, name: string): never {
+  throw new CodedError('E_NAME_UNKNOWN', `nothing is called ${name} in the cell ${cell}`, {
+    hint: 'a new name is known to other cells within seconds; `kairos query names --all` lists what there is',
+  })
+}
+
+function unproven(cell: string, why: string): CodedError {
+  return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the names of ${cell}: ${why}`, {
+    hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected`,
+  })
+}
+
+/** @returns the root that a peer asks about @throws {CodedError} E_INVALID_INPUT */
+export function rootIn(text: unknown): Uint8Array {
+  const root = typeof text === 'string' ? parseCid(text) : undefined
+  if (root === undefined) throw new CodedError('E_INVALID_INPUT', 'the root is no CID of a state')
+  return root
+}

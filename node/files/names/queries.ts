@@ -1,0 +1,12 @@
+import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+
+export const QUERIES: Record<string, QueryDeclaration> = {
+  names: {
+    params: ['limit', 'after'],
+    columns: [
+      ['NAME', 24, (name) => name.at('name').text()],
+      ['CID', 60, (name) => name.at('cid').text()],
+      ['SINCE', 0, (name) => name.at('time').text()],
+    ],
+  },
+}

@@ -1,0 +1,92 @@
+import { notInCell } from '../../mesh/cell/index.ts'
+import type { NameResolver } from '../content/index.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { demandNameIn } from '../../state/tokens/index.ts'
+import { AttestedStates } from './attested-states.ts'
+import { createHandlers, rowOf } from './handlers.ts'
+import type { PinOperations } from '../pins/index.ts'
+import { createFollowing, isForeignName } from './follow-service.ts'
+import { NameKeys } from './ipns/keys.ts'
+import type { IpnsNames } from './ipns/lookup.ts'
+import { createIpns } from './ipns/service.ts'
+import { OwnNames } from './own-names.ts'
+import { NameProofs, partsOf, rootIn } from './proofs.ts'
+import { Resolver } from './resolver.ts'
+
+/** What names provides to other features. */
+export interface Names {
+  /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
+  resolvePath: NameResolver
+  /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
+  isForeign(path: string): boolean
+  /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
+  proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
+  ipns: IpnsNames
+  /** Seals secrets with the secret that the cell's members share. Call it only on a full node. */
+  secrets(): Pick<NameKeys, 'sealSecret' | 'unsealSecret'>
+}
+
+/** The names of this node's cell, and `@NAME` wherever a CID may stand. */
+export function create(node: NodeContext): RunningFeature<Names> {
+  const { membership, cellState } = node
+  const { peerId: self, cell } = membership.self
+  const nameOf = (peerId: string): string => membership.member(peerId)?.name ?? peerId
+  const states = cellState && new AttestedStates(cellState)
+  const proofs = new NameProofs(node, states)
+  const known = cellState && new OwnNames(cellState, self, nameOf, (name) => proofs.isCell(name))
+  const own = (): OwnNames => {
+    if (known === undefined) throw notInCell(node)
+    return known
+  }
+  const ipns = createIpns(node, known)
+  const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
+  const resolvePath: NameResolver = async (path, signal) => {
+    demandNameIn(callerOf(signal), cell, path)
+    try {
+      return await resolver.path(path, signal)
+    } catch (error) {
+      return (await pinCalled(node.operations.pins, path.trim(), signal)) ?? Promise.reject(error as Error)
+    }
+  }
+  const following = createFollowing(node, resolver, ipns.lookup)
+  let end = (): void => undefined
+  return {
+    provides: {
+      proveEntry: (key, root) => states?.proveEntry(key, root) ?? [],
+      resolvePath,
+      isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
+      ipns: ipns.lookup,
+      secrets: () => new NameKeys(cellState!, self, node.privateKey),
+    },
+    tasks: [...following.tasks, ...(ipns.tasks ?? [])],
+    async start() {
+      end = states?.start() ?? end
+    },
+    async stop() {
+      end()
+    },
+    onRewind: async (generation) => ipns.onRewind?.(generation),
+    checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
+    answers: {
+      async *names({ name, root, limit, after }) {
+        if (root !== undefined) yield* partsOf(states?.prove(String(name), rootIn(root)) ?? [])
+        else for (const one of known?.newest({ limit, after }) ?? []) yield rowOf(...one)
+      },
+    },
+    handlers: [
+      ...createHandlers(node, { own, proofs, resolver, ipns, nameOf }),
+      ...following.handlers,
+      ...ipns.handlers,
+    ],
+  }
+}
+
+/** A pin may be called by its own name, and that may begin with @ too, as those of npm packages do. */
+async function pinCalled(pins: PinOperations, name: string, signal: AbortSignal): Promise<string | undefined> {
+  const page = { limit: 2, order: 'name' } as const
+  const found = await pins.list({ name }, page, signal).catch(() => ({ pins: [] }))
+  const [pin, ...others] = found.pins.filter((one) => one.name === name)
+  return others.length === 0 ? pin?.cid : undefined
+}

@@ -1,0 +1,14 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { QueryAnswer } from '../../base/host/query-topic.ts'
+import { isOfCell } from '../../mesh/membership/index.ts'
+import { localStatuses } from './status.ts'
+
+/** Answers `kairos query pins`, but only within the node's own cell. */
+export function answerPins({ operations, membership }: Pick<NodeContext, 'operations' | 'membership'>): QueryAnswer {
+  return (params, { peer, signal }) => {
+    if (peer !== undefined && !isOfCell(membership, peer, ['light', 'full']))
+      throw new CodedError('E_PINS_STRANGER', 'this node shows its pins to light and full members of its own cell only')
+    return localStatuses(operations.pins, params, signal)
+  }
+}

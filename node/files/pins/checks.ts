@@ -1,0 +1,80 @@
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import type { CellPinHealth, PinHealth } from './health.ts'
+
+/** A pin that is fetched gets a block every few seconds; without any for so long, something is wrong. */
+const LONGEST_IDLE_MS = 300_000
+
+/** Known bad states of the pins; nothing where this node keeps none. */
+export async function checkPins({ pins }: Pick<Parts, 'pins'>): Promise<Finding[]> {
+  if (pins === undefined) return []
+  const health = await pins.health()
+  const own = [failed(health), queue(health)]
+  const { cell } = health
+  return cell === undefined ? own : [...own, copies(cell), repair(cell), proofs(cell), space(cell)]
+}
+
+const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+
+function failed({ failed: { count, first } }: PinHealth): Finding {
+  if (first === undefined) return good('pins', 'no pin has failed here')
+  const why = first.reason === null ? '' : `: ${first.reason.message || first.reason.code}`
+  return bad(
+    'pins',
+    `${counted(count)} failed here; the first one is ${first.cid}${why}`,
+    'kairos pin status --local --filter pin_error lists them; when the cause is mended: kairos pin recover --local',
+  )
+}
+
+function queue({ underWay: { count, idleMs = 0 } }: PinHealth): Finding {
+  if (count === 0) return good('pin queue', 'empty')
+  if (idleMs < LONGEST_IDLE_MS) return good('pin queue', `${counted(count)} under way`)
+  return bad(
+    'pin queue',
+    `${counted(count)} under way, and nothing has moved for ${Math.round(idleMs / 60_000)} minutes`,
+    'kairos pin status --local --filter pinning,pin_queued tells what each waits for; start a node that has the content',
+  )
+}
+
+function copies({ agreed, short: { count, looked, first }, away }: CellPinHealth): Finding {
+  const isPart = looked < agreed
+  if (first === undefined)
+    return good(
+      'pin copies',
+      isPart ? `each of the first ${looked} pins has enough holders` : 'every pin has enough holders',
+    )
+  const of = isPart ? `the first ${looked} pins` : counted(agreed)
+  const gone = away.length === 0 ? '' : ` (away: ${away.join(', ')})`
+  return bad(
+    'pin copies',
+    `${count} of ${of} cannot have min copies${gone}; ${first.name || first.cid} wants ${first.wants} and has ${first.has}`,
+    'start the members that are offline, add one (kairos invite --role full), or ask for fewer copies: kairos pin add CID --rmin N',
+  )
+}
+
+function repair({ isRepairing, isLeader, away }: CellPinHealth): Finding {
+  const where = isLeader ? '(this node leads the cell)' : '(applies when this node leads the cell)'
+  if (isRepairing) return good('pin repair', `on ${where}`)
+  const remedy = 'kairos config set pins.repair true, and start the node again'
+  if (away.length === 0) return warning('pin repair', `off ${where}`, remedy)
+  const message = `off ${where}, while ${away.join(', ')} ${away.length === 1 ? 'is' : 'are'} away`
+  return isLeader ? bad('pin repair', message, remedy) : warning('pin repair', message, remedy)
+}
+
+function proofs({ unproven }: CellPinHealth): Finding {
+  if (unproven === 0) return good('pin proofs', 'no copy has failed its last audit')
+  return bad(
+    'pin proofs',
+    `${counted(unproven)} with a copy that failed its audit`,
+    'kairos pin status --filter pin_error names the nodes; there: kairos repo verify --repair, and look at the disk',
+  )
+}
+
+function space({ isSpaceKnown }: CellPinHealth): Finding {
+  if (isSpaceKnown) return good('pin space', 'the cell knows this node’s capacity')
+  return warning(
+    'pin space',
+    'the cell does not know this node’s capacity yet',
+    'the node reports it within 30 seconds of starting, if the cell has a leader; see kairos cell status',
+  )
+}

@@ -1,0 +1,51 @@
+import { z } from 'zod'
+import {
+  defineCommand,
+  MAX_GROWTH,
+  pinChangeSchema,
+  preparePinChanges,
+  type Result,
+} from '../../../consensus/cell-state/index.ts'
+import { followedSchema, follows, followSchema, MAX_FOLLOWS, type Follow } from './follow-commands.ts'
+import { marksSweep, outsideReport, outsideSet, publicSet, publicTermsSet } from './mark-commands.ts'
+
+/** `was` is what the proposer saw. Null means that the name is not followed. */
+const followChange = z.strictObject({ name: followedSchema, was: followSchema.nullable(), is: followSchema.nullable() })
+export type FollowChange = z.output<typeof followChange>
+
+/**
+ * Replaces pins, their claims and the records of followed names in one compare-and-swap. The proposer applies the rules
+ * of claims, so the rules can change without a new command.
+ */
+export const claimsSet = defineCommand({
+  type: 'pin-claims-set',
+  since: 5,
+  schema: { pins: z.array(pinChangeSchema), follows: z.array(followChange) },
+  // Claims must be able to end in a full state.
+  grows: (fields) =>
+    fields.pins.some(({ was, pin, claims }) => pin !== null && (was === null || claims.length > 1)) ||
+    fields.follows.some(({ was }) => was === null)
+      ? MAX_GROWTH
+      : 0,
+  apply(draft, fields): Result {
+    const added = fields.follows.filter(({ was }) => was === null).length
+    if (added > MAX_GROWTH) return { ok: false, code: 'E_COMMAND_MALFORMED' }
+    if (fields.follows.some(({ name, was }) => !isSameFollow(follows.get(draft.tree, name) ?? null, was)))
+      return { ok: false, code: 'E_PIN_CHANGED' }
+    if (follows.use(draft.tree).keys + added > MAX_FOLLOWS) return { ok: false, code: 'E_FEATURE_FULL' }
+    const write = preparePinChanges(draft, fields.pins)
+    if (typeof write !== 'function') return write
+    // The map cannot refuse now: there is room for the keys, and that many entries are under its limit of bytes.
+    for (const { name, is } of fields.follows) {
+      if (is === null) follows.delete(draft, name)
+      else follows.set(draft, name, is)
+    }
+    return write()
+  },
+})
+
+export function isSameFollow(one: Follow | null, other: Follow | null): boolean {
+  return one?.held === other?.held && one?.next === other?.next && one?.isOurs === other?.isOurs
+}
+
+export const COMMANDS = [claimsSet, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]

@@ -1,0 +1,102 @@
+import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { PinsetIndex } from './pinset-index.ts'
+import type { PinCell, PinMesh } from './ports.ts'
+import { findShort } from './health.ts'
+import { pause } from './wait.ts'
+
+const LOOK_MS = 500
+const STALL_MS = 600_000
+
+export interface DrainInit {
+  cell: PinCell
+  mesh: Pick<PinMesh, 'self' | 'isConnected'>
+  pinsetIndex: Pick<PinsetIndex, 'find'>
+}
+
+export interface Drain {
+  /** Whether the leader repairs, as far as it can be told. */
+  isRepairing: () => Promise<boolean>
+  /** Called when no copy is left here. */
+  leave: () => Promise<void>
+  /** Gives up when no copy has moved for so long; 10 minutes by default. */
+  stallMs?: number
+}
+
+/**
+ * Has the cell drain this node, waits until repair has moved all copies elsewhere, then leaves. If it fails or is
+ * stopped before, the node is undrained, unless it was draining already.
+ *
+ * @returns how many copies are left, whenever that has changed
+ * @throws {CodedError} E_DRAIN_SHORT where copies have no other place, E_DRAIN_STALLED; and as `leave`
+ */
+export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: AbortSignal): AsyncGenerator<number> {
+  const { cell, mesh } = init
+  await cell.read()
+  // A lone member has nobody to drain to; `leave` refuses with a better reason.
+  if (pinsHeldBy(cell.tree, mesh.self) === 0 || seats(cell.tree).length < 2) return drain.leave()
+  const wasDraining = isDraining(cell.tree, mesh.self)
+  let hasLeft = false
+  try {
+    if (!wasDraining) await cell.submit({ type: 'member-drain', peerId: mesh.self, on: true })
+    await refuseShort(init)
+    if (!(await drain.isRepairing())) throw stalled(pinsHeldBy(cell.tree, mesh.self), 'repair is off at the leader')
+    yield* untilNone(init, drain.stallMs ?? STALL_MS, signal)
+    await drain.leave()
+    hasLeft = true
+  } finally {
+    // This fails without a quorum. The first error is what matters, and `members undrain` can do it later.
+    if (!hasLeft && !wasDraining)
+      await cell.submit({ type: 'member-drain', peerId: mesh.self, on: false }).catch(() => undefined)
+  }
+}
+
+async function* untilNone({ cell, mesh }: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
+  let last: number | undefined
+  for (let since = performance.now(); ; await pause(LOOK_MS, signal)) {
+    const left = pinsHeldBy(cell.tree, mesh.self)
+    if (left === 0) return
+    if (left !== last) {
+      since = performance.now()
+      yield (last = left)
+    } else if (performance.now() - since > stallMs) {
+      throw stalled(left, `none has moved for ${Math.round(stallMs / 1000)} s`)
+    }
+  }
+}
+
+async function refuseShort({ cell, mesh, pinsetIndex }: DrainInit): Promise<void> {
+  const { tree } = cell
+  const isThere = (peerId: string): boolean => peerId === mesh.self || mesh.isConnected(peerId)
+  const { count, first } = await findShort(tree, held(tree, mesh.self, pinsetIndex), isThere)
+  if (first === undefined) return
+  const example = `${first.name || first.cid} wants ${first.wants} copies, and the other members can hold ${first.has}`
+  throw new CodedError('E_DRAIN_SHORT', `no other place for ${copies(count)} of this node: ${example}`, {
+    hint:
+      'start the members that are away or add one (kairos invite --role full), ask for fewer copies ' +
+      '(kairos pin add CID --rmin N), or leave without moving them: kairos leave --no-drain',
+  })
+}
+
+async function* held(
+  tree: PinCell['tree'],
+  self: string,
+  pinsetIndex: DrainInit['pinsetIndex'],
+): AsyncGenerator<AgreedPin> {
+  for await (const { cid } of pinsetIndex.find({ by: 'holder', peerId: self })) {
+    const pin = pinOf(tree, cid)
+    if (pin !== undefined) yield pin
+  }
+}
+
+function stalled(left: number, why: string): CodedError {
+  return new CodedError('E_DRAIN_STALLED', `${copies(left)} of this node did not move elsewhere: ${why}`, {
+    hint:
+      'kairos pin plan tells what repair would move, kairos pin status what is slow, pins.repair must be true at the ' +
+      'leader; --drain-timeout waits longer, and kairos leave --no-drain leaves without moving them',
+  })
+}
+
+function copies(count: number): string {
+  return count === 1 ? '1 copy' : `${count} copies`
+}

@@ -1,0 +1,202 @@
+import { pinOf, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
+import { addClaim, endClaims, moveClaim, notPinned } from './agreed-claims.ts'
+import { importIntoCell } from './agreed-import.ts'
+import { claimsOn } from './claim-edit.ts'
+import type {
+  PinDocument,
+  PinExportRow,
+  PinImportRow,
+  PinListDocument,
+  PinOptions,
+  PinRemoval,
+  PinRemovalDocument,
+  PinRewrite,
+  PinUpdate,
+} from './schemas.ts'
+import type { PinFilter, PinPage } from './routes.ts'
+import type { PinImportLine } from './types.ts'
+import type { PinsetIndex, Index } from './pinset-index.ts'
+import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
+import type { PinCell, PinContent, PinMesh } from './ports.ts'
+
+/** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
+const MAX_LOOKED_AT = 20_000
+
+export interface AgreedInit {
+  cell: PinCell
+  content: PinContent
+  mesh: PinMesh
+  pinsetIndex: PinsetIndex
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
+}
+
+/** The pinset that the cell agrees on: what is asked of it, and its pages. */
+export class AgreedPins {
+  readonly #init: AgreedInit
+
+  constructor(init: AgreedInit) {
+    this.#init = init
+  }
+
+  async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+    const { cell, mesh } = this.#init
+    if (options.local === true) throw notLocal()
+    const cid = await this.cidOf(path, signal)
+    const request = pinRequestOf(options, (this.#init.system ?? machineTime)(), (member) => mesh.peerIdOf(member))
+    const { follows, publishes = false, marksPublic } = options
+    const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
+    const leave = { mayProlong: mayPublish(signal), mayWiden: publishes, markKey }
+    await addClaim({ cell, self: mesh.self, ...leave }, cid, request, follows)
+    return this.#document(this.#known(cid))
+  }
+
+  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+    const { cell, mesh } = this.#init
+    const pin = await this.get(path, signal)
+    const remaining = await endClaims({ cell, self: mesh.self }, pin.cid, which)
+    return remaining.length === 0 ? pin : { ...pin, remaining: remaining.map(claimDocumentOf) }
+  }
+
+  async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
+    const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
+    const { cell, mesh } = this.#init
+    await moveClaim({ cell, self: mesh.self, mayProlong: mayPublish(signal) }, before, after, options)
+    return this.#document(this.#known(after))
+  }
+
+  async get(path: string, signal: AbortSignal): Promise<PinDocument> {
+    return this.#document(await this.pin(path, signal))
+  }
+
+  /** Reads the pin after everything that was agreed before the call. @throws {CodedError} E_PIN_UNKNOWN, E_NO_QUORUM */
+  async pin(path: string, signal: AbortSignal): Promise<AgreedPin> {
+    const cid = await this.cidOf(path, signal)
+    await this.#init.cell.read()
+    return this.#known(cid)
+  }
+
+  async list(filter: PinFilter, page: PinPage): Promise<PinListDocument> {
+    const { found, next } = await this.page(filter, page)
+    return { pins: found.map((pin) => this.#document(pin)), next }
+  }
+
+  async page(filter: PinFilter, page: PinPage): Promise<{ found: AgreedPin[]; next: string | null }> {
+    await this.#init.cell.read()
+    const matches = matcher(
+      filter,
+      filter.allocatedTo === undefined ? undefined : this.#init.mesh.peerIdOf(filter.allocatedTo),
+    )
+    const found: AgreedPin[] = []
+    let looked = 0
+    let cursor: string | undefined
+    for await (const candidate of this.#candidates(filter, page)) {
+      if (found.length === page.limit || looked === MAX_LOOKED_AT) return { found, next: cursor ?? null }
+      looked += 1
+      cursor = candidate.cursor
+      if (candidate.pin !== undefined && matches(candidate.pin)) found.push(candidate.pin)
+    }
+    return { found, next: null }
+  }
+
+  async *export(): AsyncGenerator<PinExportRow> {
+    await this.#init.cell.read()
+    const { pinsetIndex, cell } = this.#init
+    const { tree } = cell
+    for await (const { cid } of pinsetIndex.find({ by: 'created' })) {
+      const pin = pinOf(tree, cid)
+      if (pin !== undefined) yield exportRowOf(pin, claimsOn(tree, pin))
+    }
+  }
+
+  async *import(
+    lines: AsyncIterable<PinImportLine>,
+    rewrite: PinRewrite,
+    signal: AbortSignal,
+  ): AsyncGenerator<PinImportRow> {
+    const { cell, mesh } = this.#init
+    const { allocations } = rewrite
+    const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
+    const importer = { cell, self: mesh.self, now: this.#init.system ?? machineTime, mayProlong: mayPublish(signal) }
+    yield* importIntoCell(importer, lines, changes, signal)
+  }
+
+  /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
+  async cidOf(path: string, signal: AbortSignal): Promise<string> {
+    return pinCidOf(await this.#init.content.resolve(path, signal))
+  }
+
+  #document(pin: AgreedPin): PinDocument {
+    return documentOf(pin, claimsOn(this.#init.cell.tree, pin), (peerId) => this.#init.mesh.nameOf(peerId))
+  }
+
+  #known(cid: string): AgreedPin {
+    const pin = pinOf(this.#init.cell.tree, cid)
+    if (pin !== undefined) return pin
+    throw notPinned(cid)
+  }
+
+  /** Goes through the index that leaves the fewest pins to look at. */
+  async *#candidates(filter: PinFilter, page: PinPage): AsyncGenerator<Candidate> {
+    const { cell, pinsetIndex, mesh } = this.#init
+    const index = indexOf(filter, page, (member) => mesh.peerIdOf(member))
+    const { tree } = cell
+    if (index === undefined) {
+      for (const pin of pins(tree, page.after)) yield { pin, cursor: pin.cid }
+    } else {
+      for await (const { cid, cursor } of pinsetIndex.find(index, page.after)) yield { pin: pinOf(tree, cid), cursor }
+    }
+  }
+}
+
+function mayPublish(signal: AbortSignal): boolean {
+  return mayAccess(callerOf(signal), 'pin.public', ALL_RESOURCES)
+}
+
+interface Candidate {
+  pin: AgreedPin | undefined
+  cursor: string
+}
+
+function indexOf(filter: PinFilter, { order }: PinPage, peerIdOf: (member: string) => string): Index | undefined {
+  const { name, metadata, allocatedTo, createdAfter, createdBefore } = filter
+  if (order === 'name') return { by: 'name', prefix: name ?? '' }
+  if (order === 'created') return createdBetween(createdAfter, createdBefore)
+  const [first] = Object.entries(metadata ?? {})
+  if (first !== undefined) return { by: 'metadata', key: first[0], value: first[1] }
+  if (name !== undefined && name !== '') return { by: 'name', prefix: name }
+  if (allocatedTo !== undefined) return { by: 'holder', peerId: peerIdOf(allocatedTo) }
+  return createdAfter === undefined && createdBefore === undefined
+    ? undefined
+    : createdBetween(createdAfter, createdBefore)
+}
+
+function createdBetween(after: string | undefined, before: string | undefined): Index {
+  return {
+    by: 'created',
+    ...(after !== undefined && { from: Date.parse(after) }),
+    ...(before !== undefined && { to: Date.parse(before) }),
+  }
+}
+
+function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin) => boolean {
+  const { name, metadata, mode, createdAfter, createdBefore } = filter
+  const [from, to] = [Date.parse(createdAfter ?? ''), Date.parse(createdBefore ?? '')]
+  return (pin) =>
+    (name === undefined || pin.name.startsWith(name)) &&
+    (mode === undefined || pin.mode === mode) &&
+    (holder === undefined || pin.allocations.includes(holder)) &&
+    !(pin.created < from) &&
+    !(pin.created >= to) &&
+    Object.entries(metadata ?? {}).every(([key, value]) => pin.metadata[key] === value)
+}
+
+function notLocal(): CodedError {
+  return new CodedError('E_NOT_IN_ROLE', 'a full node keeps what its cell has agreed on, and nothing else', {
+    hint: 'to store it here, add this node’s name to --allocations',
+  })
+}

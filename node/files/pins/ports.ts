@@ -1,0 +1,45 @@
+import type { PeerId } from '@libp2p/interface'
+import type { CID } from 'multiformats/cid'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { GetBlock, FetchProblem } from '../content/index.ts'
+
+/** What pins need of the cell. */
+export type PinCell = CellState
+
+/** What pins need of the content service. */
+export interface PinContent {
+  /** CID of `CID[/path]`; what is on the way is fetched. */
+  resolve(path: string, signal: AbortSignal): Promise<CID>
+  /**
+   * Returns a block getter that remembers who has the blocks.
+   *
+   * @param origins - multiaddresses to connect first
+   * @param options.members - peer ids of likely holders, which are asked before a search
+   * @param options.isRemote - the store is left out: for blocks that are damaged there
+   * @param options.onProblem - called with the cause that holds up a block, whenever that changes
+   */
+  fetch(
+    origins: readonly string[],
+    options?: { isRemote?: boolean; members?: readonly string[]; onProblem?: (problem: FetchProblem) => void },
+  ): GetBlock
+}
+
+/** What pins need of the mesh. */
+export interface PinMesh {
+  readonly self: string
+  /** @returns undefined for a peer that is not known */
+  nameOf(peerId: string): string
+  /** Accepts a peer id or a name. @throws {CodedError} E_MEMBER_UNKNOWN */
+  peerIdOf(member: string): string
+  isConnected(peerId: string): boolean
+  /** Rows of the topic `pins` of a peer. @throws {CodedError} as the query */
+  ask(peer: PeerId, params: Record<string, string | number>, signal: AbortSignal): AsyncIterable<unknown>
+}
+
+/** What audits have found out about copies; observed, not agreed on. */
+export interface Proofs {
+  /** When a copy last answered a challenge rightly, Unix milliseconds. */
+  provenAt(cid: string, peerId: string): number | undefined
+  /** Peer ids whose copy was challenged and could not be proven. */
+  badCopies(cid: string): readonly string[]
+}

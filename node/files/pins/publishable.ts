@@ -1,0 +1,54 @@
+import { CID } from 'multiformats/cid'
+import { parsePath } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { followedLinks, isInline, isLeaf } from '../content/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { ipfs } from '../external-ipfs/index.ts'
+import { publicRoots } from './public-marks.ts'
+
+/** The search for a block within the public pins gives up after reading this many. */
+const MAX_SEARCHED = 100_000
+
+/**
+ * Tells why the content at `CID[/path]` may not be published, or returns undefined if it may. The path's root decides,
+ * because a stranger's directory can lead to private content that was built here.
+ */
+export async function doubtAbout(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
+  const root = parsePath(path).root.toV1()
+  await node.cellState!.read()
+  const whole = publicRoots(node.cellState!.tree, node.clock.now())
+    .filter(({ cid, mode, withheld }) => withheld?.length === 0 && (mode === 'recursive' || isLeaf(CID.parse(cid))))
+    .map(({ cid }) => cid)
+    .toArray()
+  if (whole.includes(String(root))) return undefined
+  const doubt = isInline(root)
+    ? `${root} holds its block in the CID itself, which anybody can write`
+    : await (await node.load(ipfs)).doubtAbout(root, signal)
+  return doubt === undefined || (await isBelow(node, whole, root, signal)) ? undefined : doubt
+}
+
+/** @throws {CodedError} E_INVALID_INPUT */
+export async function requirePublishable(node: NodeContext, path: string, signal: AbortSignal): Promise<void> {
+  const doubt = await doubtAbout(node, path, signal)
+  if (doubt === undefined) return
+  throw new CodedError('E_INVALID_INPUT', `${doubt}; publishing it could expose private content`, {
+    hint: `add the files again, or start the node that added them; or check it with \`kairos ls ${path}\`, and as the owner publish it with \`kairos pin add --confirm-public\``,
+  })
+}
+
+/** Reads only the blocks that this node has. */
+async function isBelow({ content }: NodeContext, roots: readonly string[], sought: CID, signal: AbortSignal) {
+  const queue = new Set(roots)
+  let left = MAX_SEARCHED
+  for (const text of queue) {
+    signal.throwIfAborted()
+    if (left-- === 0) break
+    const cid = CID.parse(text)
+    const bytes = isLeaf(cid) ? undefined : await content.stored(cid, 'checksum')
+    for (const link of bytes === undefined ? [] : followedLinks(cid, bytes)) {
+      if (link.equals(sought)) return true
+      if (!isLeaf(link) && queue.size < MAX_SEARCHED) queue.add(String(link))
+    }
+  }
+  return false
+}

@@ -1,0 +1,71 @@
+import { z } from 'zod'
+import type { PinOp } from '../../../protocols/pins/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { withCaller } from '../../base/http/call-signals.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { pinFilter, pinPage } from './routes.ts'
+import { cidPath } from '../../base/http/shapes.ts'
+import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
+import { readsOf, type PinOperations, type PinReads } from './types.ts'
+
+const MAX_ROWS = 100
+/** Only a full node can publish, so a guest may not extend a public claim either. */
+const GUEST: Caller = { name: 'guest', right: 'admin', may: (action) => action !== 'pin.public' }
+
+const options = z.strictObject(pinOptions).refine(...replicationOrder)
+const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
+const filter = z.strictObject(pinFilter)
+const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })
+
+/** What each operation is given: the arguments of `PinOperations` as JSON. */
+const ARGS = {
+  add: z.tuple([cidPath, options]),
+  remove: z.tuple([cidPath, pinRemoval.optional()]),
+  update: z.tuple([cidPath, cidPath, pinUpdate]),
+  list: z.tuple([filter, page]),
+  get: z.tuple([cidPath]),
+  status: z.tuple([cidPath]),
+  statuses: z.tuple([seen, page]),
+  recover: z.tuple([cidPath.nullable(), z.strictObject({ local: z.boolean() })]),
+  stale: z.tuple([z.enum(['list', 'get', 'status', 'statuses']), z.array(z.unknown())]),
+} as const satisfies Record<PinOp, z.ZodType>
+
+type Serve<Pins> = (args: readonly unknown[], pins: Pins, signal: AbortSignal) => Promise<unknown>
+
+const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinReads>>> = {
+  list: (args, pins, signal) => pins.list(...ARGS.list.parse(args), signal),
+  get: (args, pins, signal) => pins.get(...ARGS.get.parse(args), signal),
+  status: (args, pins, signal) => pins.status(...ARGS.status.parse(args), { local: false }, signal),
+  statuses(args, pins, signal) {
+    const [given, where] = ARGS.statuses.parse(args)
+    return pins.statuses(given, { ...where, local: false }, signal)
+  },
+}
+
+const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
+  ...READS,
+  add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
+  remove(args, pins, signal) {
+    const [path, which] = ARGS.remove.parse(args)
+    return pins.remove(path, signal, which)
+  },
+  update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
+  stale(args, pins, signal) {
+    const [op, given] = ARGS.stale.parse(args)
+    return READS[op](given, readsOf(pins, true), signal)
+  },
+  recover(args, pins, signal) {
+    const [path, options] = ARGS.recover.parse(args)
+    return pins.recover(path ?? undefined, options, signal)
+  },
+}
+
+/** What a guest of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
+export async function serveGuest(pins: PinOperations, op: PinOp, args: readonly unknown[], signal: AbortSignal) {
+  try {
+    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), GUEST))
+  } catch (error) {
+    if (!(error instanceof z.ZodError)) throw error
+    throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))
+  }
+}

@@ -1,0 +1,339 @@
+import { CID } from 'multiformats/cid'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { LocalPins } from '../content/index.ts'
+import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type {
+  PinCopy,
+  PinDocument,
+  PinExportRow,
+  PinImportRow,
+  PinOptions,
+  PinRemoval,
+  PinRemovalDocument,
+  PinRewrite,
+  PinStatus,
+  PinStatusDocument,
+  PinSummary,
+  PinUpdate,
+  PinWait,
+} from './schemas.ts'
+import type { PinFilter, PinPage } from './routes.ts'
+import type { PinImportLine, PinOperations } from './types.ts'
+import type { Service } from '../../base/host/service.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+import type { Log } from '../../base/telemetry/log.ts'
+import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { claimantFor, withClaim, withMovedClaim, withoutClaims, withoutExpired, type ClaimedPin } from './claims.ts'
+import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
+import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './imported-pin.ts'
+import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
+import {
+  claimedOf,
+  matcherOf,
+  ownDocumentOf,
+  ownPinCodec,
+  ownPinOf,
+  ownRowOf,
+  refuseCopies,
+  type OwnPin,
+} from './own-pin.ts'
+import type { PinContent, PinMesh } from './ports.ts'
+import { Tracker, type Tracked } from './tracker/index.ts'
+import { untilPinned } from './wait.ts'
+import type { PinEvent } from './service.ts'
+
+const EXPIRY_MS = 5_000
+/** Local pins that are compared in one step. */
+const PAGE = 512
+
+export interface OwnPinsInit {
+  mesh: Pick<PinMesh, 'self' | 'nameOf'>
+  content: PinContent
+  local: LocalPins
+  /** The sublevel that only these pins use. */
+  store: Sublevel
+  /** The time by which pins expire; the machine's clock unless told. */
+  now?: () => number
+  log: Log
+  scheduler?: Scheduler
+  onEvent?: (event: PinEvent) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
+}
+
+/** The pins of a node that is in no cell (light, witness): it alone decides what it keeps. */
+export class OwnPins implements PinOperations, Service {
+  readonly name = 'pins'
+  readonly #init: OwnPinsInit
+  readonly #system: () => number
+  readonly #tracker: Tracker
+  readonly #tasks: readonly PeriodicTask[]
+  #scheduled: ScheduledTasks | undefined
+  readonly #changing = new KeyedLock()
+
+  constructor(init: OwnPinsInit) {
+    this.#init = init
+    this.#system = init.system ?? machineTime
+    this.#tracker = new Tracker({
+      now: this.#system,
+      pins: init.local,
+      fetch: ({ origins }, onProblem) => init.content.fetch(origins, { onProblem }),
+      onChange: (cid) => this.#tell(cid),
+    })
+    this.#tasks = [{ name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() }]
+  }
+
+  async start(): Promise<void> {
+    this.#init.local.onLost((root) => void this.#wantAgain(root.toString()).catch(() => undefined))
+    for await (const [cid, pin] of this.#all()) {
+      const held = await this.#init.local.get(CID.parse(cid))
+      if (held?.state !== 'pinned' || held.mode !== pin.mode) this.#want(cid, pin)
+    }
+    await this.#dropOthers()
+    this.#scheduled = (this.#init.scheduler ?? new Scheduler(this.#init.log)).schedule(this.#tasks)
+  }
+
+  /** Unpins content whose pin was removed just before the process ended. */
+  async #dropOthers(): Promise<void> {
+    let after: string | undefined
+    for (;;) {
+      const page = await this.#init.local.list({ limit: PAGE, ...(after !== undefined && { after }) })
+      for (const { cid } of page) if (!(await this.#init.store.has(cid))) this.#tracker.drop(cid)
+      if (page.length < PAGE) return
+      after = page.at(-1)!.cid
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#scheduled?.stop()
+    await this.#tracker.stop()
+  }
+
+  get counts(): Partial<Record<Tracked['status'], number>> {
+    return this.#tracker.counts()
+  }
+
+  async summary(): Promise<PinSummary> {
+    return { agreed: null, ...(await summaryOf(this.#tracker, this.#init.local)), repair: null }
+  }
+
+  async health(): Promise<PinHealth> {
+    return { ...trackedHealth(this.#tracker, this.#system()), cell: undefined }
+  }
+
+  async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+    refuseCopies(options)
+    const cid = pinCidOf(await this.#init.content.resolve(path, signal))
+    const request = pinRequestOf(options, this.#system())
+    const pin = await this.#change(cid, (before) => withClaim(before, claimantFor(cid, request), request))
+    return this.#document(cid, pin!)
+  }
+
+  async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
+    const { cid } = await this.add(path, options, signal)
+    yield* untilPinned(() => this.status(cid, { local: true }, signal), wait, signal, this.#tracker.doneSignal(cid))
+  }
+
+  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+    const { cid, pin } = await this.#known(path, signal)
+    const left = await this.#change(cid, (before) => before && withoutClaims(before, which))
+    const remaining = left && { remaining: claimedOf(cid, left).claims.map(claimDocumentOf) }
+    return { ...this.#document(cid, pin), ...remaining }
+  }
+
+  async update(from: string, to: string, { keep, ...which }: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
+    const { cid, pin } = await this.#known(from, signal)
+    const after = pinCidOf(await this.#init.content.resolve(to, signal))
+    if (after === cid) return this.#document(cid, pin)
+    const moved = await this.#change(after, (target) => withMovedClaim(claimedOf(cid, pin), after, target, which))
+    if (!keep) await this.#change(cid, (before) => before && withoutClaims(before, which))
+    return this.#document(after, moved!)
+  }
+
+  async list(filter: PinFilter, page: PinPage) {
+    const { found, next } = await this.#page(filter, page)
+    return { pins: found.map(([cid, pin]) => this.#document(cid, pin)), next }
+  }
+
+  async get(path: string, signal: AbortSignal): Promise<PinDocument> {
+    const { cid, pin } = await this.#known(path, signal)
+    return this.#document(cid, pin)
+  }
+
+  async status(path: string, _options: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
+    const { cid, pin } = await this.#known(path, signal)
+    return this.#status(cid, pin)
+  }
+
+  async statuses(
+    { statuses, ...filter }: PinFilter & { statuses?: readonly PinStatus[] },
+    page: PinPage,
+    _signal: AbortSignal,
+  ) {
+    const { found, next } = await this.#page(filter, page)
+    const seen = await Promise.all(found.map(([cid, pin]) => this.#status(cid, pin)))
+    const isWanted = ({ copies }: PinStatusDocument): boolean =>
+      statuses === undefined || copies.some(({ status }) => statuses.includes(status))
+    return { statuses: seen.filter(isWanted), next }
+  }
+
+  async recover(path: string | undefined, _options: { local: boolean }, signal: AbortSignal) {
+    if (path === undefined) return { recovered: this.#tracker.recover() }
+    const { cid } = await this.#known(path, signal)
+    return { recovered: this.#tracker.recover(cid) }
+  }
+
+  async *verify(path: string, { repair }: { repair: boolean }, signal: AbortSignal) {
+    const { cid } = await this.#known(path, signal)
+    const get = this.#init.content.fetch([], { isRemote: true })
+    yield* this.#init.local.verify(CID.parse(cid), { repair, get, signal })
+  }
+
+  async plan() {
+    return { moves: [], short: [], more: 0, names: {} }
+  }
+
+  async *export(): AsyncGenerator<PinExportRow> {
+    for await (const [cid, pin] of this.#all()) yield ownRowOf(cid, pin)
+  }
+
+  async *import(
+    lines: AsyncIterable<PinImportLine>,
+    _rewrite: PinRewrite,
+    signal: AbortSignal,
+  ): AsyncGenerator<PinImportRow> {
+    const totals = new ImportTotals()
+    for await (const given of lines) {
+      signal.throwIfAborted()
+      const note = given.type === 'refused' ? given : await this.#import(given, signal)
+      totals.count(1, note === undefined ? [] : [note])
+      if (note !== undefined) yield note
+    }
+    yield totals.end()
+  }
+
+  async #import({ line, pin: row }: Extract<PinImportLine, { type: 'pin' }>, signal: AbortSignal) {
+    try {
+      const cid = pinCidOf(await this.#init.content.resolve(row.cid, signal))
+      const { replicationMin: _min, replicationMax: _max, ...oneCopy } = row
+      let note: ImportNote | undefined
+      await this.#change(cid, (before) => {
+        const imported = withImportedLine(
+          before,
+          { line, cid, row: oneCopy },
+          { now: this.#system(), follow: () => false },
+        )
+        note = imported.note
+        return imported.pin
+      })
+      return note
+    } catch (error) {
+      return refusedRow(line, row.cid, error)
+    }
+  }
+
+  /** Reads, changes and writes one pin, while nothing else does. @returns the pin, or undefined if it is gone */
+  #change(
+    cid: string,
+    change: (before: ClaimedPin | undefined) => ClaimedPin | undefined,
+  ): Promise<OwnPin | undefined> {
+    return this.#changing.run(cid, undefined, async () => {
+      const known = await this.#find(cid)
+      const before = known && claimedOf(cid, known)
+      const after = change(before)
+      if (after === before) return known
+      const pin = after && ownPinOf(cid, after, this.#system())
+      await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
+      return pin
+    })
+  }
+
+  async #put(cid: string, pin: OwnPin): Promise<void> {
+    await this.#init.store.put(cid, ownPinCodec.encode(pin))
+    this.#init.onEvent?.({ change: 'agreed', cid, name: pin.name })
+    this.#want(cid, pin)
+  }
+
+  async #drop(cid: string): Promise<void> {
+    await this.#init.store.del(cid)
+    this.#init.onEvent?.({ change: 'removed', cid })
+    this.#tracker.drop(cid)
+  }
+
+  /** Fetches a pin again after it has lost a block. */
+  async #wantAgain(cid: string): Promise<void> {
+    const pin = await this.#find(cid)
+    if (pin !== undefined) this.#want(cid, pin)
+  }
+
+  #want(cid: string, { mode, priority, origins }: OwnPin): void {
+    this.#tracker.want({ cid, mode, priority, origins })
+  }
+
+  async #find(cid: string): Promise<OwnPin | undefined> {
+    const bytes = await this.#init.store.get(cid)
+    return bytes && ownPinCodec.decode(bytes)
+  }
+
+  async #known(path: string, signal: AbortSignal): Promise<{ cid: string; pin: OwnPin }> {
+    const cid = pinCidOf(await this.#init.content.resolve(path, signal))
+    const pin = await this.#find(cid)
+    if (pin !== undefined) return { cid, pin }
+    throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists the pins' })
+  }
+
+  async *#all(after?: string): AsyncGenerator<[cid: string, pin: OwnPin]> {
+    for await (const [key, value] of this.#init.store.entries(after === undefined ? {} : { gt: after }))
+      yield [Buffer.from(key).toString('latin1'), ownPinCodec.decode(value)]
+  }
+
+  async #page(filter: PinFilter, { limit, after }: PinPage) {
+    const matches = matcherOf(filter)
+    const found: [string, OwnPin][] = []
+    for await (const [cid, pin] of this.#all(after)) {
+      if (!matches(pin)) continue
+      if (found.length === limit) return { found, next: found.at(-1)![0] }
+      found.push([cid, pin])
+    }
+    return { found, next: null }
+  }
+
+  #document(cid: string, pin: OwnPin): PinDocument {
+    const { self, nameOf } = this.#init.mesh
+    return ownDocumentOf(cid, pin, { peerId: self, name: nameOf(self) })
+  }
+
+  async #status(cid: string, { name }: OwnPin): Promise<PinStatusDocument> {
+    const { self } = this.#init.mesh
+    const who = { peerId: self, name: this.#init.mesh.nameOf(self), proven: null }
+    const tracked = this.#tracker.statusOf(cid)
+    const copy: PinCopy =
+      tracked === undefined
+        ? { ...who, ...(await this.#held(cid)), reason: null, attempts: 0, progress: null }
+        : { ...who, ...tracked, since: timeOf(tracked.since) }
+    const pinned = copy.status === 'pinned' ? 1 : 0
+    return { cid, name, replicationMin: 1, replicationMax: 1, pinned, copies: [copy] }
+  }
+
+  async #held(cid: string): Promise<Pick<PinCopy, 'status' | 'since'>> {
+    const held = await this.#init.local.get(CID.parse(cid))
+    const status = held?.state === 'pinned' ? 'pinned' : 'unexpectedly_unpinned'
+    return { status, since: timeOf(held?.since ?? this.#system()) }
+  }
+
+  async #expire(): Promise<void> {
+    const now = (this.#init.now ?? machineTime)()
+    for await (const [cid, pin] of this.#all()) {
+      if (claimedOf(cid, pin).claims.some(({ expires = Infinity }) => expires <= now))
+        await this.#change(cid, (before) => before && withoutExpired(before, now))
+    }
+  }
+
+  #tell(cid: string): void {
+    const tracked = this.#tracker.statusOf(cid)
+    if (tracked === undefined) this.#init.onEvent?.({ change: 'pinned', cid })
+    else if (tracked.status === 'pin_error')
+      this.#init.onEvent?.({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
+  }
+}

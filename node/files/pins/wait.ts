@@ -1,0 +1,127 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { PinCopy, PinStatusDocument, PinWait } from './schemas.ts'
+import { isForGood } from './tracker/index.ts'
+
+const FIRST_LOOK_MS = 25
+const LAST_LOOK_MS = 1_000
+/** A wait without a timeout waits this long for unreachable holders if the pin has its minimum without them. */
+const SPARE_HOLDER_MS = 3_000
+
+/**
+ * Looks again and again, with growing pauses, until enough copies are pinned. Yields each status that has changed.
+ *
+ * Without a timeout, it does not wait long for unreachable holders that the minimum does not need, because they may
+ * never return.
+ *
+ * @param doneHere - aborts when the copy of this node is whole: that ends a pause
+ * @throws {CodedError} E_PARAMETER where more copies are waited for than there are to be, E_DAG_TOO_LARGE or
+ *   E_CONTENT_MALFORMED where too many have failed for good, E_TIMEOUT; saying what is missing
+ */
+export async function* untilPinned(
+  look: () => Promise<PinStatusDocument>,
+  { copies, timeoutMs }: PinWait,
+  signal: AbortSignal,
+  doneHere?: AbortSignal,
+  now: () => number = () => performance.now(),
+): AsyncGenerator<PinStatusDocument> {
+  const deadline = timeoutMs === undefined ? Infinity : now() + timeoutMs
+  let last = ''
+  let stuckSince: number | undefined
+  for (let ms = FIRST_LOOK_MS; ; ms = Math.min(ms * 2, LAST_LOOK_MS)) {
+    const wake = doneHere?.aborted === false ? AbortSignal.any([signal, doneHere]) : signal
+    const status = await look()
+    refuseTooMany(status, copies)
+    const text = JSON.stringify(status)
+    if (text !== last) {
+      yield status
+      ms = Math.min(ms, 4 * FIRST_LOOK_MS)
+    }
+    last = text
+    if (isEnough(status, copies)) return
+    refuseFailed(status, copies)
+    stuckSince = timeoutMs === undefined && lacksOnlyUnreachable(status) ? (stuckSince ?? now()) : undefined
+    const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
+    if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
+    if (now() + ms > deadline) throw late(status, copies)
+    await pause(ms, wake).catch(() => signal.throwIfAborted())
+  }
+}
+
+function isEnough({ pinned, copies }: PinStatusDocument, wanted: number | undefined): boolean {
+  if (wanted !== undefined) return pinned >= wanted
+  return copies.length > 0 && copies.every(({ status }) => status === 'pinned')
+}
+
+function lacksOnlyUnreachable({ copies }: PinStatusDocument): boolean {
+  return copies.some(isUnreachable) && copies.every((copy) => copy.status === 'pinned' || isUnreachable(copy))
+}
+
+function isUnreachable({ status }: PinCopy): boolean {
+  return status === 'cluster_error'
+}
+
+/** A negative minimum asks for a copy on every member. */
+function hasMinimum({ pinned, replicationMin }: PinStatusDocument): boolean {
+  return replicationMin > 0 && pinned >= replicationMin
+}
+
+/** Copies in one failure domain count as one, however many are pinned. */
+function refuseTooMany({ cid, pinned, copies }: PinStatusDocument, wanted: number | undefined): void {
+  if (wanted === undefined || copies.length === 0) return
+  const isWhole = copies.every(({ status }) => status === 'pinned')
+  const most = isWhole ? pinned : copies.length
+  if (wanted <= most) return
+  throw new CodedError(
+    'E_PARAMETER',
+    `${cid}: ${wanted} copies are waited for, and there are to be ${most} that count`,
+    {
+      hint: 'the pin is agreed on: wait for fewer, or ask for more copies with --rmin and --rmax',
+    },
+  )
+}
+
+function refuseFailed({ cid, copies }: PinStatusDocument, wanted = copies.length): void {
+  const failed = copies.filter(isLost)
+  const [first] = failed
+  if (first === undefined || copies.length - failed.length >= wanted) return
+  const { code, message } = first.reason!
+  throw new CodedError(
+    code === 'too_large' ? 'E_DAG_TOO_LARGE' : 'E_CONTENT_MALFORMED',
+    `${cid} cannot be pinned: ${first.name}: ${message}`,
+    { hint: 'retrying will not help; `kairos pin rm` removes the pin' },
+  )
+}
+
+function isLost({ status, reason }: PinCopy): boolean {
+  return status === 'pin_error' && reason !== null && isForGood(reason)
+}
+
+function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length): CodedError {
+  const stuck = copies.filter(({ status }) => status !== 'pinned')
+  const why = stuck.map(({ name, status, reason }) => `${name} is ${status}${reason ? ` (${reason.message})` : ''}`)
+  const away = stuck.filter(isUnreachable).map(({ name }) => name)
+  return new CodedError('E_TIMEOUT', `${cid}: ${pinned} of ${wanted} copies are pinned; ${why.join('; ')}`, {
+    hint:
+      away.length === 0
+        ? 'the pin is agreed and pinning continues: `kairos pin status` shows its progress'
+        : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. To use other holders, run ` +
+          `\`kairos pin add ${cid} --replication N --allocations NAME,NAME\`. ` +
+          'To wait for fewer copies, give --wait-limit; to wait longer, give --wait-timeout.',
+  })
+}
+
+/** @throws the reason of the signal, as soon as it has one */
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => {
+      clearTimeout(timer)
+      reject(signal.reason as Error)
+    }
+    const timer = setTimeout(() => {
+      signal.removeEventListener('abort', stop)
+      resolve()
+    }, ms)
+    signal.addEventListener('abort', stop, { once: true })
+    if (signal.aborted) stop()
+  })
+}

@@ -1,3 +1,0 @@
-import { kvStage, kvWrite } from '../../consensus/kv/index.ts'
-
-export const COMMANDS = [kvWrite, kvStage]

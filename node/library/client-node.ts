@@ -1,3 +1,0 @@
-// `kairos-mesh/client` in Node, where it can also reach the local node's socket. It has the types of `client.ts`.
-export { CodedError } from '../../protocols/shared/errors.ts'
-export { connect } from '../transports/client/local.ts'

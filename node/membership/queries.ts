@@ -1,7 +1,0 @@
-import type { QueryDeclaration } from '../host/query-topic.ts'
-
-export const QUERIES: Record<string, QueryDeclaration> = {
-  issuers: {
-    columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
-  },
-}

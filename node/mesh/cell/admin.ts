@@ -1,0 +1,199 @@
+import type { PeerId } from '@libp2p/interface'
+import type { Cell } from '../../../consensus/raft/index.ts'
+import {
+  DIVIDER,
+  generationOf,
+  get,
+  isGranted,
+  isLeftBehind,
+  isQuarantined,
+  memberByRaftId,
+  memberGrant,
+  members,
+  requestOf,
+} from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { clock } from '../../base/host/monotonic-clock.ts'
+import type { Commands } from './commands.ts'
+import { memberRows } from './documents.ts'
+import type { CellServiceInit } from './init.ts'
+import type { CellMachine } from './machine.ts'
+import { isOutdated } from './outdated.ts'
+import type { CellStores } from './open.ts'
+import { certifiedName, certifiedRights, hasVote, standing } from './membership-queries.ts'
+import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
+import type { CellService } from './types.ts'
+import type { Addressee } from './transport.ts'
+
+export const READ_TIMEOUT_MS = 5_000
+
+export interface CellAdminInit {
+  membership: Pick<CellServiceInit['membership'], 'self' | 'member' | 'genesis'>
+  headsOf: CellServiceInit['headsOf']
+  machine: CellMachine
+  stores: Pick<CellStores, 'blocks'>
+  /** Undefined while this node has no raft id. */
+  cell: () => Cell | undefined
+  /** @throws {CodedError} if this node is not taking part in its cell */
+  running: () => { cell: Cell; commands: Commands }
+  /** Resolves when the chain no longer needs the member's vote. It must not reject. */
+  release: (peerId: string) => Promise<unknown>
+}
+
+/** The administrative operations on the cell, as run through this node. */
+export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 'status' | 'observe'> {
+  readonly #init: CellAdminInit
+
+  constructor(init: CellAdminInit) {
+    this.#init = init
+  }
+
+  async members({ stale = false }: { stale?: boolean } = {}): Promise<CellMemberRow[]> {
+    const { cell, membership, running } = this.#init
+    if (!stale) await running().cell.read(READ_TIMEOUT_MS)
+    return memberRows(cell(), this.#tree, membership.self.peerId, (peerId) => ({
+      name: this.#nameOf(peerId),
+      mayInvite:
+        isGranted(this.#tree, peerId) || certifiedRights(membership.genesis, this.#tree, peerId).includes('issue'),
+    }))
+  }
+
+  leftBehind(): CellStatusDocument['leftBehind'] {
+    const peerIds = [...members(this.#tree)].map(({ peerId }) => peerId).filter((id) => isLeftBehind(this.#tree, id))
+    return peerIds.map((peerId) => ({ peerId, name: this.#nameOf(peerId) || peerId }))
+  }
+
+  async grant(peerId: string): Promise<void> {
+    const { cell, commands } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    if (!this.#members().some((member) => member.peerId === peerId))
+      throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
+        hint: 'only a full node that `kairos members` lists can get a right',
+      })
+    await commands.submit(requestOf(memberGrant, { peerId, by: this.#init.membership.self.peerId }))
+  }
+
+  async transfer(to?: string): Promise<{ leader: string }> {
+    const { cell } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    const member = to === undefined ? undefined : this.#members().find(({ peerId }) => peerId === to)
+    if (to !== undefined && member === undefined) throw unknownMember(to)
+    const before = cell.status.leader
+    if (cell.status.role !== 'leader') {
+      throw new CodedError('E_CELL_NOT_LEADER', 'only the leader hands its leadership over', {
+        hint: `run the command on ${this.#nameOf(this.#leaderOf(cell)) || 'the leader'}`,
+      })
+    }
+    if (to !== undefined && isQuarantined(this.#tree, to))
+      throw new CodedError('E_MEMBER_QUARANTINED', `${this.#nameOf(to) || to} is in quarantine, so it must not lead`, {
+        hint: 'name another voter, or end the quarantine with `kairos members release`',
+      })
+    if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
+    cell.transfer(member?.id)
+    await until(() => cell.status.leader !== 0 && cell.status.leader !== before, 'nobody took the leadership over')
+    return { leader: this.#leaderOf(cell) }
+  }
+
+  async snapshot(): Promise<{ index: number; root: string }> {
+    const index = await this.#init.running().cell.snapshot()
+    const kept = (await this.#init.stores.blocks.snapshots()).find((snapshot) => snapshot.index === index)
+    return { index, root: kept?.root.toString() ?? '' }
+  }
+
+  async remove(peerId: string, reason: string): Promise<void> {
+    const { membership, running } = this.#init
+    const { cell, commands } = running()
+    await cell.read(READ_TIMEOUT_MS)
+    const isMember = this.#members().some((member) => member.peerId === peerId)
+    const isKnown = isMember || isLeftBehind(this.#tree, peerId) || membership.member(peerId) !== undefined
+    if (!isKnown) throw unknownMember(peerId)
+    const by = membership.self.peerId
+    // Remove the voter before revoking it, or a two-node cell loses quorum.
+    if (isMember) await this.#removeVoter(peerId, reason)
+    await commands.submit({ type: 'certificate-revoke', peerId, by, reason })
+  }
+
+  async leave(): Promise<void> {
+    await this.#removeVoter(this.#init.membership.self.peerId, 'left')
+  }
+
+  async setLabel(peerId: string, key: string, value: string | null): Promise<void> {
+    await this.#init.running().commands.submit({ type: 'label-set', peerId, key, value })
+  }
+
+  async drain(peerId: string, on: boolean): Promise<void> {
+    await this.#init.running().commands.submit({ type: 'member-drain', peerId, on })
+  }
+
+  /**
+   * Admits a node to the cell.
+   *
+   * @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN, or a refusal of the state machine
+   */
+  async admit(peer: PeerId, incarnation: Uint8Array): Promise<{ raftId: number; members: Addressee[] }> {
+    const { commands } = this.#init.running()
+    // The first member to join gets the founder's id and vote, so the founder must join before anyone else.
+    if (this.#members().length === 0)
+      throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
+    if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
+    if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
+      this.#requireCurrent(peer.toString(), 'a member is in quarantine')
+    if (get(this.#tree, DIVIDER) !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys')
+    const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
+    return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
+  }
+
+  /** Refuses earlier releases, which know nothing of generations, quarantines and keys, and would act on another state. */
+  #requireCurrent(peerId: string, reason: string): void {
+    const heads = this.#init.headsOf(peerId)
+    if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
+    if (isOutdated(heads))
+      throw new CodedError(
+        'E_MEMBER_OUTDATED',
+        `${this.#nameOf(peerId) || peerId} needs an upgrade: ${reason}, and an earlier release cannot follow that`,
+      )
+  }
+
+  get #tree() {
+    return this.#init.machine.tree
+  }
+
+  #members() {
+    return standing(this.#tree)
+  }
+
+  #nameOf(peerId: string): string {
+    return this.#init.membership.member(peerId)?.name ?? certifiedName(this.#tree, peerId)
+  }
+
+  #leaderOf({ status }: Cell): string {
+    return memberByRaftId(this.#tree, status.leader)?.peerId ?? ''
+  }
+
+  async #removeVoter(peerId: string, reason: string): Promise<void> {
+    const { cell, commands } = this.#init.running()
+    if (this.#members().length > 1) await this.#init.release(peerId)
+    const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
+    await until(() => raftId === undefined || !hasVote(cell.configuration, raftId), 'the vote was not handed over yet')
+  }
+}
+
+async function until(holds: () => boolean, otherwise: string): Promise<void> {
+  const deadline = performance.now() + READ_TIMEOUT_MS
+  while (!holds()) {
+    if (performance.now() > deadline)
+      throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
+    await new Promise<void>((resolve) => void clock.after(50, resolve))
+  }
+}
+
+function nobodyElse(): CodedError {
+  return new CodedError('E_INVALID_INPUT', 'this node is the leader, and no other member can take over', {
+    hint: 'name another voter; `kairos members` lists them',
+  })
+}
+
+function unknownMember(peerId: string): CodedError {
+  const hint = '`kairos members` lists them'
+  return new CodedError('E_MEMBER_UNKNOWN', `${peerId} is not a member of this cell`, { hint })
+}

@@ -1,0 +1,142 @@
+import type { CommandTable, Tree } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { certifiedName, standing } from './membership-queries.ts'
+
+/** The keys under which the versions appear in the `heads` of a node's status. */
+const HEAD = 'commands'
+const MEMBERS_HEAD = 'member-commands'
+/** The limit of the status protocol. */
+const MAX_HEAD_CHARS = 128
+/** The version that is assumed for a member that announces none. */
+const UNANNOUNCED = 2
+
+/** Announces this node's command version in its status, unless peers would assume that version anyway. */
+export function announcedHeads({ version }: CommandTable): Record<string, string> {
+  return version > UNANNOUNCED ? { [HEAD]: String(version) } : {}
+}
+
+export interface CommandVersionsInit {
+  /** Stores each member's announced version, so that an offline member does not block new commands. */
+  store: Pick<Sublevel, 'get' | 'put'>
+  /** Returns the `heads` from the status of a connected peer. */
+  headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
+  tree: () => Tree
+  self: string
+  /** The name of a known peer. The tree lacks the names of founders. */
+  nameOf?: (peerId: string) => string | undefined
+}
+
+/**
+ * Tracks the command version that each member last announced. Members pass these versions on, so a node also learns the
+ * version of a member that it has never met.
+ */
+export class CommandVersions {
+  readonly #init: CommandVersionsInit
+  readonly #known = new Map<string, number>()
+  /** What the store has for each peer. Every proposal asks for the versions, and must not wait for the database. */
+  readonly #stored = new Map<string, number | undefined>()
+  readonly #othersIn = new WeakMap<Tree, { id: number; peerId: string }[]>()
+
+  constructor(init: CommandVersionsInit) {
+    this.#init = init
+  }
+
+  /**
+   * Call this for each status from a full node of the cell, even before it is a member, because it may be offline
+   * later.
+   *
+   * @returns the peer's version; undefined if neither this node nor a connected member has heard it
+   */
+  async of(peerId: string): Promise<number | undefined> {
+    const { store, headsOf } = this.#init
+    const key = `${HEAD}/${peerId}`
+    // Read before any `await`: the peer may disconnect meanwhile.
+    const heads = headsOf(peerId)
+    if (heads !== undefined) this.#known.set(peerId, versionOf(heads[HEAD]))
+    if (!this.#stored.has(peerId)) {
+      const bytes = await store.get(key)
+      if (!this.#stored.has(peerId)) this.#stored.set(peerId, bytes && versionOf(Buffer.from(bytes).toString()))
+    }
+    const kept = this.#stored.get(peerId)
+    const version = this.#known.get(peerId) ?? kept ?? this.#passedOn(peerId)
+    if (version === undefined) return undefined
+    this.#known.set(peerId, version)
+    if (version !== (kept ?? UNANNOUNCED)) {
+      await store.put(key, Buffer.from(String(version)))
+      this.#stored.set(peerId, version)
+    }
+    return version
+  }
+
+  /** Brings the versions of all members up to date. */
+  async refresh(): Promise<void> {
+    await Promise.all(this.#others().map(({ peerId }) => this.of(peerId)))
+  }
+
+  /** What this node's status says of the other members, as `RAFT_ID:VERSION,…`. */
+  heads(): Record<string, string> {
+    let text = ''
+    for (const { id, peerId } of this.#others()) {
+      const version = this.#known.get(peerId) ?? UNANNOUNCED
+      const longer = `${text}${text === '' ? '' : ','}${id}:${version}`
+      if (version > UNANNOUNCED && longer.length <= MAX_HEAD_CHARS) text = longer
+    }
+    return text === '' ? {} : { [MEMBERS_HEAD]: text }
+  }
+
+  /**
+   * Checks that all members know a command version. A member halts at a log entry that it does not understand.
+   *
+   * @throws {CodedError} E_MEMBER_OUTDATED, naming the members that do not know the version
+   */
+  async require(version: number, type: string): Promise<void> {
+    if (version <= UNANNOUNCED) return
+    const lacks: Lack[] = []
+    for (const { peerId } of this.#others()) {
+      const known = await this.of(peerId)
+      if (known === undefined || known < version) lacks.push({ peerId, known })
+    }
+    if (lacks.length > 0) throw this.#outdated(lacks, type, version)
+  }
+
+  #others(): { id: number; peerId: string }[] {
+    const tree = this.#init.tree()
+    const others = this.#othersIn.get(tree) ?? standing(tree).filter(({ peerId }) => peerId !== this.#init.self)
+    this.#othersIn.set(tree, others)
+    return others
+  }
+
+  /** The lowest version that the connected members report for this one. */
+  #passedOn(peerId: string): number | undefined {
+    const others = this.#others()
+    const prefix = `${others.find((member) => member.peerId === peerId)?.id}:`
+    const reported = others
+      .flatMap((member) => this.#init.headsOf(member.peerId)?.[MEMBERS_HEAD]?.split(',') ?? [])
+      .filter((entry) => entry.startsWith(prefix))
+      .map((entry) => versionOf(entry.slice(prefix.length)))
+    return reported.length === 0 ? undefined : Math.min(...reported)
+  }
+
+  #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
+    const { tree, nameOf } = this.#init
+    const names = lacks.map(({ peerId }) => nameOf?.(peerId) || certifiedName(tree(), peerId) || peerId)
+    const { known } = lacks[0]!
+    const why =
+      known === undefined
+        ? `may not know the command ${type}: it has not told this node which version of the cell's commands it knows`
+        : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
+    return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
+      hint: `start ${names.join(', ')} with this release and try again; \`kairos members rm NAME\` removes a member that is gone for good`,
+    })
+  }
+}
+
+interface Lack {
+  peerId: string
+  known: number | undefined
+}
+
+function versionOf(announced: string | undefined): number {
+  return announced !== undefined && /^\d{1,6}$/.test(announced) ? Number(announced) : UNANNOUNCED
+}

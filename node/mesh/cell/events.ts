@@ -1,0 +1,45 @@
+import { namesOf } from './operations.ts'
+import type { CellStatusDocument } from './schemas.ts'
+import type { CellService } from './types.ts'
+import type { EventLog } from '../../base/host/events.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+
+type Seen = Pick<CellStatusDocument, 'leader' | 'term' | 'voters' | 'learners' | 'problem'>
+type Change = { change: string } & Record<string, unknown>
+
+/** Publishes events for changes of leader, changes of membership, and problems. */
+export function publishCellEvents(
+  cell: Pick<CellService, 'status' | 'observe'>,
+  events: Pick<EventLog, 'publish'>,
+  parts: Pick<Parts, 'membership'>,
+): void {
+  const nameOf = namesOf(parts)
+  let last: Seen = cell.status
+  cell.observe.onChange = () => {
+    const now = cell.status
+    for (const change of changesOf(last, now)) {
+      const { peerId } = change
+      const name = typeof peerId === 'string' ? { name: nameOf(peerId) } : {}
+      events.publish('cell', { cell: now.cell, ...change, ...name })
+    }
+    last = now
+  }
+}
+
+function* changesOf(before: Seen, now: Seen): Generator<Change> {
+  if (now.leader !== before.leader) yield { change: 'leader', peerId: now.leader, term: now.term }
+  const [was, is] = [membersOf(before), membersOf(now)]
+  for (const peerId of is) if (!was.has(peerId)) yield { change: 'joined', peerId }
+  for (const peerId of now.voters) {
+    if (was.has(peerId) && is.has(peerId) && !before.voters.includes(peerId)) yield { change: 'promoted', peerId }
+  }
+  for (const peerId of was) if (!is.has(peerId)) yield { change: 'removed', peerId }
+  if (now.problem?.code !== before.problem?.code) {
+    yield now.problem === null ? { change: 'recovered' } : { change: 'problem', ...now.problem }
+  }
+}
+
+/** Omits members that have a Raft id but no known peer id, because they have not joined yet. */
+function membersOf({ voters, learners }: Seen): Set<string> {
+  return new Set([...voters, ...learners].filter((peerId) => !peerId.startsWith('raft id ')))
+}

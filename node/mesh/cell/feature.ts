@@ -1,0 +1,29 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+/** The full nodes of one operator, which agree by Raft. */
+export const cell = defineFeature({
+  name: 'cell',
+  verbs: {
+    member: () => import('./cli-members.ts'),
+    cell: () => import('./cli-cell.ts'),
+    leave: () => import('./cli-leave.ts'),
+  },
+  otherNames: {
+    'member list': 'members',
+    'member remove': 'members rm PEER',
+    'member promote': 'members',
+    'move-leader': 'cell transfer PEER',
+    snapshot: 'cell snapshot',
+    'snapshot status': 'cell status',
+    leader: 'cell status',
+    compaction: 'cell snapshot',
+    defrag: 'cell snapshot',
+  },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./agreed.ts'),
+  events: ['cell'],
+  eventRights: { cell: { action: 'status.read' } },
+  service: () => import('./handlers.ts'),
+})

@@ -1,0 +1,60 @@
+import { generationOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { serve } from '../../base/http/serve.ts'
+import { tokens } from '../../state/tokens/index.ts'
+import { checkCell } from './checks.ts'
+import { publishCellEvents } from './events.ts'
+import { checkGeneration } from './generation-checks.ts'
+import { createCellLinks } from './links/index.ts'
+import { observeCell } from './metrics.ts'
+import * as route from './routes.ts'
+
+/** Serves the cell's routes, metrics, events and checks. The cell itself is started by `node.ts`. */
+export function create(node: NodeContext): RunningFeature {
+  const { cell } = node.operations
+  if (node.cell !== undefined) {
+    observeCell(node.metrics, node.cell)
+    publishCellEvents(node.cell, node.events, node)
+  }
+  const links = node.cell && createCellLinks(node, node.cell)
+  return {
+    async start() {
+      // Peers that connected before the cell was opened were not told its generation.
+      if (node.cellState !== undefined && generationOf(node.cellState.tree) !== undefined) node.network.refreshStatus()
+      await links?.start()
+    },
+    stop: async () => links?.stop(),
+    handlers: [
+      serve(route.listMembers, async ({ params }) => ({ members: await cell.members(params) })),
+      serve(route.removeMember, ({ params }) => remove(node, params)),
+      serve(route.removePeer, ({ params }) => remove(node, params)),
+      serve(route.grantRight, ({ params }) => cell.grant(params.peer)),
+      serve(route.labelMember, ({ params: { peer, key, value } }) => cell.label(peer, key, value)),
+      serve(route.drainMember, ({ params }) => cell.drain(params.peer, true)),
+      serve(route.undrainMember, ({ params }) => cell.drain(params.peer, false)),
+      serve(route.showCell, () => cell.status()),
+      serve(route.transferLeadership, ({ params }) => cell.transfer(params.peer)),
+      serve(route.takeSnapshot, () => cell.snapshot()),
+      serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
+    ],
+    checks: async () => [
+      ...(await checkCell(node, await links?.survey(), node.clock.system())),
+      ...checkGeneration(node),
+    ],
+  }
+}
+
+/** The member is removed first, so that it cannot issue further tokens. */
+async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof route.removeMember>) {
+  const removal = await node.operations.cell.remove(peer, reason)
+  try {
+    if (stolen === true) await (await node.load(tokens)).endIssuedBy(removal.peerId)
+  } catch (error) {
+    const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
+    throw new CodedError(codeOf(error), message, { hint: `run \`kairos members rm ${removal.peerId} --stolen\`` })
+  }
+  return removal
+}

@@ -1,0 +1,33 @@
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import type { CommandTable } from '../../../consensus/cell-state/index.ts'
+import type { Verdict } from '../../../protocols/shared/verdict.ts'
+import type { CellRecord, Membership } from '../membership/index.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+import type { NodeLog } from '../../base/telemetry/log.ts'
+
+export interface CellServiceInit {
+  libp2p: Libp2p
+  membership: Pick<Membership, 'meshId' | 'self' | 'genesis' | 'member' | 'members'>
+  /** `<data>/cell` */
+  directory: string
+  /** Records that this node founded its cell. An empty log then means that the log was lost. */
+  store: Pick<Sublevel, 'get' | 'put'>
+  /** All commands of the cell, including those of features. */
+  commands: CommandTable
+  /** Returns the `heads` from the status of a connected peer. */
+  headsOf: (peerId: string) => Readonly<Record<string, string>> | undefined
+  /** The timestamp for commands, in Unix milliseconds. It defaults to the machine's clock. */
+  now?: () => number
+  log: NodeLog
+  judge: (peer: PeerId, verdict: Verdict) => unknown
+  /** Called once the cell runs, so that admission can consult the agreed state. */
+  onRecord: (record: CellRecord) => void
+  /** Called for a revoked peer. The node must close its connections to that peer. */
+  onRevoked: (peerId: string) => void
+  /** Called when this node has recorded that the cell was recovered without it. The node must stop. */
+  onSuperseded: (error: unknown) => void
+  /** Called when the disk fails or the state diverges. The node must stop. */
+  onFatal: (error: unknown) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
+}

@@ -1,0 +1,96 @@
+import type { Cell } from '../../../consensus/raft/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import type { Log } from '../../base/telemetry/log.ts'
+import type { Commands, Request } from './commands.ts'
+import type { CellMachine } from './machine.ts'
+import { standing } from './membership-queries.ts'
+
+/** The leader retries its uncommitted commands at this interval. */
+const RETRY_MS = 5_000
+
+export interface LeaderTasksInit {
+  machine: Pick<CellMachine, 'tree' | 'markedIndex' | 'markedRoot'>
+  commands: Pick<Commands, 'submit'>
+  log: Pick<Log, 'debug'>
+  /** Undefined when this node did not found its cell. */
+  founder: { readonly peerId: string; readonly incarnation: Uint8Array } | undefined
+}
+
+type Leading = Pick<Cell, 'status' | 'configuration'>
+
+/** The commands that only the leader proposes: founding, promotions and checkpoints. */
+export class LeaderTasks {
+  readonly #init: LeaderTasksInit
+  readonly #promoting = new Set<number>()
+  #isFounding = false
+  #haveMembersChanged = false
+  #checkpointed = 0
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(init: LeaderTasksInit) {
+    this.#init = init
+  }
+
+  /** Runs the tasks now and periodically, because nothing else would trigger a retry in an idle cell. */
+  start(cell: Leading, everyMs = RETRY_MS): void {
+    this.run(cell)
+    this.#timer = setInterval(() => this.run(cell), everyMs).unref()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  run({ status, configuration }: Leading): void {
+    if (status.role !== 'leader') return
+    this.#found()
+    this.#promote(configuration.voters)
+    this.#checkpoint()
+  }
+
+  /** Called after each apply turn. It avoids `run`, which reads all members, unless they have changed. */
+  applied(cell: Leading): void {
+    if (this.#haveMembersChanged) this.run(cell)
+    else if (cell.status.role === 'leader') this.#checkpoint()
+    this.#haveMembersChanged = false
+  }
+
+  membersChanged(): void {
+    this.#haveMembersChanged = true
+  }
+
+  /**
+   * Adds the founder to the state. A new cell has no members, but its founder already votes under the first Raft id.
+   */
+  #found(): void {
+    const { machine, founder } = this.#init
+    if (founder === undefined || this.#isFounding || standing(machine.tree).length > 0) return
+    this.#isFounding = true
+    void this.#submit({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
+  }
+
+  /** Records in the state which joining members have become voters. */
+  #promote(voters: readonly number[]): void {
+    for (const { id, status } of standing(this.#init.machine.tree)) {
+      if (status !== 'joining' || !voters.includes(id) || this.#promoting.has(id)) continue
+      this.#promoting.add(id)
+      void this.#submit({ type: 'member-promoted', raftId: id }).then(() => this.#promoting.delete(id))
+    }
+  }
+
+  /** Proposes the leader's state root, so that every member can compare its own. A member that differs stops. */
+  #checkpoint(): void {
+    const { machine } = this.#init
+    const index = machine.markedIndex
+    if (index <= this.#checkpointed) return
+    this.#checkpointed = index
+    void this.#submit({ type: 'checkpoint', index, root: machine.markedRoot() })
+  }
+
+  /** Failures are only logged. If leadership is lost, the next leader takes over these tasks. */
+  async #submit(request: Request): Promise<void> {
+    await this.#init.commands.submit(request).catch((error: unknown) => {
+      this.#init.log.debug('a word of the leader was not committed', { type: request.type, reason: messageOf(error) })
+    })
+  }
+}

@@ -1,0 +1,51 @@
+import type { Connection, Libp2p, PeerId } from '@libp2p/interface'
+import { askLinks, LINKS_TIMEOUT_MS, type MemberLink } from '../../../../protocols/links/index.ts'
+import { query } from '../../../../protocols/query/index.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { isAnswering } from '../../network/index.ts'
+import type { LinkMap, LinkReport } from './link-map.ts'
+
+/** Finds out which full nodes of the cell reach which. */
+export class LinkSurvey {
+  readonly #libp2p: Libp2p
+  readonly #isOfCell: (peer: PeerId) => boolean
+
+  constructor(libp2p: Libp2p, isOfCell: (peer: PeerId) => boolean) {
+    this.#libp2p = libp2p
+    this.#isOfCell = isOfCell
+  }
+
+  own(): MemberLink[] {
+    return this.#libp2p.getPeers().flatMap((peer) => {
+      const connections = this.#isOfCell(peer) ? this.#libp2p.getConnections(peer).filter(isAnswering) : []
+      if (connections.length === 0) return []
+      const [via, ...others] = new Set(connections.map(relayOf))
+      // A link over two different paths does not depend on either.
+      return [{ peerId: peer.toString(), ...(via !== undefined && others.length === 0 && { via }) }]
+    })
+  }
+
+  /** Asks the members that this node reaches; it dials nobody. The map has this node's own report too. */
+  async take(members: readonly string[], signal: AbortSignal): Promise<LinkMap> {
+    const links = this.own()
+    const map = new Map<string, LinkReport>([[this.#libp2p.peerId.toString(), { links, mayBeStale: false }]])
+    const reached = links.map(({ peerId }) => peerId).filter((peerId) => members.includes(peerId))
+    await Promise.allSettled(reached.map(async (peerId) => map.set(peerId, await this.#ask(peerId, members, signal))))
+    return map
+  }
+
+  async #ask(peerId: string, members: readonly string[], signal: AbortSignal): Promise<LinkReport> {
+    const peer = memberId(peerId)
+    const links = await askLinks(this.#libp2p, peer, signal)
+    if (links !== undefined) return { links, mayBeStale: false }
+    const connected = new Set<string>()
+    const rows = query(this.#libp2p, peer, { what: 'peers', params: {} }, { signal, timeoutMs: LINKS_TIMEOUT_MS })
+    for await (const row of rows as AsyncIterable<{ peerId: string; connected: unknown } | null>)
+      if (row?.connected === true && members.includes(row.peerId)) connected.add(row.peerId)
+    return { links: [...connected].map((other) => ({ peerId: other })), mayBeStale: true }
+  }
+}
+
+function relayOf({ remoteAddr }: Connection): string | undefined {
+  return /\/p2p\/([^/]+)\/p2p-circuit/.exec(remoteAddr.toString())?.[1]
+}

@@ -1,0 +1,148 @@
+import { peerIdFromString } from '@libp2p/peer-id'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { peerIdNamed } from '../membership/index.ts'
+import { leaveCell } from './leave.ts'
+import { isOutdated } from './outdated.ts'
+import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
+import type { CellOperations, CellService } from './types.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+
+type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
+type Names = (peerId: string) => string
+
+/** The cell's operations for the API. They resolve names to peer ids, and explain when this node has no cell. */
+export function createCellOperations(parts: CellParts): CellOperations {
+  const cell = (): CellService => {
+    if (parts.cell === undefined) throw notInCell(parts)
+    return parts.cell
+  }
+  const nameOf = namesOf(parts)
+  return {
+    status: () => documentOf(cell().status, nameOf),
+    members: async ({ stale }) => cell().members({ stale }),
+    async remove(member, reason) {
+      const peerId = await find(cell(), parts, member)
+      if (peerId === parts.membership.self.peerId) throw itself()
+      const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
+      const removal = { peerId, name, reason }
+      await cell().remove(peerId, reason)
+      return removal
+    },
+    async grant(member) {
+      const peerId = await find(cell(), parts, member)
+      await cell().grant(peerId)
+      return { peerId, name: nameOf(peerId), right: 'issue', needUpgrade: outdatedPeers(parts) }
+    },
+    async label(member, key, value) {
+      const peerId = await find(cell(), parts, member)
+      await cell().setLabel(peerId, key, value)
+      return { peerId, name: nameOf(peerId), key, value }
+    },
+    async drain(member, on) {
+      const peerId = await find(cell(), parts, member)
+      await cell().drain(peerId, on)
+      const row = (await cell().members({ stale: true })).find((one) => one.peerId === peerId)
+      return { peerId, name: nameOf(peerId), draining: on, copies: row?.copies ?? 0 }
+    },
+    async transfer(to) {
+      const wanted = to === undefined ? undefined : await find(cell(), parts, to)
+      const { leader } = await cell().transfer(wanted)
+      return { leader, name: nameOf(leader) }
+    },
+    snapshot: async () => cell().snapshot(),
+    async *leave(options, signal) {
+      yield* leaveCell(parts, cell(), options, signal)
+    },
+  }
+}
+
+function outdatedPeers({ membership, network }: CellParts): GrantDocument['needUpgrade'] {
+  const outdated = membership.members().filter(({ peerId }) => isOutdated(network.status(peerId)?.heads))
+  return outdated.map(({ peerId, name }) => ({ peerId, name }))
+}
+
+/** Returns one summary if this node has a cell, and none otherwise. */
+export function cellSummaries(parts: CellParts): CellSummary[] {
+  if (parts.cell === undefined) return []
+  const nameOf = namesOf(parts)
+  const { cell: name, leader, voters, learners, ...status } = parts.cell.status
+  const { role, term, commitIndex, appliedIndex, hasQuorum, problem } = status
+  return [
+    {
+      name,
+      role,
+      leader: leader === null ? null : nameOf(leader),
+      term,
+      commitIndex,
+      appliedIndex,
+      voters: voters.map(nameOf),
+      learners: learners.map(nameOf),
+      hasQuorum,
+      problem,
+    },
+  ]
+}
+
+/** Returns the reasons why the cell is not working on this node. A node without a cell has none. */
+export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
+  if (cell === undefined) return []
+  const { cell: name, role, leader, problem } = cell.status
+  if (problem !== null) return [`cell ${name}: ${problem.message} (${problem.code})`]
+  if (leader !== null) return []
+  return [role === 'none' ? `this node has not joined cell ${name} yet` : `cell ${name} has no leader`]
+}
+
+/** @returns a function that gives a peer's name, or its peer id if the name is unknown */
+export function namesOf({ membership }: Pick<Parts, 'membership'>): Names {
+  return (peerId) => membership.member(peerId)?.name ?? peerId
+}
+
+function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {
+  const { leader, voters, learners } = status
+  const peers = [...(leader === null ? [] : [leader]), ...voters, ...learners]
+  return { ...status, names: Object.fromEntries(peers.map((peerId) => [peerId, nameOf(peerId)])) }
+}
+
+/**
+ * @param text - any peer id, or a name, which is looked up first in the cell and then in the mesh
+ * @throws {CodedError} E_MEMBER_UNKNOWN, E_INVALID_INPUT
+ */
+async function find(cell: CellService, { membership }: CellParts, text: string): Promise<string> {
+  if (membership.member(text) !== undefined || isPeerId(text)) return text
+  for (const members of [await cell.members({ stale: true }), cell.status.leftBehind, membership.members()]) {
+    const found = peerIdNamed(members, text)
+    if (found !== undefined) return found
+  }
+  throw new CodedError('E_MEMBER_UNKNOWN', `no node that is known here is named ${text}`, {
+    hint: '`kairos members` lists the cell, `kairos peers` all others',
+  })
+}
+
+function isPeerId(text: string): boolean {
+  try {
+    peerIdFromString(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+function itself(): CodedError {
+  return new CodedError(
+    'E_INVALID_INPUT',
+    'a node cannot remove itself, because that would permanently revoke its key',
+    {
+      hint: 'to hand over and leave the cell, run `kairos leave`',
+    },
+  )
+}
+
+/** The error for a node whose role has no cell. Its hint names the nodes to ask instead. */
+export function notInCell({ membership }: Pick<Parts, 'membership'>): CodedError {
+  const { role, cell } = membership.self
+  const full = membership.members().filter((member) => member.role === 'full' && member.cell === cell)
+  const whom = full.length === 0 ? 'a full node' : full.map(({ name }) => name).join(' or ')
+  return new CodedError('E_NOT_IN_ROLE', `a ${role} node takes no part in the agreement of cell ${cell}`, {
+    hint: `ask ${whom}: run the command there`,
+  })
+}

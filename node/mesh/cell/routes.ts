@@ -1,0 +1,130 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { lineOfText, nothing, peer, staleMark } from '../../base/http/shapes.ts'
+import {
+  cellDocument,
+  cellMemberRow,
+  drainDocument,
+  grantDocument,
+  labelDocument,
+  leaderDocument,
+  leaveOptions,
+  leaveRow,
+  removalDocument,
+  snapshotDocument,
+} from './schemas.ts'
+
+const removal = z.strictObject({
+  peer,
+  reason: lineOfText(256).default('removed by its operator').describe('Kept with the removal'),
+  stolen: z.boolean().exactOptional().describe('Also end the capability tokens that the node issued'),
+})
+
+export const listMembers = defineRoute({
+  method: 'GET',
+  path: '/api/v1/members',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Lists the members of the cell with a linearizable read, or from this node’s own copy with `stale`.',
+  params: z.strictObject({
+    stale: z.boolean().default(false).describe('Read this node’s own copy, which works without a quorum'),
+  }),
+  answers: { document: z.object({ members: z.array(cellMemberRow), stale: staleMark }) },
+})
+
+export const removeMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/rm',
+  policy: 'admin',
+  summary: 'Removes a member and permanently revokes its certificate.',
+  params: removal,
+  answers: { document: removalDocument },
+})
+
+export const removePeer = defineRoute({
+  method: 'POST',
+  path: '/api/v1/peers/rm',
+  policy: 'admin',
+  summary: 'Permanently revokes the certificate of any node of the mesh.',
+  params: removal,
+  answers: { document: removalDocument },
+})
+
+export const grantRight = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/grant',
+  policy: 'admin',
+  summary: 'Gives a member the right to invite nodes into the cell, until the member is removed.',
+  params: z.strictObject({ peer, right: z.enum(['issue']).describe('Only `issue`: a cell cannot grant `found`') }),
+  answers: { document: grantDocument },
+})
+
+export const labelMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/label',
+  policy: 'admin',
+  summary: 'Sets a label of a member, or drops it with null.',
+  params: z.strictObject({
+    peer,
+    key: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,62}$/, 'begins with a-z or 0-9; then also . _ and -; at most 63'),
+    value: lineOfText(1024).nullable(),
+  }),
+  answers: { document: labelDocument },
+})
+
+export const drainMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/drain',
+  policy: 'admin',
+  summary: 'Drains a member: its copies move elsewhere, and it gets no new ones.',
+  params: z.strictObject({ peer }),
+  answers: { document: drainDocument },
+})
+
+export const undrainMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/members/undrain',
+  policy: 'admin',
+  summary: 'Takes draining back.',
+  params: z.strictObject({ peer }),
+  answers: { document: drainDocument },
+})
+
+export const showCell = defineRoute({
+  method: 'GET',
+  path: '/api/v1/cell',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'The cell as this node sees it.',
+  params: nothing,
+  answers: { document: cellDocument },
+})
+
+export const transferLeadership = defineRoute({
+  method: 'POST',
+  path: '/api/v1/cell/transfer',
+  policy: 'admin',
+  summary: 'Transfers leadership, by default to the most suitable member.',
+  params: z.strictObject({ peer: peer.exactOptional() }),
+  answers: { document: leaderDocument },
+})
+
+export const takeSnapshot = defineRoute({
+  method: 'POST',
+  path: '/api/v1/cell/snapshot',
+  policy: 'admin',
+  summary: 'Takes a snapshot of the agreed state now.',
+  params: nothing,
+  answers: { document: snapshotDocument },
+})
+
+export const leaveCell = defineRoute({
+  method: 'POST',
+  path: '/api/v1/leave',
+  policy: 'admin',
+  summary:
+    'Moves this node’s copies elsewhere, gives up its leadership and vote, and stops the node. Streams rows with the ' +
+    'remaining copies; the last row is sent when shutdown begins. Disconnecting earlier cancels the drain.',
+  params: leaveOptions,
+  answers: { rows: leaveRow },
+})

@@ -1,0 +1,406 @@
+import { randomBytes } from 'node:crypto'
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { Cell, EngineRefusal, type EngineStatus } from '../../../consensus/raft/index.ts'
+import type { MeshState } from '../../../consensus/chain/types.ts'
+import { FOUNDER_RAFT_ID, revocations } from '../../../consensus/cell-state/index.ts'
+import type { RaftTransport } from '../../../protocols/raft/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { loadRaft } from '../../../wasm/raft/load.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import { joinCell } from './join.ts'
+import { createMemberDialer } from './member-dialer.ts'
+import { RaftIdentity, type RaftIdentityInit } from './raft-id.ts'
+import { clock } from '../../base/host/monotonic-clock.ts'
+import { MemberClocks, refuseAhead } from './clocks.ts'
+import { CommandVersions } from './command-versions.ts'
+import { Commands } from './commands.ts'
+import { finishSwap } from './directory-swap.ts'
+import { GenerationWatch } from './generation-watch.ts'
+import { generationHeads } from './succession.ts'
+import { refuseSuperseded } from './superseded.ts'
+import { cellDocument } from './documents.ts'
+import { LeaderTasks } from './leader-tasks.ts'
+import { noteDivergence } from './divergence.ts'
+import type { CellServiceInit } from './init.ts'
+import { CellMachine, type Changes } from './machine.ts'
+import { openCellStores, type CellStores } from './open.ts'
+import { CellPeers } from './peers.ts'
+import { cellRecord, desiredMembers, rootOf, standing } from './membership-queries.ts'
+import { restoreOffer } from './restore.ts'
+import { StateView } from './state-view.ts'
+import type { CellStatusDocument } from './schemas.ts'
+import type { CellService } from './types.ts'
+import { CellAdmin } from './admin.ts'
+import { cellStreams, createTransport } from './transport.ts'
+
+const HAND_OVER_MS = 1_000
+const SLOW_FLUSH_MS = 500
+
+/** This node's part in its cell. It connects the stores, the transport and the Raft engine, and serves the node. */
+export class NodeCell implements CellService {
+  readonly name = 'cell'
+  readonly observe: CellService['observe'] = {}
+  /** For services that start after this one. */
+  readonly state = new StateView({
+    machine: () => this.#machine,
+    cell: () => this.#cell,
+    running: () => this.#running(),
+  })
+  /**
+   * Awaited before a member is removed, while it can still vote. The chain uses it to stop depending on that member.
+   */
+  beforeRemoval: ((peerId: string) => Promise<unknown>) | undefined
+  readonly #init: CellServiceInit
+  readonly #log
+  readonly #abort = new AbortController()
+  readonly #memberDialer
+  readonly #peers
+  readonly #versions
+  readonly #generations
+  readonly #counters = { leaderChanges: 0, traps: 0, refusedMessages: 0, slowFlushes: 0 }
+  #stores!: CellStores
+  #machine!: CellMachine
+  #admin!: CellAdmin
+  #transport!: RaftTransport
+  #cell: Cell | undefined
+  #commands: Commands | undefined
+  #problem: CodedError | undefined
+  #leader = 0
+  #wasRestored = false
+  #leaderTasks: LeaderTasks | undefined
+  #identity!: RaftIdentity
+  #joining: Promise<void> | undefined
+  readonly #clocks = new MemberClocks()
+  #isHandingOver = false
+
+  constructor(init: CellServiceInit) {
+    this.#init = init
+    this.#log = init.log.forComponent('kairos:cell')
+    this.#peers = new CellPeers({ membership: init.membership, machine: () => this.#machine })
+    this.#generations = new GenerationWatch({ ...init, machine: () => this.#machine, peers: this.#peers })
+    const { store, headsOf, membership } = init
+    this.#versions = new CommandVersions({
+      store,
+      headsOf,
+      tree: () => this.#machine.tree,
+      self: membership.self.peerId,
+      nameOf: (peerId) => membership.member(peerId)?.name,
+    })
+    this.#memberDialer = createMemberDialer({ libp2p: init.libp2p, members: () => this.#peers.others() })
+  }
+
+  async start(): Promise<void> {
+    const { directory, membership, onFatal } = this.#init
+    const { meshId, self } = membership
+    await finishSwap(directory)
+    await refuseSuperseded(directory)
+    this.#stores = await openCellStores({
+      directory,
+      meshId,
+      cell: self.cell,
+      peerId: self.peerId,
+      onFatal,
+      onFlush: ({ durationMs: ms, bytes, entries }) => {
+        if (ms > SLOW_FLUSH_MS) this.#counters.slowFlushes += 1
+        this.observe.onFlush?.({ ms, bytes, entries })
+      },
+    })
+    for (const error of this.#stores.renewed) this.#log.warn('a store of the cell is begun anew', { error })
+    const { state, blocks, log } = this.#stores
+    this.#identity = new RaftIdentity({ ...this.#init, log, asking: this.#joinOptions() })
+    this.#machine = await CellMachine.open({
+      commands: this.#init.commands,
+      state,
+      blocks,
+      onChanges: (changes) => this.#changed(changes),
+      onReplaced: () => this.#replaced(),
+      onDiverged: (message) => noteDivergence(directory, message),
+    })
+    // Subscribers treat the state that was loaded from disk like an installed snapshot.
+    this.state.tellReplaced()
+    this.#admin = new CellAdmin({
+      ...this.#init,
+      machine: this.#machine,
+      stores: this.#stores,
+      cell: () => this.#cell,
+      running: () => this.#running(),
+      release: (peerId) => this.#release(peerId),
+    })
+    this.#transport = createTransport({
+      system: this.#init.system ?? machineTime,
+      libp2p: this.#init.libp2p,
+      log: this.#init.log,
+      judge: this.#init.judge,
+      stores: this.#stores,
+      cell: () => this.#cell,
+      raftIdOf: (peer) => this.#peers.leastIdOf(peer),
+      offered: (index, release) => this.#machine.offered(index, release),
+      clockAhead: (raftId, aheadMs) => this.#refuseClock(raftId, aheadMs),
+      admit: (peer, incarnation) => this.#admit(peer, incarnation),
+    })
+    await this.#transport.start()
+    this.#transport.members(this.#peers.byId())
+    this.#init.libp2p.addEventListener('peer:connect', this.#onConnect)
+    this.#keepVersions()
+    await this.#memberDialer.start()
+    const raftId = await this.#identity.known()
+    if (raftId === undefined) this.#joining = this.#join()
+    else await this.#run(raftId)
+  }
+
+  /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
+  recorded(state: Pick<MeshState, 'operators'>): void {
+    this.#identity.recorded(state)
+    this.#generations.recorded(state.operators)
+  }
+
+  /**
+   * Called with each status of a peer, to record its generation, command version and clock.
+   *
+   * @param time - the time on the peer's clock
+   */
+  heard(peerId: string, time: number): void {
+    this.#generations.heard(peerId)
+    if (this.#peers.isOfCell(peerIdFromString(peerId))) this.#keepVersions(peerId)
+    const member = standing(this.#machine.tree).find((one) => one.peerId === peerId)
+    if (member === undefined) return
+    this.#clocks.heard(member.id, time - (this.#init.system ?? machineTime)(), performance.now())
+    this.#checkClock()
+  }
+
+  /** What this node's status tells its peers about the cell. */
+  heads(): Record<string, string> {
+    return { ...this.#versions.heads(), ...generationHeads(this.#machine.tree) }
+  }
+
+  #keepVersions(...peerIds: string[]): void {
+    if (this.#abort.signal.aborted) return
+    // A store that cannot be written stops the node by itself.
+    Promise.all([...peerIds.map((peerId) => this.#versions.of(peerId)), this.#versions.refresh()]).catch(
+      () => undefined,
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.#abort.abort()
+    await this.#memberDialer.stop()
+    this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
+    await this.#joining
+    this.#leaderTasks?.stop()
+    // Without a handover, the cell would have no leader until the election timeout.
+    await this.#cell?.handOver(HAND_OVER_MS)
+    await this.#cell?.stop()
+    // A failed write has already stopped the node, and the Raft log still has the entries.
+    await (this.#machine as CellMachine | undefined)?.close().catch(() => undefined)
+    await (this.#transport as RaftTransport | undefined)?.stop()
+    await (this.#stores as CellStores | undefined)?.close()
+  }
+
+  get status(): CellStatusDocument {
+    const { membership, libp2p } = this.#init
+    const connected = new Set(libp2p.getPeers().map(String))
+    return {
+      ...cellDocument({
+        cell: this.#cell,
+        tree: this.#machine.tree,
+        self: membership.self,
+        connected,
+        raftId: this.#stores.log.raftId,
+        problem: this.#problem,
+      }),
+      leftBehind: this.#admin.leftBehind(),
+      stateRoot: rootOf(this.#machine.tree),
+      wasRestored: this.#wasRestored,
+      renewed: this.#stores.renewed.map(({ message }) => message),
+      counters: { ...this.#counters },
+    }
+  }
+
+  readonly members: CellService['members'] = (options) => this.#admin.members(options)
+  readonly transfer: CellService['transfer'] = (to) => this.#admin.transfer(to)
+  readonly snapshot: CellService['snapshot'] = () => this.#admin.snapshot()
+  readonly remove: CellService['remove'] = (peerId, reason) => this.#admin.remove(peerId, reason)
+  readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
+  readonly leave: CellService['leave'] = () => this.#admin.leave()
+  readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)
+  readonly drain: CellService['drain'] = (peerId, on) => this.#admin.drain(peerId, on)
+
+  #joinOptions(): RaftIdentityInit['asking'] {
+    const { libp2p } = this.#init
+    return {
+      open: cellStreams(libp2p),
+      members: () => libp2p.getPeers().filter((peer) => this.#peers.isOfCell(peer) && !peer.equals(libp2p.peerId)),
+      log: this.#log,
+      onProblem: (problem) => (this.#problem = problem),
+    }
+  }
+
+  /**
+   * A node that has not joined refuses with a fixed message. Otherwise two such nodes would quote each other forever.
+   */
+  async #admit(peer: PeerId, incarnation: Uint8Array) {
+    if (this.#cell === undefined)
+      throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')
+    return this.#admin.admit(peer, incarnation)
+  }
+
+  async #join(): Promise<void> {
+    try {
+      const raftId = await this.#identity.join(this.#abort.signal)
+      if (raftId !== undefined) await this.#run(raftId)
+    } catch (error) {
+      this.#init.onFatal(error)
+    }
+  }
+
+  async #run(id: number): Promise<void> {
+    const { log, blocks } = this.#stores
+    const isRestored = await restoreOffer(log.snapshot, blocks, this.#machine)
+    const cell = await Cell.start({
+      id,
+      log,
+      machine: this.#machine,
+      transport: this.#transport,
+      clock,
+      loadEngine: () => loadRaft(),
+      seed: randomBytes(6).readUIntBE(0, 6),
+      nonce: randomBytes(8),
+      desired: () => desiredMembers(this.#machine.tree, this.#cell?.configuration),
+      events: {
+        onStatus: (status) => this.#noteStatus(status),
+        onApplied: () => this.#cell && this.#leaderTasks?.applied(this.#cell),
+        onTrap: (cause) => {
+          this.#counters.traps += 1
+          this.#log.error('the Raft engine trapped and is being rebuilt from the log', { reason: messageOf(cause) })
+        },
+        onLost: () => this.#catchUp(),
+        onRefused: (count) => (this.#counters.refusedMessages += count),
+        onFatal: (error) => this.#failed(error),
+      },
+    })
+    this.#cell = cell
+    this.#commands = new Commands(cell, (ms) => this.observe.onCommit?.(ms), this.#init.commands, {
+      now: this.#init.now,
+      require: async (version, type) => {
+        refuseAhead(this.#ownAheadMs())
+        await this.#versions.require(version, type)
+      },
+    })
+    const { peerId } = this.#init.membership.self
+    const founder = id === FOUNDER_RAFT_ID ? { peerId, incarnation: log.incarnation } : undefined
+    this.#leaderTasks = new LeaderTasks({ machine: this.#machine, commands: this.#commands, log: this.#log, founder })
+    this.#leaderTasks.start(cell)
+    // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
+    if (isRestored) cell.snapshot().catch(() => undefined)
+    this.#problem = undefined
+    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId))
+    // Admission could not see the cell's revocations until now, so check the peers that are already connected.
+    for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
+  }
+
+  /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */
+  #catchUp(): void {
+    this.#wasRestored = true
+    this.#log.warn('this node was put back from an older copy: it catches up, and votes again after that', {})
+    const asking = { ...this.#joinOptions(), onProblem: () => undefined }
+    void joinCell({ ...asking, incarnation: this.#stores.log.incarnation, signal: this.#abort.signal })
+  }
+
+  #noteStatus({ leader, role, term }: EngineStatus): void {
+    if (leader !== this.#leader && leader !== 0) {
+      this.#counters.leaderChanges += 1
+      this.#log.info('the cell has a leader', { leader, term, role })
+    }
+    this.#leader = leader
+    this.#checkClock()
+    if (this.#cell !== undefined) this.#leaderTasks?.run(this.#cell)
+    this.observe.onChange?.()
+  }
+
+  #refuseClock(raftId: number, aheadMs: number): void {
+    this.#counters.refusedMessages += 1
+    const isNew = this.#clocks.refused(raftId, aheadMs, performance.now())
+    this.#checkClock()
+    if (isNew && this.#ownAheadMs() === 0)
+      this.#log.error('the clock of a member is too far ahead: its changes are refused until one of the two is set', {
+        raftId,
+        aheadMs,
+      })
+  }
+
+  #ownAheadMs(): number {
+    return this.#clocks.ownAheadMs(this.#cell?.configuration.voters ?? [], performance.now())
+  }
+
+  /** The state takes its time from the leader, so a leader with a wrong clock transfers leadership. */
+  #checkClock(): void {
+    if (this.#cell?.status.role !== 'leader' || this.#isHandingOver) return
+    const aheadMs = this.#ownAheadMs()
+    if (aheadMs === 0) return
+    this.#isHandingOver = true
+    this.#log.error('the clock of this node is not that of its cell: another node is to lead', { aheadMs })
+    this.transfer()
+      .catch((error: unknown) => this.#log.warn('nobody else leads', { reason: messageOf(error) }))
+      .finally(() => (this.#isHandingOver = false))
+  }
+
+  #failed(error: unknown): void {
+    const hint = error instanceof CodedError ? error.hint : undefined
+    this.#problem = new CodedError(codeOf(error), messageOf(error), { hint, cause: error })
+    this.#init.onFatal(error instanceof EngineRefusal ? this.#problem : error)
+  }
+
+  #changed(changes: Changes): void {
+    for (const [key, value] of changes) {
+      if (key.startsWith('revoked/') && value !== null) this.#init.onRevoked(key.slice('revoked/'.length))
+    }
+    const keys = [...changes.keys()]
+    this.state.tell(keys)
+    if (keys.some((key) => /^(member|raft|meta\/configuration)/.test(key))) this.#membersChanged()
+  }
+
+  #replaced(): void {
+    for (const { peerId } of revocations(this.state.tree)) this.#init.onRevoked(peerId)
+    this.#membersChanged()
+    this.state.tellReplaced()
+  }
+
+  #membersChanged(): void {
+    this.#peers.changed()
+    this.#keepVersions()
+    this.#leaderTasks?.membersChanged()
+    this.#transport.members(this.#peers.byId())
+    this.observe.onChange?.()
+  }
+
+  #onConnect = ({ detail }: CustomEvent<PeerId>): void => {
+    this.#refuseRevoked(detail)
+    this.#transport.connected(detail)
+  }
+
+  #refuseRevoked(peer: PeerId): void {
+    if (this.#peers.isRevoked(peer)) this.#init.onRevoked(peer.toString())
+  }
+
+  async #release(peerId: string): Promise<void> {
+    const { libp2p } = this.#init
+    const isHere = libp2p.peerId.toString() === peerId || libp2p.getPeers().some((peer) => peer.toString() === peerId)
+    await (isHere ? this.beforeRemoval?.(peerId) : undefined)?.catch((error: unknown) => {
+      this.#log.warn('a member is removed that the chain still needs', {
+        peerId,
+        reason: messageOf(error),
+      })
+    })
+  }
+
+  /** @throws {CodedError} E_NO_QUORUM, with the reason why this node is not taking part */
+  #running(): { cell: Cell; commands: Commands } {
+    const [cell, commands] = [this.#cell, this.#commands]
+    if (cell !== undefined && commands !== undefined && this.#problem === undefined) return { cell, commands }
+    const reason = this.#problem?.message ?? 'this node is not a member of its cell yet'
+    throw new CodedError('E_NO_QUORUM', reason, {
+      hint: this.#problem?.hint ?? '`kairos cell status` shows its progress',
+    })
+  }
+}

@@ -1,0 +1,99 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { stateOf, withWholeLog, type State } from '../../../consensus/cell-state/index.ts'
+import { checkChain, meshIdOf, type Genesis, type Member } from '../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import type { Io } from '../../base/cli/io.ts'
+import { COMMANDS } from '../../commands.ts'
+import { loadConfig } from '../../configuration.ts'
+import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
+import { requireMembership } from '../membership/index.ts'
+import { loadNodeKey } from '../../base/storage/key-file.ts'
+import { acquireLock } from '../../base/storage/lock.ts'
+import { finishSwap } from './directory-swap.ts'
+import { readStoredState } from './log-behind.ts'
+import type { LogOwner } from './log.ts'
+import { CellMachine } from './machine.ts'
+import { openCellStores } from './open.ts'
+
+/** The cell of a full node that does not run. */
+export interface StoppedCell {
+  /** `<store>/cell` */
+  readonly directory: string
+  /** The node's main database. */
+  readonly data: string
+  readonly owner: LogOwner
+  readonly self: Member
+  readonly genesis: Genesis
+}
+
+/**
+ * Holds the lock of the node's directory while `work` runs.
+ *
+ * @throws {CodedError} E_LOCKED while the node runs, E_MEMBERSHIP_MISSING, E_NOT_IN_ROLE
+ */
+export async function withStoppedCell<T>(
+  { flags, env }: Pick<Io, 'flags' | 'env'>,
+  work: (cell: StoppedCell) => Promise<T>,
+): Promise<T> {
+  if (flags.api !== undefined)
+    throw new CodedError('E_USAGE', 'this command changes the directory of a stopped node, so it cannot use an API', {
+      hint: 'run it on that machine, without --api and KAIROS_API',
+    })
+  const given = resolvePaths({ path: flags.path, env })
+  const paths = applyConfiguredPaths(given, (await loadConfig({ path: given.config, env })).config)
+  const { genesis, chain } = await requireMembership(paths)
+  // The time is 0 because a node whose certificate has expired still has its state.
+  const self = checkChain(genesis, chain, peerIdFromPrivateKey(await loadNodeKey(paths.key)), 0, () => true)
+  if (self.role !== 'full')
+    throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no copy of its cell's state`, {
+      hint: 'run the command on a full node of the cell',
+    })
+  const lock = await acquireLock(paths.lock)
+  try {
+    const directory = resolve(paths.data, '../cell')
+    await finishSwap(directory)
+    const owner = { meshId: meshIdOf(genesis), peerId: self.peerId, cell: self.cell }
+    return await work({ directory, data: paths.data, owner, self, genesis })
+  } finally {
+    await lock.release()
+  }
+}
+
+/** All that a node has of its cell's state. */
+export interface Survived {
+  /** With every entry of the log applied. */
+  readonly state: State
+  /** How many of those entries the node did not know to be committed. */
+  readonly unconfirmed: number
+  /** The log could not be read, so `state` is the stored state alone. */
+  readonly isLogDamaged?: true
+}
+
+/** @returns undefined if the node has never had any state. @throws {CodedError} as `openCellStores` */
+export async function readSurvived(stopped: StoppedCell): Promise<Survived | undefined> {
+  const { directory } = stopped
+  if (!existsSync(directory)) return undefined
+  try {
+    if (existsSync(resolve(directory, 'log'))) return await readWithLog(stopped)
+  } catch (error) {
+    if (codeOf(error) !== 'E_CELL_LOG_CORRUPT') throw error
+  }
+  const tree = await readStoredState(directory)
+  return tree && { state: stateOf(tree), unconfirmed: 0, isLogDamaged: true }
+}
+
+async function readWithLog({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
+  const stores = await openCellStores({ ...owner, directory, onFatal: () => undefined })
+  try {
+    const machine = await CellMachine.open({ ...stores, onChanges: () => undefined, onReplaced: () => undefined })
+    const { snapshot, entries, hardState } = await stores.log.read()
+    if (snapshot.index > machine.applied) await machine.install(snapshot)
+    const state = withWholeLog(stateOf(machine.tree), entries, COMMANDS)
+    const { index } = state.applied
+    return index === 0 ? undefined : { state, unconfirmed: index - Math.max(hardState.commit, machine.applied) }
+  } finally {
+    await stores.close()
+  }
+}

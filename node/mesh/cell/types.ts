@@ -1,0 +1,133 @@
+import type { FeatureRequest, Mark, Tree } from '../../../consensus/cell-state/index.ts'
+import type { Service } from '../../base/host/service.ts'
+import type { Request } from './commands.ts'
+import type {
+  CellDocument,
+  CellMemberRow,
+  CellStatusDocument,
+  DrainDocument,
+  GrantDocument,
+  LabelDocument,
+  LeaderDocument,
+  LeaveOptions,
+  LeaveRow,
+  RemovalDocument,
+} from './schemas.ts'
+
+/** The cell as the rest of the node sees it. */
+export interface CellService extends Service {
+  readonly status: CellStatusDocument
+  /** Linearizable unless `stale`. @throws CodedError E_NO_QUORUM */
+  members(options?: { stale?: boolean }): Promise<CellMemberRow[]>
+  /**
+   * Transfers leadership, by default to the most up-to-date voter.
+   *
+   * @throws CodedError E_NO_QUORUM, E_MEMBER_UNKNOWN
+   */
+  transfer(to?: string): Promise<{ leader: string }>
+  /** Takes a snapshot now. */
+  snapshot(): Promise<{ index: number; root: string }>
+  /**
+   * Removes a member and revokes its certificate, after which its connections are closed and refused.
+   *
+   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST
+   */
+  remove(peerId: string, reason: string): Promise<void>
+  /** Gives a member the right `issue`. @throws CodedError as remove, and E_MEMBER_OUTDATED, E_GRANTS_FULL */
+  grant(peerId: string): Promise<void>
+  /**
+   * Removes this node from the voters, after transferring leadership if it is the leader.
+   *
+   * @throws CodedError as remove
+   */
+  leave(): Promise<void>
+  /** Sets or (null) drops a label of a member. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_LABELS_FULL */
+  setLabel(peerId: string, key: string, value: string | null): Promise<void>
+  /**
+   * Starts or stops draining a member. A draining member gets no new copies, and its copies move elsewhere.
+   *
+   * @throws CodedError as setLabel
+   */
+  drain(peerId: string, on: boolean): Promise<void>
+  /** Hooks for changes of leader, configuration or members, and for each flush of the log. */
+  readonly observe: {
+    onChange?: () => void
+    onFlush?: (flush: { ms: number; bytes: number; entries: number }) => void
+    /** Receives the time from a proposal to its result. */
+    onCommit?: (ms: number) => void
+  }
+}
+
+/** The agreed state, for the services that depend on it. */
+export interface CellState {
+  /** The state as applied on this node, which may be stale. */
+  readonly tree: Tree
+  readonly applied: number
+  readonly isLeader: boolean
+  /**
+   * Resolves when the tree includes everything that was committed before the call.
+   *
+   * @throws {CodedError} E_NO_QUORUM
+   */
+  read(): Promise<void>
+  /**
+   * @param request - a core request, or a feature's request from `requestOf`
+   * @throws {CodedError} E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_CELL_BUSY, E_MEMBER_OUTDATED, or the code of a refusal
+   */
+  submit(request: Request | FeatureRequest): Promise<unknown>
+  /**
+   * Checks that `submit` would propose a command of this type. Call it before work that is useless without the command.
+   *
+   * @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK
+   */
+  requireKnown(type: string): Promise<void>
+  /**
+   * Calls the listener with the changed keys after each turn.
+   *
+   * @param onReplaced - called when a snapshot is installed; any key may have changed, and none is reported
+   * @returns a function that unsubscribes
+   */
+  subscribe(listener: (keys: readonly string[]) => void, onReplaced: () => void): () => void
+}
+
+/** Adds the state that the cell last attested to the chain, if this process has applied that entry. */
+export interface AttestingState extends CellState {
+  readonly attested: Mark | undefined
+  /** The Raft term and the leader's Raft id, which is 0 while this node knows no leader. */
+  readonly leadership: { readonly term: number; readonly leader: number }
+}
+
+/**
+ * The operations on a node's cell. A member is identified by its peer id or its name.
+ *
+ * If the node's role has no cell, every method throws E_NOT_IN_ROLE. Without a quorum, all methods except `status` and
+ * stale reads throw E_NO_QUORUM (nothing was changed) or E_OUTCOME_UNKNOWN.
+ */
+export interface CellOperations {
+  status(): CellDocument
+  /** The read is linearizable, unless `stale` asks for this node's local state. */
+  members(options: { stale: boolean }): Promise<CellMemberRow[]>
+  /**
+   * Removes the member and permanently revokes its certificate.
+   *
+   * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node, which must use `leave`
+   */
+  remove(member: string, reason: string): Promise<RemovalDocument>
+  /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_OUTDATED */
+  grant(member: string): Promise<GrantDocument>
+  /** @param value - null drops the label */
+  label(member: string, key: string, value: string | null): Promise<LabelDocument>
+  /** Starts or stops draining a member. A draining member gets no new copies, and its copies move elsewhere. */
+  drain(member: string, on: boolean): Promise<DrainDocument>
+  /** @param to - by default the most up-to-date voter */
+  transfer(to?: string): Promise<LeaderDocument>
+  snapshot(): Promise<{ index: number; root: string }>
+  /**
+   * Drains this node if `drain` is set, gives up its leadership and vote, and stops it. If that fails or is cancelled,
+   * the node keeps running and stops draining.
+   *
+   * @returns the number of remaining copies whenever it changes, and finally the name of the cell
+   * @throws {CodedError} E_MEMBER_LAST, E_DRAIN_SHORT, E_DRAIN_STALLED
+   */
+  leave(options: LeaveOptions, signal: AbortSignal): AsyncIterable<LeaveRow>
+}

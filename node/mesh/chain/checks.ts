@@ -1,0 +1,134 @@
+import type { MeshService } from './types.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
+import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+
+/** The tolerated lag in epochs. A few epochs are always in flight. */
+const LARGEST_LAG = 20
+/** A larger offset cannot be explained by drift, so the clock is set wrongly. */
+const LARGEST_OFFSET_MS = 10_000
+/** With fewer operators than this, the mesh tolerates no faulty one. */
+const OPERATORS_FOR_ONE_FAULT = 4
+/** The tolerated refusals per round. Some messages arrive just after their epoch has ended. */
+const MAX_REFUSED = 10
+const FIRST_REFUSED = 100
+
+/**
+ * Checks the chain for known problems.
+ *
+ * @param now - the time that the node trusts; the finding `clock` reports a jump of the machine's clock
+ */
+export async function checkMesh(parts: Pick<Parts, 'mesh' | 'membership'>, now: number): Promise<Finding[]> {
+  const { mesh, membership } = parts
+  const chain = mesh.summary()
+  const who = await mesh.validators().catch(() => undefined)
+  return [
+    growth(chain),
+    ...(who === undefined ? [] : [quorum(chain, who), own(membership.self.peerId, who)]),
+    operators(chain),
+    clock(chain, mesh, now),
+    trust(chain, mesh, { created: membership.genesis.created, now }),
+    engine(chain),
+    messages(chain),
+  ]
+}
+
+function growth({ height, behind, problem, finalizedMs }: ChainSummary): Finding {
+  if (problem !== null) {
+    const remedy = problem.hint ?? 'look up the code in the list of errors, and check the log'
+    return bad('record', `${problem.message} (${problem.code})`, remedy)
+  }
+  if (behind > LARGEST_LAG) {
+    const remedy = 'wait while the node catches up; if the gap does not shrink, check kairos peers and the log'
+    return bad('record', `at epoch ${height}, ${behind} behind its peers`, remedy)
+  }
+  const pace = finalizedMs === null ? '' : `, final after ${Math.round(finalizedMs.p50)} ms`
+  return good('record', `at epoch ${height}${pace}`)
+}
+
+/** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
+function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument): Finding {
+  const members = operators.flatMap((operator) => operator.members).filter(({ isValidator }) => isValidator)
+  const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
+  const absent = silent.reduce((sum, { power }) => sum + power, 0)
+  const names = silent.map(({ name, peerId }) => name || peerId).join(', ')
+  if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be offline')
+  const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
+  if (absent * 3 < total)
+    return warning('record quorum', message, 'start it, or find out with kairos peers why it is not connected')
+  const remedy =
+    'start validators: epochs need more than two thirds of the voting power. Nothing is lost meanwhile. If they are permanently gone, see kairos chain recover'
+  return bad('record quorum', `no quorum of validators: ${message}`, remedy)
+}
+
+function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
+  const remedy = 'this key can no longer connect: set up a new node in another directory, and join with a new ticket'
+  if (out.includes(self)) return bad('record key', 'this node voted twice and was permanently removed', remedy)
+  const revocation = revoked.find(({ peerId }) => peerId === self)
+  if (revocation === undefined) return good('record key', 'counts')
+  return bad('record key', `was revoked by cell ${revocation.cell} in epoch ${revocation.height}`, remedy)
+}
+
+function operators({ operators, toleratedFaults }: ChainSummary): Finding {
+  const count = `${operators} operator${operators === 1 ? '' : 's'}`
+  if (operators >= OPERATORS_FOR_ONE_FAULT)
+    return good('record operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
+  const remedy = 'four operators of equal weight tolerate one; add operators with kairos validators move operator'
+  return warning('record operators', `${count}: none of them may be Byzantine`, remedy)
+}
+
+/** The time of an epoch is the median of its validators' clocks. */
+function clock({ time, behind, problem }: ChainSummary, { state }: MeshService, now: number): Finding {
+  if (time === null) return good('record clock', 'nothing to compare with yet')
+  const age = now - Date.parse(time)
+  const remedy = 'set the clock of this machine by NTP (chronyc tracking, timedatectl)'
+  if (age < -TOLERATED_AHEAD_MS) return good('record clock', 'is not compared; see the finding `clock`')
+  if (age < -LARGEST_OFFSET_MS) {
+    const message = `this clock is ${Math.round(-age / 1000)} s behind the last epoch: it is slow, or the validators' clocks were ahead`
+    return bad('record clock', message, `${remedy}; if it is right, check the clocks of the validators`)
+  }
+  const isSilent = age > LARGEST_OFFSET_MS + 3 * state.policy.idleEpochMs
+  // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
+  if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('record clock', 'agrees with the validators')
+  const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: either the clock is ahead, or the chain has stalled`
+  return bad('record clock', message, `${remedy}; see kairos validators for who is connected`)
+}
+
+/**
+ * After the trusting period, former validators' keys may have been stolen or sold, so their signatures prove nothing.
+ */
+function trust(
+  { trust, height, cid }: ChainSummary,
+  { state }: MeshService,
+  { created, now }: { created: number; now: number },
+): Finding {
+  if (trust === 'checkpoint' || now - created <= state.policy.trustingMs)
+    return good('record trust', `rests on the ${trust}`)
+  const days = Math.floor(state.policy.trustingMs / 86_400_000)
+  return warning(
+    'record trust',
+    `trust rests on a genesis that is older than the trusting period of ${days} days`,
+    `compare epoch ${height} (${cid}) with operators that you trust, then kairos config set mesh.checkpoint ${height}:${cid}`,
+  )
+}
+
+function engine({ counters: { traps } }: ChainSummary): Finding {
+  if (traps === 0) return good('record engine', 'has not trapped')
+  return bad(
+    'record engine',
+    `trapped ${traps} time${traps === 1 ? '' : 's'} and was rebuilt from its log; nothing is lost`,
+    'this is a bug: report it with kairos doctor --bundle FILE; restarting the node clears this finding',
+  )
+}
+
+function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSummary): Finding {
+  const contradicted = evidence === 0 ? '' : `; ${evidence} times a validator contradicted itself`
+  if (refusedMessages <= FIRST_REFUSED + MAX_REFUSED * rounds && evidence === 0)
+    return good('record messages', 'no validator has violated the protocol')
+  return warning(
+    'record messages',
+    `${refusedMessages} messages of peers were refused since the start${contradicted}`,
+    'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
+  )
+}

@@ -1,0 +1,214 @@
+import { InvalidArgumentError, type Command } from 'commander'
+import type { Policy } from '../../../consensus/chain/types.ts'
+import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion } from './routes.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { lifetimeFlag } from '../../base/cli/lifetime.ts'
+import { examples, countArgument, durationArgument, type Register } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { printable } from '../../base/cli/text.ts'
+import { motionsText, motionText, validatorsText, ONE_Q30 } from './text.ts'
+import type { ChangeDocument } from './types.ts'
+import { parseDuration } from '../../base/config/units.ts'
+
+export const register: Register = (program, io) => {
+  const validators = program
+    .command('validator')
+    .alias('validators')
+    .description('show the validators and the policy of the chain, and vote on changes')
+  examples(validators, 'kairos validators')
+  routeVerb(validators, io, showValidators, {
+    name: 'ls',
+    isDefault: true,
+    description: 'list the operators with their weights and nodes, and the policy',
+    examples: ['kairos validator ls', 'kairos validator ls --json'],
+    isTable: true,
+    text: validatorsText,
+  })
+  routeVerb(validators, io, listMotions, {
+    name: 'motions',
+    description: 'list the motions that are open, or have passed and are not in effect yet',
+    examples: ['kairos validator motions'],
+    isTable: true,
+    text: ({ motions }, width) => motionsText(motions, width),
+  })
+  routeVerb(validators, io, removeSignalSite, {
+    name: 'remove-site',
+    arguments: ['peer'],
+    description: 'remove a silent signal site of this cell, so that the other sites share its weight',
+    examples: ['kairos validator remove-site south'],
+    text: ({ name }) => `${printable(name)} is no longer a signal site; the chain follows within a few epochs\n`,
+  })
+  registerMove(validators, io)
+  registerVote(validators, io)
+}
+
+function registerVote(validators: Command, io: Io): void {
+  const command = validators
+    .command('vote')
+    .argument('<motion>', 'the motion’s id, or a prefix of it', motionArgument)
+    .description('vote for a motion with the power of this validator')
+    .option('--no', 'against it')
+    .action(async (motion: string, flags: { no?: true }) => {
+      const document = await createClient(io).ask(voteOnMotion, {
+        motion,
+        yes: flags.no !== true,
+      })
+      await io.document(document, () => motionText(document))
+    })
+  examples(command, 'kairos validator vote 7f3a', 'kairos validator vote 7f3a --no')
+}
+
+function motionArgument(text: string): string {
+  if (/^[0-9a-f]{1,64}$/.test(text)) return text
+  throw new InvalidArgumentError('Give hexadecimal digits, as `kairos validators motions` shows them.')
+}
+
+const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+
+interface When {
+  effectiveAt?: number
+  /** A number counts epochs. */
+  expiresIn?: number | { seconds: number }
+}
+
+interface OperatorFlags extends When {
+  name: string
+  cell: string
+  weight: number
+  member?: string[]
+}
+
+/** Registers the verbs for motions. A motion passes with more than two thirds of the voting power. */
+function registerMove(validators: Command, io: Io): void {
+  const move = validators
+    .command('move')
+    .description('propose a change to the operators or the policy, and vote for it')
+  examples(move, 'kairos validator move remove-operator delta')
+  registerOperator(move, io)
+  registerRemove(move, io)
+  registerGeneration(move, io)
+  registerPolicy(move, io)
+}
+
+function registerOperator(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('operator')
+      .description('add an operator with its first nodes, or change the weight or name of an existing one')
+      .requiredOption('--name <name>', 'for people')
+      .requiredOption('--cell <cell>', 'its cell')
+      .requiredOption(
+        '--weight <n>',
+        'a positive integer; with four or more operators, each must have less than a third of the total',
+        countArgument(1, 2 ** 33 - 1),
+      )
+      .option('--member <peers...>', 'peer ids of its first full nodes, or names where they are known'),
+  ).action(({ name, cell, weight, member = [], ...when }: OperatorFlags) =>
+    send(io, { type: 'operator-set', name, cell, weight, members: member }, when),
+  )
+  examples(command, `kairos validator move operator --name Delta --cell delta --weight 3 --member ${PEER}`)
+}
+
+function registerRemove(move: Command, io: Io): void {
+  const command = whenFlags(
+    move.command('remove-operator <cell>').description('remove an operator, with its vote and its weight'),
+  ).action((cell: string, when: When) => send(io, { type: 'operator-remove', cell }, when))
+  examples(command, 'kairos validator move remove-operator delta --effective-at 90000')
+}
+
+function registerGeneration(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('generation')
+      .argument('<cell>', 'the cell that was recovered or restored')
+      .argument('<number>', 'its new generation, as `kairos chain status` on that cell shows it', countArgument(1))
+      .description(
+        'accept the new generation of a cell, so that its attestations count and those of the old one do not',
+      )
+      .requiredOption('--member <peers...>', 'peer ids of its full nodes, or names where they are known'),
+  ).action((cell: string, generation: number, { member, ...when }: When & { member: string[] }) =>
+    send(io, { type: 'cell-generation', cell, generation, members: member }, when),
+  )
+  examples(command, `kairos validator move generation delta 1 --member ${PEER}`)
+}
+
+function registerPolicy(move: Command, io: Io): void {
+  const command = whenFlags(
+    move
+      .command('policy <key=value...>')
+      .description(`change the policy: ${Object.keys(POLICY).join(', ')}; times are written like 500ms, 2s or 21d`),
+  ).action((given: string[], when: When) =>
+    send(io, { type: 'policy-set', policy: Object.assign({}, ...given.map(policyArgument)) as Partial<Policy> }, when),
+  )
+  examples(
+    command,
+    'kairos validator move policy epochMs=500ms idleEpochMs=5s',
+    'kairos validator move policy doubleVote=note',
+    'kairos validator move policy arithmetic=sites',
+    'kairos validator move policy rhythm=50Hz',
+  )
+}
+
+function whenFlags(command: Command): Command {
+  command
+    .option(
+      '--effective-at <height>',
+      'the epoch at which the change takes effect; by default the earliest possible',
+      countArgument(1),
+    )
+    .option('--expires-in <epochs>', 'the motion expires if it has not passed by then', countArgument(1, 1_000_000))
+  return lifetimeFlag(command, '--expires-in', {
+    description: 'keep the motion open for at least this long; the chain counts the time in epochs',
+    parse: (text) => ({ seconds: durationArgument(text) }),
+  })
+}
+
+async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {
+  const client = createClient(io)
+  if (typeof expiresIn === 'object') {
+    const { policy } = await client.ask(showValidators, {})
+    expiresIn = Math.ceil((expiresIn.seconds * 1000) / policy.epochMs)
+  }
+  const document = await client.ask(moveMotion, { change, effectiveAt, expiresIn })
+  await io.document(document, () => motionText(document))
+}
+
+const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | null | undefined>> = {
+  epochMs: milliseconds,
+  idleEpochMs: milliseconds,
+  trustingMs: milliseconds,
+  collapseThreshold: (text) => (Number(text) > 0 && Number(text) < 1 ? Math.round(Number(text) * ONE_Q30) : undefined),
+  maxValidators: (text) => (/^\d+$/.test(text) ? Number(text) : undefined),
+  doubleVote: (text) => (text === 'remove' || text === 'note' ? text : undefined),
+  arithmetic: (text) => (text === 'sites' ? text : undefined),
+  rhythm: (text) => (text === 'auto' ? null : omegaOf(text)),
+}
+
+const FORMS: Partial<Record<string, string>> = {
+  arithmetic: ' The only value is sites: a mesh cannot switch back.',
+  rhythm: ' Give a frequency (50Hz), a period (2s, 1d), ω (2rad/s) or auto.',
+}
+
+/** A number alone is refused, because it could be a frequency, a period or ω. */
+function omegaOf(text: string): number | undefined {
+  const [, number, unit] = /^(.+?)\s*(hz|rad\/s)$/.exec(text.toLowerCase()) ?? []
+  const periodS = /[a-z]$/.test(text) ? parseDuration(text) : undefined
+  const omega = unit === undefined ? (2 * Math.PI) / (periodS ?? 0) : Number(number) * (unit === 'hz' ? 2 * Math.PI : 1)
+  return omega > 0 && Number.isFinite(omega) ? omega : undefined
+}
+
+/** A number alone is milliseconds, as the key's name says. */
+function milliseconds(text: string): number | undefined {
+  const seconds = parseDuration(/^\d+$/.test(text) ? `${text}ms` : text)
+  return seconds === undefined ? undefined : Math.round(seconds * 1000)
+}
+
+function policyArgument(text: string): Partial<Policy> {
+  const [, key = '', value = ''] = /^(\w+)=(.+)$/.exec(text) ?? []
+  if (!Object.hasOwn(POLICY, key))
+    throw new InvalidArgumentError(`Give KEY=VALUE; keys: ${Object.keys(POLICY).join(', ')}.`)
+  const parsed = POLICY[key as keyof Policy](value)
+  if (parsed === undefined) throw new InvalidArgumentError(`${value} is no value of ${key}.${FORMS[key] ?? ''}`)
+  return { [key]: parsed }
+}

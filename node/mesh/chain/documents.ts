@@ -1,0 +1,296 @@
+import { openAttestation } from '../../../consensus/chain/attestation-codec.ts'
+import { openCommand } from '../../../consensus/chain/command-codec.ts'
+import { holdsFrom } from '../../../consensus/chain/governance.ts'
+import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
+import { countedReports } from '../../../consensus/chain/reports.ts'
+import { countsSites } from '../../../consensus/chain/sites.ts'
+import type { Change, ComplexQ30, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
+import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
+import { toleratedFaults } from '../../../protocols/admission/index.ts'
+import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
+import { cidText } from '../../../consensus/light/text.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { dequantise } from '../../sensing/coherence/index.ts'
+import { countedReport } from './epoch-ports.ts'
+import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
+import type { MotionRow } from './types.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { Named } from './peer-names.ts'
+import type { ChainHead } from './chain.ts'
+import { wayOut } from './recovery/problems.ts'
+import type { ChainCounters } from './counters.ts'
+
+/** What this node knows of the keys on the chain. */
+export interface Naming {
+  named: (key: Uint8Array) => Named
+  isSelf: (key: Uint8Array) => boolean
+  isConnected: (key: Uint8Array) => boolean
+  /** empty for a key that is no member any more */
+  cellOf: (key: Uint8Array) => string
+}
+
+type Names = Pick<Naming, 'named' | 'cellOf'>
+
+export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): EpochRow {
+  const { header } = block
+  const proposer = named(header.proposer)
+  const t = complexOf(header.t)
+  return {
+    height: header.height,
+    cid: cidText(certificate.value),
+    time: new Date(header.time).toISOString(),
+    round: certificate.round,
+    proposer: proposer.peerId,
+    proposerName: proposer.name,
+    reports: block.reports.length,
+    t,
+    magnitudeSquared: squared(t),
+    collapsed: header.decision.collapsed,
+    evidence: block.evidence.length,
+    governance: block.governance.length,
+  }
+}
+
+/**
+ * @param validators - the set that decided the epoch; if it is no longer stored, it is empty and all powers are 0
+ * @param before - the state before the epoch; without it, reports of other rhythms or of no site are shown as counted
+ */
+export function epochDocument(
+  final: FinalEpoch,
+  validators: readonly Validator[],
+  naming: Names,
+  before?: MeshState,
+): EpochDocument {
+  const { header } = final.block
+  const { collapsed, agreeingWeight, reportingWeight, totalWeight } = header.decision
+  const part = (weight: number): number => (totalWeight === 0 ? 0 : weight / totalWeight)
+  return {
+    ...epochRow(final, naming),
+    previous: cidText(header.previous),
+    state: cidText(header.state),
+    ...(header.recovery === undefined ? {} : { recovery: { ...header.recovery } }),
+    median: complexOf(header.median),
+    decision: { collapsed, agreeing: part(agreeingWeight), reporting: part(reportingWeight) },
+    validators: { cid: cidText(header.validators), nextCid: cidText(header.nextValidators) },
+    certificate: certificateDocument(final.certificate, validators, naming),
+    ...listRows(final, naming, before),
+  }
+}
+
+function certificateDocument(
+  { round, signatures }: CommitCertificate,
+  validators: readonly Validator[],
+  naming: Names,
+) {
+  const powers = new Map(validators.map(({ key, power }) => [text(key), power]))
+  const signers = signatures.map(({ validator }) => ({
+    ...naming.named(validator),
+    power: powers.get(text(validator)) ?? 0,
+  }))
+  const power = signers.reduce((sum, signer) => sum + signer.power, 0)
+  return { round, signers, power, total: totalOf(validators) }
+}
+
+function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | undefined) {
+  const { mesh } = block.header
+  return {
+    reportRows: reportRows(block.reports, mesh, naming, before),
+    attestations: block.attestations.flatMap((bytes) => {
+      const opened = openAttestation(mesh, bytes)
+      if (typeof opened === 'string') return []
+      const { cell, epoch, root, t, revoked } = opened.attestation
+      const names = revoked.map((key) => naming.named(key).name)
+      return [{ cell, epoch, root: cidText(root), t: t === null ? null : complexOf(t), revoked: names }]
+    }),
+    governanceRows: block.governance.flatMap((bytes) => {
+      // The validators have checked its signature.
+      const opened = openCommand(mesh, bytes)
+      if (typeof opened === 'string') return []
+      const { command } = opened
+      const what = command.kind === 'move' ? changeText(command.change) : ballotText(command)
+      return [{ by: naming.named(command.by).name, kind: command.kind, text: what }]
+    }),
+    evidenceRows: block.evidence.map((bytes) => {
+      const { validator, height, kind } = evidenceCodec.decode(bytes)
+      return { key: naming.named(validator).peerId, height, kind }
+    }),
+  }
+}
+
+/** A report does not count if its author has two reports in the epoch, or if its T is not the mean of its halves. */
+function reportRows(
+  envelopes: readonly Uint8Array[],
+  mesh: Uint8Array,
+  { named, cellOf }: Names,
+  before: MeshState | undefined,
+) {
+  const reports = envelopes.map((bytes) => readReport(bytes, mesh)).filter((one): one is PhaseReport => isReport(one))
+  const said = new Map<string, number>()
+  for (const { author } of reports) said.set(text(author), (said.get(text(author)) ?? 0) + 1)
+  const opened = reports.flatMap((report) => countedReport(report) ?? [])
+  const counted = before && new Set(countedReports(before, opened).map(({ author }) => text(author)))
+  return reports.map((report) => ({
+    ...named(report.author),
+    cell: cellOf(report.author),
+    t: complexOf(report.sync),
+    counted: counted?.has(text(report.author)) ?? (said.get(text(report.author)) === 1 && isMeanOfHalves(report)),
+    ...(report.omega !== undefined && { omega: report.omega }),
+  }))
+}
+
+export function validatorsDocument(state: MeshState, { named, isSelf, isConnected }: Naming): ValidatorsDocument {
+  const powers = new Map(state.validators.map(({ key, power }) => [text(key), power]))
+  return {
+    height: state.height,
+    operators: state.operators.map(({ name, cell, weight, members, validators, sites = [], attested }) => ({
+      name,
+      cell,
+      weight,
+      members: members.map((key) => ({
+        ...named(key),
+        isValidator: validators.some((one) => text(one) === text(key)),
+        ...(countsSites(state.policy) && { isSite: sites.some((one) => text(one) === text(key)) }),
+        power: powers.get(text(key)) ?? 0,
+        isSelf: isSelf(key),
+        isConnected: isConnected(key),
+      })),
+      attested:
+        attested === undefined
+          ? null
+          : {
+              epoch: attested.epoch,
+              root: cidText(attested.root),
+              t: attested.t === null ? null : complexOf(attested.t),
+            },
+    })),
+    policy: state.policy,
+    total: totalOf(state.validators),
+    toleratedFaults: toleratedFaults(state),
+    next: {
+      height: state.height + 2,
+      validators: state.nextValidators.map(({ key, power }) => ({ peerId: named(key).peerId, power })),
+    },
+    out: state.out.map((key) => named(key).peerId),
+    revoked: state.revoked.map(({ subject, cell, height }) => ({ peerId: named(subject).peerId, cell, height })),
+  }
+}
+
+export function motionRow(motion: Motion, state: MeshState, { named }: Names): MotionRow {
+  const { id, change, by, opened, expires, yes, no, carried } = motion
+  const total = totalOf(state.validators)
+  const part = (keys: readonly Uint8Array[]): number => {
+    const voted = new Set(keys.map(text))
+    const power = totalOf(state.validators.filter(({ key }) => voted.has(text(key))))
+    return total === 0 ? 0 : power / total
+  }
+  return {
+    id: Buffer.from(id).toString('hex'),
+    change,
+    text: changeText(change),
+    by: named(by).name,
+    opened,
+    expires,
+    state: carried === undefined ? 'open' : 'carried',
+    holdsFrom: holdsFrom(motion) ?? null,
+    yes: part(yes),
+    no: part(no),
+  }
+}
+
+/** Describes a change in words. */
+export function changeText(change: Change): string {
+  switch (change.type) {
+    case 'operator-set': {
+      const { name, cell, weight, members } = change
+      const first =
+        members.length === 0 ? '' : `, with ${members.length} first member${members.length === 1 ? '' : 's'}`
+      return `operator ${name} of cell ${cell} weighs ${weight}${first}`
+    }
+    case 'operator-remove':
+      return `the operator of cell ${change.cell} leaves the chain`
+    case 'cell-generation':
+      return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
+    case 'policy-set':
+      return `policy: ${Object.entries(change.policy)
+        .map(([key, value]) => `${key} ${value ?? 'auto'}`)
+        .join(', ')}`
+  }
+}
+
+function ballotText({ motion, yes }: { motion: Uint8Array; yes: boolean }): string {
+  return `${yes ? 'for' : 'against'} motion ${Buffer.from(motion).toString('hex').slice(0, 12)}`
+}
+
+export function complexOf([re, im]: ComplexQ30): [re: number, im: number] {
+  return [dequantise(re), dequantise(im)]
+}
+
+function squared([re, im]: readonly [number, number]): number {
+  return re * re + im * im
+}
+
+function totalOf(validators: readonly Validator[]): number {
+  return validators.reduce((sum, { power }) => sum + power, 0)
+}
+
+function text(key: Uint8Array): string {
+  return Buffer.from(key).toString('latin1')
+}
+
+interface SummaryInit {
+  state: MeshState
+  /** The values of the latest epoch; undefined at height 0. */
+  last: Pick<ChainSummary, 't' | 'collapsed'> | undefined
+  trust: ChainHead['trust']
+  tally: ChainCounters
+  /** The number of epochs by which this node lags behind its peers. */
+  behind: number
+  problem: CodedError | undefined
+  isSelf: Naming['isSelf']
+}
+
+export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }: SummaryInit): ChainSummary {
+  const { height, time, head, validators, operators } = state
+  const t = last?.t ?? null
+  return {
+    height,
+    cid: cidText(head),
+    time: height === 0 ? null : new Date(time).toISOString(),
+    role: validators.some(({ key }) => isSelf(key)) ? 'validator' : 'follower',
+    finalizedMs: tally.finalizedMs,
+    t,
+    magnitudeSquared: t === null ? null : squared(t),
+    collapsed: last?.collapsed ?? null,
+    validators: validators.length,
+    operators: operators.length,
+    toleratedFaults: toleratedFaults(state),
+    trust,
+    behind,
+    problem: problem === undefined ? null : problemOf(problem),
+    counters: { ...tally.counters },
+  }
+}
+
+/** Returns the summary's fields from the last epoch. Its T is computed from the reports of the previous epoch. */
+export function lastOf({ block }: FinalEpoch): Pick<ChainSummary, 't' | 'collapsed'> {
+  const { t, decision } = block.header
+  return { t: complexOf(t), collapsed: decision.collapsed }
+}
+
+export function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {
+  return { code, message, ...(hint === undefined ? {} : { hint }) }
+}
+
+/** Returns an error if this validator is connected to too little voting power for any epoch to become final. */
+export function missingQuorum(state: MeshState, naming: Naming): CodedError | undefined {
+  const { validators } = state
+  const powerOf = (of: MeshState['validators']): number => of.reduce((sum, { power }) => sum + power, 0)
+  const absent = validators.filter(({ key }) => !naming.isConnected(key))
+  const total = powerOf(validators)
+  if ((total - powerOf(absent)) * 3 > total * 2) return undefined
+  const names = absent.map(({ key }) => naming.named(key).name).join(', ')
+  const are = absent.length === 1 ? 'is' : 'are'
+  return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
+    hint: `start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${wayOut(state, naming)}`,
+  })
+}

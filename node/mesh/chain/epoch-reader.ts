@@ -1,0 +1,184 @@
+import {
+  genesisState,
+  applyBlock,
+  certificateCodec,
+  openBlock,
+  stateCodec,
+  type FinalEpoch,
+  type MeshState,
+} from '../../../consensus/chain/index.ts'
+import { countsSites } from '../../../consensus/chain/sites.ts'
+import { buildExport, type ExportChain } from '../../../consensus/light/build-export.ts'
+import { genesisCodec } from '../../../protocols/admission/codec.ts'
+import type { Genesis } from '../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { MAX_PROOF_BYTES } from '../../../protocols/sync/index.ts'
+import type { EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
+import { epochDocument, epochRow, validatorsDocument, type Naming } from './documents.ts'
+import type { EpochRecord } from './epoch-record.ts'
+import { STATE_EVERY, type ChainStore } from './chain.ts'
+
+export interface EpochReaderInit {
+  record: EpochRecord
+  genesis: Genesis
+  naming: Naming
+}
+
+/** Answers questions about epochs: rows, documents, exports. */
+export class EpochReader {
+  readonly #init: EpochReaderInit
+  /** The two newest states that this process has seen. */
+  #states: [MeshState | undefined, MeshState]
+
+  constructor(init: EpochReaderInit) {
+    this.#init = init
+    this.#states = [undefined, init.record.state]
+    init.record.onFinal((_final, state) => (this.#states = [this.#states[1], state]))
+  }
+
+  /** Lists epochs newest first, or in ascending order starting at `from`. */
+  async *rows({ from, limit }: { from?: number; limit: number }): AsyncGenerator<EpochRow> {
+    const { record, naming } = this.#init
+    const { height: last, oldest } = record.chain.head
+    const { gaps } = record.chain
+    const next = (at: number): number => (from === undefined ? gaps.atOrBefore(at - 1) : gaps.atOrAfter(at + 1))
+    let height = from === undefined ? last : gaps.atOrAfter(Math.max(from, oldest))
+    for (
+      let left = limit;
+      left > 0 && height >= oldest && height <= record.state.height;
+      left--, height = next(height)
+    ) {
+      const final = await record.final(height)
+      // The epoch may have been pruned since the loop began.
+      if (final !== undefined) yield epochRow(final, naming)
+    }
+  }
+
+  /** @throws {CodedError} E_EPOCH_UNKNOWN */
+  async document(height: number | 'latest'): Promise<EpochDocument> {
+    const final = await this.#final(height)
+    const { record, naming } = this.#init
+    const { header, reports } = final.block
+    const before =
+      reports.length > 0 && countsSites(record.state.policy) ? await this.#before(header.height) : undefined
+    return epochDocument(final, await record.set(header.validators), naming, before)
+  }
+
+  async #before(height: number): Promise<MeshState | undefined> {
+    const known = this.#states.find((state) => state?.height === height - 1)
+    if (known !== undefined) return known
+    const bytes = await this.#exportChain().stateBefore(height)
+    return bytes && stateCodec.decode(bytes)
+  }
+
+  /** @throws {CodedError} E_EPOCH_UNKNOWN, E_INVALID_INPUT, E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE */
+  async export(height: number | 'latest', from?: number): Promise<Uint8Array> {
+    const { block } = await this.#final(height)
+    if (from !== undefined && from > block.header.height) throw backwards(from, block.header.height)
+    const chain = this.#exportChain()
+    if (from !== undefined) return buildExport(chain, block.header.height, from)
+    try {
+      return await buildExport(chain, block.header.height)
+    } catch (error) {
+      if (codeOf(error) !== 'E_LIGHT_NOT_KEPT') throw error
+      // The path from the genesis is pruned, so the verifier needs the oldest stored epoch as a checkpoint.
+      return buildExport(chain, block.header.height, this.#init.record.chain.head.oldest)
+    }
+  }
+
+  /**
+   * Proves the newest epoch from one that the client trusts. Light nodes ask often, so the previous state is included
+   * only if it is in memory and fits.
+   *
+   * @throws {CodedError} E_LIGHT_NOT_KEPT, E_LIGHT_EXPORT_TOO_LARGE
+   */
+  async proof(from: number): Promise<Uint8Array> {
+    const [before] = this.#states
+    const { height } = this.#init.record.state
+    const stateBefore = async () => (before === undefined ? undefined : stateCodec.encode(before))
+    const whole = await buildExport({ ...this.#exportChain(), stateBefore }, height, from)
+    if (whole.byteLength <= MAX_PROOF_BYTES) return whole
+    const small = await buildExport({ ...this.#exportChain(), stateBefore: async () => undefined }, height, from)
+    if (small.byteLength <= MAX_PROOF_BYTES) return small
+    throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to epoch ${height} is too long for one answer`)
+  }
+
+  validators(): ValidatorsDocument {
+    return validatorsDocument(this.#init.record.state, this.#init.naming)
+  }
+
+  async #final(height: number | 'latest'): Promise<FinalEpoch> {
+    const { record } = this.#init
+    const wanted = height === 'latest' ? record.state.height : height
+    const final = await record.final(wanted)
+    if (final !== undefined) return final
+    const { oldest, height: last } = record.chain.head
+    const recovered = record.chain.gaps.atOrAfter(wanted)
+    if (
+      recovered !== wanted &&
+      record.recoveries.some(({ statement }) => statement.record.after < wanted && wanted < statement.record.height)
+    )
+      throw new CodedError(
+        'E_EPOCH_UNKNOWN',
+        `there is no epoch ${wanted}: the recovery at epoch ${recovered} skipped it`,
+        {
+          hint: '`kairos chain status` lists the recoveries',
+        },
+      )
+    const what = last === 0 ? 'no epoch is final yet' : `epochs ${oldest} to ${last} are kept here`
+    throw new CodedError('E_EPOCH_UNKNOWN', `epoch ${wanted} is not here: ${what}`, {
+      hint: wanted > last ? 'wait until it is final' : 'ask a witness, which keeps all epochs',
+    })
+  }
+
+  #exportChain(): ExportChain {
+    const { record, genesis } = this.#init
+    const { chain, recoveries } = record
+    return {
+      genesis: genesisCodec.encode(genesis),
+      recoveries: recoveries.map(({ statement }) => statement.record),
+      async epoch(height) {
+        const recovery = recoveries.find(({ certificate }) => certificate.height === height)
+        if (recovery === undefined) return chain.epoch(height)
+        return { block: recovery.statement.blockBytes, certificate: certificateCodec.encode(recovery.certificate) }
+      },
+      set: (cid) => chain.set(cid),
+      stateBefore(height) {
+        const recovered = recoveries.findLast(({ certificate }) => certificate.height <= height)?.statement.state
+        return stateBefore(chain, recovered ?? genesisState(genesis, record.state.mesh), height)
+      },
+    }
+  }
+}
+
+function backwards(from: number, height: number): CodedError {
+  return new CodedError('E_INVALID_INPUT', `the way to epoch ${height} cannot begin at epoch ${from}, after it`, {
+    hint: 'give the verifier’s checkpoint, which must be at or before that epoch',
+  })
+}
+
+/**
+ * Computes the state before an epoch from the nearest stored state, so that a third party can recompute the epoch.
+ *
+ * @param first - the genesis state, or the state of the last recovery up to this epoch
+ * @returns the encoded state; undefined if the data that it needs has been pruned
+ */
+export async function stateBefore(
+  chain: Pick<ChainStore, 'stateAt' | 'epoch'>,
+  first: MeshState,
+  height: number,
+): Promise<Uint8Array | undefined> {
+  const kept = height - 1 === first.height ? stateCodec.encode(first) : await chain.stateAt(height - 1)
+  if (kept !== undefined) return kept
+  const base = Math.floor((height - 1) / STATE_EVERY) * STATE_EVERY
+  const bytes = base <= first.height ? stateCodec.encode(first) : await chain.stateAt(base)
+  if (bytes === undefined) return undefined
+  let state = stateCodec.decode(bytes)
+  while (state.height < height - 1) {
+    const epoch = await chain.epoch(state.height + 1)
+    const block = epoch && openBlock(epoch.block)
+    if (block === undefined || typeof block === 'string') return undefined
+    state = applyBlock(state, block)
+  }
+  return stateCodec.encode(state)
+}

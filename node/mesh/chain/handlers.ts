@@ -1,0 +1,52 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { answerEpochs } from './answers.ts'
+import { checkMesh } from './checks.ts'
+import { publishMeshEvents } from './events.ts'
+import { observeMesh } from './metrics.ts'
+import { keyOfMember } from './operations.ts'
+import { checkRecovery } from './recovery/checks.ts'
+import * as route from './routes.ts'
+import { checkSites, registerSite, removeSite } from './sites.ts'
+
+/** Serves the chain's routes, metrics, events and checks. The chain itself is started by `node.ts`. */
+export function create(node: NodeContext): RunningFeature {
+  const { mesh } = node.operations
+  const { recovery } = node.mesh
+  observeMesh(node.metrics, node.mesh)
+  publishMeshEvents(node.mesh, node.events)
+  const stopRegistering = registerSite(node)
+  return {
+    stop: async () => stopRegistering(),
+    answers: { epochs: answerEpochs(mesh) },
+    handlers: [
+      serve(route.listEpochs, ({ params }) => mesh.epochs(params)),
+      serve(route.showEpoch, ({ params }) => mesh.epoch(params.height)),
+      serve(route.exportEpoch, async ({ params: { height, from } }) => whole(await mesh.exportEpoch(height, from))),
+      serve(route.showValidators, () => mesh.validators()),
+      serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
+      serve(route.listMotions, async () => ({ motions: await mesh.motions() })),
+      serve(route.moveMotion, ({ params: { change, ...options } }) => mesh.move(change, options)),
+      serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
+      serve(route.showRecovery, () => recovery.status()),
+      serve(route.recoverChain, ({ params: { without, accept } }) =>
+        recovery.recover(
+          without,
+          accept.map((peer) => keyOfMember(peer, node)),
+        ),
+      ),
+      serve(route.cancelRecovery, () => recovery.cancel()),
+      serve(route.followRecovery, ({ params }) => recovery.follow(params.checkpoint)),
+    ],
+    checks: async () => [
+      ...(await checkMesh(node, node.clock.now())),
+      ...checkSites(node),
+      ...checkRecovery(await recovery.status()),
+    ],
+  }
+}
+
+async function* whole(given: Uint8Array): AsyncIterable<Uint8Array> {
+  yield given
+}

@@ -1,0 +1,75 @@
+import { strictKeyFrom } from '../../../protocols/admission/index.ts'
+import { roundedOmega } from '../../../protocols/phase/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
+import type { Change } from '../../../consensus/chain/types.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import { peerIdNamed } from '../membership/index.ts'
+
+type MeshParts = Pick<Parts, 'mesh' | 'membership'>
+
+/** A node this far behind, in epochs, does not know what the mesh agrees on now. */
+const LARGEST_LAG = 20
+
+/** The chain as the API and the command line see it: keys are text. */
+export function createMeshOperations(parts: MeshParts): RecordOperations {
+  const { mesh } = parts
+  return {
+    summary: () => mesh.summary(),
+    epochs: (options) => mesh.epochs(options),
+    epoch: (height) => mesh.epoch(height),
+    exportEpoch: (height, from) => mesh.exportEpoch(height, from),
+    validators: () => mesh.validators(),
+    motions: async () => (await mesh.motions()).map(documentOf),
+    move: async (change, options) => documentOf(await mesh.move(changeOf(change, parts), options)),
+    vote: async (motion, yes) => documentOf(await mesh.vote(await find(mesh, motion), yes)),
+  }
+}
+
+/** Returns the reasons why the chain is not advancing on this node. */
+export function recordReasons({ mesh }: Pick<Parts, 'mesh'>): string[] {
+  const { problem, behind } = mesh.summary()
+  if (problem !== null) return [`the chain: ${problem.message} (${problem.code})`]
+  return behind > LARGEST_LAG ? [`the chain here is ${behind} epochs behind`] : []
+}
+
+function documentOf({ change, ...motion }: MotionRow): MotionDocument {
+  if (!('members' in change)) return { ...motion, change }
+  return { ...motion, change: { ...change, members: change.members.map(peerIdOf) } }
+}
+
+function changeOf(change: ChangeDocument, parts: MeshParts): Change {
+  if (change.type === 'policy-set' && typeof change.policy.rhythm === 'number')
+    return { ...change, policy: { ...change.policy, rhythm: roundedOmega(change.policy.rhythm) } }
+  if (!('members' in change)) return change
+  return { ...change, members: change.members.map((member) => keyOfMember(member, parts)).sort(Buffer.compare) }
+}
+
+/** @param text - any peer id, or the name of a known node */
+export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array {
+  const named = peerIdNamed(membership.members(), text)
+  try {
+    return strictKeyFrom(named ?? text)
+  } catch (cause) {
+    throw new CodedError('E_PEER_ID_INVALID', `${text} is neither a peer id nor a known name`, {
+      hint: 'kairos peers lists the nodes that are known; one that is not says its own with kairos id',
+      cause,
+    })
+  }
+}
+
+/** @returns the full id of the motion with this prefix */
+async function find(mesh: MeshService, text: string): Promise<string> {
+  const ids = (await mesh.motions()).map(({ id }) => id).filter((id) => id.startsWith(text))
+  const [id] = ids
+  if (ids.length > 1)
+    throw new CodedError('E_INVALID_INPUT', `${ids.length} motions begin with ${text}`, {
+      hint: 'give a longer prefix of the id',
+    })
+  if (id === undefined)
+    throw new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${text}`, {
+      hint: '`kairos validators motions` lists them; a motion that has passed or expired accepts no votes',
+    })
+  return id
+}

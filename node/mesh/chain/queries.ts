@@ -1,0 +1,15 @@
+import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+
+export const QUERIES: Record<string, QueryDeclaration> = {
+  epochs: {
+    params: ['limit', 'from'],
+    columns: [
+      ['HEIGHT', 10, (epoch) => epoch.at('height').text()],
+      ['TIME', 25, (epoch) => epoch.at('time').text()],
+      ['ROUND', 6, (epoch) => epoch.at('round').text()],
+      ['|T|²', 6, (epoch) => epoch.at('magnitudeSquared').number(3)],
+      ['STATE', 10, (epoch) => epoch.at('collapsed').flag('collapsed', 'open')],
+      ['CID', 0, (epoch) => epoch.at('cid').text()],
+    ],
+  },
+}

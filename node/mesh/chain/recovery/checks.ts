@@ -1,0 +1,27 @@
+import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import type { RecoveryDocument } from './routes.ts'
+
+/** Findings of `doctor` about recoveries. A chain that has never met one has none. */
+export function checkRecovery({ state, recoveries, offered, needUpgrade, generation }: RecoveryDocument): Finding[] {
+  const findings: Finding[] = []
+  const last = recoveries.at(-1)
+  if (last !== undefined)
+    findings.push(good('record recovery', `halted after epoch ${last.after}, recovered at ${last.checkpoint}`))
+  const other = offered.at(-1)
+  // Where this node's chain stands still, the finding `record` says so.
+  if (other !== undefined && state !== 'left-behind') {
+    const message = `${other.by.name} of cell ${other.cell} follows a recovery after epoch ${other.after}, and this node does not`
+    findings.push(warning('record split', message, 'ask its operator why; `kairos chain status` shows the checkpoint'))
+  }
+  if (needUpgrade.length > 0) {
+    const names = needUpgrade.map(({ name }) => name).join(', ')
+    const message = `these nodes need an upgrade to follow a recovery or a new generation: ${names}`
+    findings.push(warning('record upgrade', message, 'install this release on them and restart them'))
+  }
+  if (generation !== null) {
+    const message = `the other operators have not accepted generation ${generation.number} of this cell, so its attestations do not count`
+    const remedy = `a validator runs \`${generation.motion}\` and the others vote for it; if the chain is halted, all run \`kairos chain recover\``
+    findings.push(bad('record generation', message, remedy))
+  }
+  return findings
+}

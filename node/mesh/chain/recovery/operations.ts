@@ -1,0 +1,359 @@
+import type { PeerId } from '@libp2p/interface'
+import type { Change, MeshState, Recovery } from '../../../../consensus/chain/index.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
+import { strictKeyOf } from '../../../../protocols/admission/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { spanText, TOLERATED_AHEAD_MS } from '../../clock/index.ts'
+import { operatorOf } from '../attestation-proposer.ts'
+import { missingQuorum, problemOf, type Naming } from '../documents.ts'
+import type { EpochRecord } from '../epoch-record.ts'
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { delay } from '../sync-peers.ts'
+import type { MeshServiceInit } from '../types.ts'
+import { entryOf, isUnrecorded } from './own-cell.ts'
+import * as problems from './problems.ts'
+import type { RecoveryDocument } from './routes.ts'
+import type { ChainRecovery } from './service.ts'
+
+/** How long a command waits for what the nodes can do by themselves. */
+const PATIENCE_MS = 25_000
+const POLL_MS = 200
+/** After this silence beyond a stall, the chain counts as halted even if all validators are connected. */
+const HALTED_MARGIN_MS = 30_000
+
+export interface RecoveryOperationsInit extends Pick<MeshServiceInit, 'membership' | 'cell' | 'now'> {
+  recovery: ChainRecovery
+  record: EpochRecord
+  naming: Naming
+  /** As `status` reports it. */
+  problem: () => CodedError | undefined
+  /** Aborts when the node stops. */
+  signal: AbortSignal
+}
+
+/** Reports on a halted chain, and carries out the user's recovery commands. */
+export class RecoveryOperations {
+  readonly #init: RecoveryOperationsInit
+  readonly #cell: string
+
+  constructor(init: RecoveryOperationsInit) {
+    this.#init = init
+    this.#cell = init.membership.self.cell
+  }
+
+  /** Why a recovery keeps the chain from growing here. */
+  get problem(): CodedError | undefined {
+    const { recovery, naming } = this.#init
+    const { without, told, accepted } = recovery.recoverer
+    const last = told.at(-1)
+    // Any member can claim a recovery, so a claim matters only while this node's own chain stands still.
+    const isStill = recovery.isStalled || (this.#state.height <= (last?.after ?? 0) + 1 && this.#lacksQuorum)
+    if (last !== undefined && accepted.length === 0 && isStill) return problems.leftBehind(last, this.#state, naming)
+    if (without !== undefined)
+      return problems.recovering(
+        without,
+        this.#waiting.map(({ text }) => text),
+      )
+    return recovery.isUndecided ? problems.undecided() : undefined
+  }
+
+  /** A node that is not connected to the validators can tell only by the silence that the chain has halted. */
+  get silence(): CodedError | undefined {
+    const { recovery, naming, cell } = this.#init
+    if (!recovery.isStalled) return undefined
+    const missing = cell === undefined ? undefined : missingQuorum(this.#state, naming)
+    const isLong = recovery.silenceMs > 3 * this.#state.policy.idleEpochMs + HALTED_MARGIN_MS
+    return missing ?? (isLong ? problems.halted(this.#state, naming, recovery.silenceMs) : undefined)
+  }
+
+  async status(): Promise<RecoveryDocument> {
+    const { recovery, record, naming } = this.#init
+    const { recoverer } = recovery
+    const hasNews = this.#state.recovery !== undefined || this.#state.operators.some((one) => 'generation' in one)
+    const matters = hasNews || recoverer.without !== undefined || this.#generation !== null
+    const outdated = matters ? await recovery.survey() : []
+    const problem = this.#init.problem()
+    const offered = new Map(recoverer.told.map((told) => [problems.checkpointText(told), told]))
+    return {
+      state: stateOf(problem, recoverer.without),
+      height: this.#state.height,
+      problem: problem === undefined ? null : problemOf(problem),
+      without: recoverer.without === undefined ? null : [...recoverer.without],
+      hasSigned: recoverer.hasSigned,
+      waiting: this.#waiting,
+      recoveries: record.recoveries.map((one) => recoveryRow(one, naming)),
+      offered: [...offered].map(([checkpoint, { height, after, by }]) => {
+        return { height, after, checkpoint, by: naming.named(by.key), cell: by.cell }
+      }),
+      needUpgrade: outdated.map((peer) => naming.named(strictKeyOf(peer))),
+      generation: this.#generation,
+    }
+  }
+
+  /** Resolves when the chain is recovered, or when only people can bring the recovery further. @throws {CodedError} E_RECOVERY_REFUSED */
+  async recover(cells: readonly string[], accept: readonly Uint8Array[]): Promise<RecoveryDocument> {
+    const { recovery } = this.#init
+    const { recoverer } = recovery
+    const without = [...new Set(cells)].sort()
+    const before = this.#state.recovery?.height
+    const outdated = await recovery.survey()
+    const removed = this.#state.recovery?.removed ?? []
+    const isRemoved = (name: string) => removed.includes(name) && operatorOf(name, this.#state) === undefined
+    // The command was repeated, or run on a second node of the cell.
+    if (without.length > 0 && without.every(isRemoved)) return this.status()
+    this.#requireRecoverable(without)
+    if (this.#isAhead && !this.#isHalted && outdated.length > 0)
+      throw refusal(
+        `these nodes need an upgrade before the time of the chain can go back: ${this.#namesOf(outdated)}`,
+        'upgrade or stop them, and run the command again',
+      )
+    const rewind = this.#isAhead && { futureTime: this.#state.time }
+    await recoverer.request({ without, accept, isWithdrawn: false, ...rewind })
+    recovery.wake()
+    await recoverer.step()
+    await recovery.round()
+    await this.#until(() => recoverer.without === undefined || this.#waitsForPeople)
+    if (recoverer.without === undefined && this.#state.recovery?.height === before)
+      throw refusal('new epochs have become final meanwhile, so the request has lapsed', 'see `kairos chain status`')
+    return this.status()
+  }
+
+  /**
+   * The chain's step of `kairos time reset`.
+   *
+   * @returns what was done or remains to be done; undefined if the chain's time does not lie in the future
+   * @throws {CodedError} E_RECOVERY_REFUSED
+   */
+  async rewind(): Promise<string | undefined> {
+    const { cell, recovery } = this.#init
+    if (!this.#isAhead) return undefined
+    const span = spanText(this.#aheadMs)
+    if (this.#state.operators.length > 1)
+      return `The chain’s time is still ${span} ahead. To bring it back, each operator runs \`kairos chain recover\` on one of its full nodes.`
+    if (cell === undefined)
+      return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos time reset\` on a full node.`
+    const { waiting } = await this.recover([], [])
+    if (!this.#isAhead) return `The chain’s time went back by ${span}. Verifiers show this as a break in the chain.`
+    // The validators have stopped for the recovery, and a chain with a wrong time is better than a halted one.
+    if (recovery.recoverer.without !== undefined) await this.cancel()
+    const reasons = waiting.map(({ text }) => `; ${text}`).join('')
+    throw refusal(
+      `the time of the chain is still ${span} ahead${reasons}`,
+      'start all validators with the right time, and run `kairos time reset` again',
+    )
+  }
+
+  /** @throws {CodedError} E_RECOVERY_REFUSED */
+  async cancel(): Promise<RecoveryDocument> {
+    const { recovery } = this.#init
+    const { recoverer } = recovery
+    await recovery.survey()
+    const isSigned = recoverer.pledges.some(({ cell, pledge }) => cell === this.#cell && pledge.signed !== null)
+    if (recoverer.hasSigned || isSigned) throw alreadySigned()
+    if (recoverer.standing.request?.isWithdrawn !== false)
+      throw refusal('this operator has not asked for a recovery', '`kairos chain status` shows the state of the chain')
+    await recoverer.request({ without: [], accept: [], isWithdrawn: true })
+    await recovery.round()
+    if (recoverer.hasSigned) throw alreadySigned()
+    return this.status()
+  }
+
+  /** @throws {CodedError} E_RECOVERY_REFUSED, E_LIGHT_CHECKPOINT_TEXT, E_TIMEOUT */
+  async follow(text: string): Promise<RecoveryDocument> {
+    const { recovery, record, naming } = this.#init
+    const checkpoint = parseCheckpoint(text)
+    const isFollowed = (): boolean =>
+      record.recoveries.some(({ certificate: { height, value } }) => {
+        return height === checkpoint.height && equalBytes(value, checkpoint.cid)
+      })
+    if (isFollowed()) return this.status()
+    await recovery.survey()
+    const told = recovery.recoverer.told.find(
+      ({ height, value }) => height === checkpoint.height && equalBytes(value, checkpoint.cid),
+    )
+    if (told === undefined)
+      throw refusal(
+        `no connected node follows a recovery with the checkpoint ${text}`,
+        'compare it with `kairos chain status` on a node that has signed the recovery, and connect this node to that one',
+      )
+    await recovery.recoverer.trust(checkpoint)
+    if (this.#state.height >= told.height)
+      throw refusal(
+        `this node has epoch ${this.#state.height} of another history, and a node never replaces a final epoch`,
+        problems.leftBehind(told, this.#state, naming).hint!,
+      )
+    recovery.wake()
+    await this.#until(isFollowed)
+    if (isFollowed()) return this.status()
+    throw new CodedError('E_TIMEOUT', 'this node is still taking the epochs before the recovery', {
+      hint: 'it follows the recovery when it has them; `kairos chain status` shows how far it is',
+    })
+  }
+
+  /**
+   * Refuses a motion at once that would wait for ever, or that some nodes could not read.
+   *
+   * @throws {CodedError} E_NO_QUORUM, E_MOTION_REFUSED
+   */
+  async checkMotion(change: Change): Promise<void> {
+    if (change.type !== 'operator-remove' && change.type !== 'cell-generation') return
+    const { recovery } = this.#init
+    if (this.#isHalted) {
+      const command =
+        change.type === 'operator-remove'
+          ? problems.recoverCommand([change.cell])
+          : `kairos chain recover --accept ${change.members.map(peerIdOf).join(' ')}`
+      throw new CodedError(
+        'E_NO_QUORUM',
+        'the chain is halted, so no motion can be carried: see `kairos chain recover`',
+        {
+          hint: `start the missing validators; if they are gone for good, each remaining operator runs \`${command}\``,
+        },
+      )
+    }
+    const outdated = change.type === 'cell-generation' ? await recovery.survey() : []
+    if (outdated.length === 0) return
+    const names = this.#namesOf(outdated)
+    throw new CodedError('E_MOTION_REFUSED', `these nodes need an upgrade before they can read this motion: ${names}`, {
+      hint: 'upgrade or stop them, and run the command again',
+    })
+  }
+
+  get #state(): MeshState {
+    return this.#init.record.state
+  }
+
+  get #aheadMs(): number {
+    return this.#state.time - this.#init.now()
+  }
+
+  get #isAhead(): boolean {
+    return this.#aheadMs > TOLERATED_AHEAD_MS
+  }
+
+  #namesOf(peers: readonly PeerId[]): string {
+    return peers.map((peer) => this.#init.naming.named(strictKeyOf(peer)).name).join(', ')
+  }
+
+  get #lacksQuorum(): boolean {
+    const { recovery, naming } = this.#init
+    const gone = recovery.recoverer.told.map(({ by }) => by.key)
+    const isConnected = (key: Uint8Array): boolean =>
+      naming.isConnected(key) && !gone.some((one) => equalBytes(one, key))
+    return missingQuorum(this.#state, { ...naming, isConnected }) !== undefined
+  }
+
+  /** Only a validator is sure to be connected to all other validators. */
+  get #isHalted(): boolean {
+    const { recovery, naming } = this.#init
+    const isValidator = this.#state.validators.some(({ key }) => naming.isSelf(key))
+    return !recovery.mayVote || this.silence !== undefined || (isValidator && this.#lacksQuorum)
+  }
+
+  get #waiting(): RecoveryDocument['waiting'] {
+    const { recovery, naming } = this.#init
+    const { without, obstacles } = recovery.recoverer
+    if (without === undefined) return []
+    return obstacles.map((obstacle) => ({
+      // Released clients know a fixed list of kinds.
+      kind: obstacle.kind === 'floor' ? 'invalid' : obstacle.kind,
+      cell: 'cell' in obstacle ? obstacle.cell : this.#cell,
+      text: problems.obstacleText(obstacle, this.#cell, without, naming),
+    }))
+  }
+
+  get #waitsForPeople(): boolean {
+    const { obstacles, pledges, without } = this.#init.recovery.recoverer
+    const hasBegun = (cell: string): boolean =>
+      pledges.some((one) => one.cell === cell && one.pledge.without.join() === without?.join())
+    return (
+      obstacles.length > 0 &&
+      obstacles.every((one) => one.kind === 'unaccepted' || (one.kind === 'operator' && !hasBegun(one.cell)))
+    )
+  }
+
+  get #generation(): RecoveryDocument['generation'] {
+    const { cell } = this.#init
+    const state = this.#state
+    if (cell === undefined || state.operators.length === 1 || !isUnrecorded(this.#cell, cell.tree, state)) return null
+    const entry = entryOf(this.#cell, cell.tree, state, [])
+    if (entry === undefined) return null
+    const members = entry.members.map(peerIdOf).join(' ')
+    const motion = `kairos validators move generation ${this.#cell} ${entry.generation} --member ${members}`
+    return { number: entry.generation, motion }
+  }
+
+  #requireRecoverable(without: readonly string[]): void {
+    const { recovery, naming, cell } = this.#init
+    const state = this.#state
+    if (cell === undefined || operatorOf(this.#cell, state) === undefined)
+      throw refusal('only a full node of an operator can recover the chain', 'run the command on such a node')
+    const unknown = without.find((name) => operatorOf(name, state) === undefined)
+    if (unknown !== undefined)
+      throw refusal(`no operator of the chain has the cell ${unknown}`, '`kairos validators` lists the cells')
+    if (without.includes(this.#cell))
+      throw refusal(
+        `${this.#cell} is the cell of this node`,
+        'name only the cells of operators that are permanently gone',
+      )
+    if (recovery.isStalled && !this.#lacksQuorum) return
+    const isRewind = without.length === 0 && this.#isAhead
+    if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged && !isRewind)
+      throw refusal(
+        'the chain is not halted: validators with more than two thirds of the power are connected',
+        'a running chain removes an operator by a motion: `kairos validators move remove-operator CELL`',
+      )
+    const absent = problems.absentCells(state, naming)
+    if (without.length === 0 && absent.length > 0)
+      throw refusal(
+        `no node of ${absent.join(', ')} is connected, and every operator that remains must sign`,
+        `if they are gone for good, run \`${problems.recoverCommand(absent)}\``,
+      )
+    const present = without.find((name) => !absent.includes(name))
+    if (present !== undefined && !recovery.isStalled)
+      throw refusal(
+        `a node of cell ${present} is connected`,
+        'name only the cells of operators that are permanently gone',
+      )
+  }
+
+  get #othersHavePledged(): boolean {
+    return this.#init.recovery.recoverer.pledges.length > 0
+  }
+
+  async #until(holds: () => boolean): Promise<void> {
+    const { signal } = this.#init
+    const deadline = performance.now() + PATIENCE_MS
+    while (!holds() && performance.now() < deadline && !signal.aborted) await delay(POLL_MS, signal)
+  }
+}
+
+function stateOf(problem: CodedError | undefined, without: readonly string[] | undefined): RecoveryDocument['state'] {
+  if (problem?.code === 'E_CHAIN_RECOVERED') return 'left-behind'
+  if (without !== undefined) return 'recovering'
+  return problem === undefined ? 'running' : 'halted'
+}
+
+function recoveryRow({ statement, certificate }: Recovery, { named }: Naming): RecoveryDocument['recoveries'][number] {
+  const { height, after, removed, abandoned } = statement.record
+  return {
+    height,
+    after,
+    checkpoint: problems.checkpointText(certificate),
+    removed: [...removed],
+    abandoned: abandoned.map(cidText),
+    signers: certificate.signatures.map(({ validator }) => named(validator)),
+  }
+}
+
+function refusal(message: string, hint: string): CodedError {
+  return new CodedError('E_RECOVERY_REFUSED', message, { hint })
+}
+
+function alreadySigned(): CodedError {
+  return refusal(
+    'this cell has signed the recovery, and a signer never votes in the old validator set again',
+    'complete the recovery; to sign one with other operators, run `kairos chain recover` again with another `--without`',
+  )
+}

@@ -1,0 +1,90 @@
+import type { MeshState, Obstacle, Told } from '../../../../consensus/chain/index.ts'
+import { cidText } from '../../../../consensus/light/text.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Naming } from '../documents.ts'
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+
+export function checkpointText({ height, value }: Pick<Told, 'height' | 'value'>): string {
+  return `${height}:${cidText(value)}`
+}
+
+export function recoverCommand(without: readonly string[]): string {
+  return `kairos chain recover${without.length === 0 ? '' : ` --without ${without.join(' ')}`}`
+}
+
+/** The cells of which no node is connected. */
+export function absentCells({ operators }: MeshState, { isConnected }: Naming): string[] {
+  return operators.filter(({ members }) => !members.some(isConnected)).map(({ cell }) => cell)
+}
+
+/** What to do if the validators that are missing never come back. */
+export function wayOut(state: MeshState, naming: Naming): string {
+  const absent = absentCells(state, naming)
+  if (state.operators.length === 1) {
+    const lost = state.validators.find(({ key }) => !naming.isConnected(key))
+    const remove = `kairos members rm ${lost === undefined ? 'NAME' : naming.named(lost.key).name}`
+    return `if a validator is gone for good, \`${remove}\` in its cell lets the chain continue (as \`kairos chain recover\` does for several operators)`
+  }
+  if (absent.length > 0) return `if they are gone for good, each remaining operator runs \`${recoverCommand(absent)}\``
+  return 'if they are gone for good, their cell removes them with `kairos members rm`, and each operator runs `kairos chain recover`'
+}
+
+export function halted(state: MeshState, naming: Naming, silenceMs: number): CodedError {
+  return new CodedError('E_MESH_HALTED', `no epoch has become final for ${Math.floor(silenceMs / 1000)} s`, {
+    hint: `\`kairos validators\` on a validator shows which validators are missing; ${wayOut(state, naming)}`,
+  })
+}
+
+export function recovering(without: readonly string[], waiting: readonly string[]): CodedError {
+  const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
+  const reasons = waiting.length === 0 ? '' : `: ${waiting.slice(0, 3).join('; ')}`
+  return new CodedError('E_CHAIN_RECOVERING', `a recovery${terms} is under way${reasons}`, {
+    hint: '`kairos chain status` shows what it is waiting for, and which nodes need an upgrade',
+  })
+}
+
+export function undecided(): CodedError {
+  return new CodedError('E_MESH_HALTED', 'this cell was restored with old epochs, and it had invited another cell', {
+    hint: 'connect this node to a node of another operator; if there is none any more, run `kairos chain recover`',
+  })
+}
+
+export function leftBehind(told: Told, { height }: MeshState, { named }: Naming): CodedError {
+  const message =
+    `${named(told.by.key).name} of cell ${told.by.cell} follows a recovery of the chain after epoch ${told.after}, ` +
+    'which this operator has not signed'
+  const follow = `\`kairos chain follow ${checkpointText(told)}\``
+  const first = height < told.height ? '' : 'stop this node, move mesh/chain away, start it and '
+  return new CodedError('E_CHAIN_RECOVERED', message, {
+    hint: `ask the other operators whether the recovery is genuine; if it is, ${first}run ${follow}`,
+  })
+}
+
+/** @param without - the terms of the recovery that is under way */
+export function obstacleText(obstacle: Obstacle, own: string, without: readonly string[], { named }: Naming): string {
+  if (obstacle.kind === 'catching-up') return 'this node is asking other nodes for later epochs'
+  const { cell } = obstacle
+  switch (obstacle.kind) {
+    case 'operator':
+      return cell === own
+        ? 'this node is not a voting member of its cell yet'
+        : `a majority of cell ${cell} has not run \`${recoverCommand(without)}\` yet`
+    case 'invalid':
+      return `cell ${cell} names members or validators that the chain cannot have`
+    case 'floor': {
+      const leaveOut =
+        cell === own ? 'remove it with `kairos members rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
+      return `${named(obstacle.key).name} of cell ${cell} asks for a recovery at epoch ${obstacle.floor}, but the elapsed time explains at most ${obstacle.limit}: check the clocks of the signers; if they are right and this lasts, ${leaveOut}`
+    }
+    case 'absent':
+      return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos members rm\``
+    case 'elsewhere':
+      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts, its cell can remove it with \`kairos members rm\``
+    case 'unsigned':
+      return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
+    case 'unaccepted': {
+      const command = `${recoverCommand(without)} --accept ${peerIdOf(obstacle.key)}`
+      return `${named(obstacle.key).name} speaks for cell ${cell} with other members than the chain has: if its operator confirms that, run \`${command}\``
+    }
+  }
+}

@@ -1,0 +1,262 @@
+import type { PeerId } from '@libp2p/interface'
+import { generationOf, memberOf } from '../../../../consensus/cell-state/index.ts'
+import {
+  precommittedIn,
+  Recoverer,
+  type EpochPorts,
+  type RecovererPorts,
+  type Recovery,
+  type RecoveryMemory,
+  type RecoveryPeer,
+  type Standing,
+} from '../../../../consensus/chain/index.ts'
+import { parseCheckpoint } from '../../../../consensus/light/text.ts'
+import { strictKeyOf } from '../../../../protocols/admission/index.ts'
+import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
+import { sign } from '../../../../protocols/shared/signature.ts'
+import { machineTime } from '../../../base/host/wall-clock.ts'
+import type { EpochRecord } from '../epoch-record.ts'
+import { patienceOf } from '../hear-others.ts'
+import { keepers } from '../keepers.ts'
+import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { syncClient } from '../sync.ts'
+import { delay } from '../sync-peers.ts'
+import type { MeshServiceInit } from '../types.ts'
+import type { Validating } from '../validating.ts'
+import { writeMemory } from './memory-file.ts'
+import { entryOf, mayHaveOtherOperators, needsRecovery } from './own-cell.ts'
+
+const PLEDGED_ROUND_MS = 500
+const TOLD_ROUND_MS = 1_000
+/** A peer that says it has later epochs, and gives none for this long, no longer holds up a recovery. */
+const NO_PROGRESS_MS = 15_000
+/** Added to two idle epochs: after this silence the chain counts as stalled. */
+const STALL_MARGIN_MS = 5_000
+
+export interface ChainRecoveryInit extends MeshServiceInit {
+  record: EpochRecord
+  epochs: EpochPorts
+  memory: RecoveryMemory
+  validating: () => Validating | undefined
+  /** Whether the node is still looking for the epoch of `mesh.checkpoint`. */
+  isBeginning: () => boolean
+  /** Other nodes have the epochs before this height. */
+  onBehind: (height: number) => void
+  follow: (recovery: Recovery) => Promise<void>
+}
+
+/** Connects the `Recoverer` to this node's disk, cell and peers. It runs no timer while the chain needs no recovery. */
+export class ChainRecovery {
+  readonly recoverer: Recoverer
+  readonly #init: ChainRecoveryInit
+  readonly #wire: RecoveryWire
+  readonly #cell: string
+  readonly #stopped = new AbortController()
+  readonly #startedAt = performance.now()
+  #finalAt = performance.now()
+  /** When this node first saw that a peer is ahead of its present height. */
+  #behindSince: { readonly height: number; readonly at: number } | undefined
+  #running: Promise<void> | undefined
+  #ends: (() => void)[] = []
+
+  constructor(init: ChainRecoveryInit) {
+    const { libp2p, membership, record, judge } = init
+    this.#init = init
+    this.#cell = membership.self.cell
+    this.recoverer = new Recoverer(this.#ports(), init.memory)
+    this.#wire = new RecoveryWire({
+      libp2p,
+      isMember: (peer) => membership.member(peer) !== undefined,
+      standing: () => this.recoverer.standing,
+      onStanding: (peer, standing) => this.#hear(peer, standing),
+      recovery: (height) => record.recoveries.find(({ certificate }) => certificate.height === height)?.bytes,
+      judge,
+    })
+  }
+
+  async start(): Promise<void> {
+    const { record, cell } = this.#init
+    const wake = (): void => this.wake()
+    const onFinal = (): void => {
+      this.#finalAt = performance.now()
+      wake()
+    }
+    const onKeys = (keys: readonly string[]): void =>
+      void (keys.some((key) => /^(member|revoked)\//.test(key)) && wake())
+    this.#ends = [record.onFinal(onFinal), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
+    await this.#wire.start()
+    wake()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    for (const end of this.#ends.splice(0)) end()
+    await this.#wire.stop()
+    await this.#running
+    await this.recoverer.settled()
+  }
+
+  get mayVote(): boolean {
+    return this.recoverer.without === undefined && !this.#needsRecovery
+  }
+
+  /** How long no epoch has become final here, ms. */
+  get silenceMs(): number {
+    return performance.now() - this.#finalAt
+  }
+
+  get isStalled(): boolean {
+    return this.silenceMs > 2 * this.#init.record.state.policy.idleEpochMs + STALL_MARGIN_MS
+  }
+
+  /** Whether the chain of a single operator needs a recovery that the cell does not start by itself. */
+  get isUndecided(): boolean {
+    const { cell, record } = this.#init
+    return this.#needsRecovery && mayHaveOtherOperators(this.#cell, cell!.tree, record.state)
+  }
+
+  /** Connected nodes that can have this node's next epoch: not those that are across a recovery from it. */
+  keepers(): PeerId[] {
+    const all = keepers(this.#init)
+    const { told, accepted } = this.recoverer
+    if (told.length === 0) return all
+    const { height } = this.#init.record.state
+    const across = new Set(told.filter(({ after }) => height >= after).map(({ by }) => peerIdOf(by.key)))
+    // A node that is about to follow a recovery takes no epochs from peers that may have continued the old chain. A
+    // member of an operator does take them, or one stolen node of its cell could starve it until it follows.
+    const isOpen = accepted.length === 0 || this.recoverer.isRecordedMember
+    const allowed = isOpen ? undefined : new Set(told.map(({ by }) => peerIdOf(by.key)))
+    return all.filter((peer) => !across.has(peer.toString()) && allowed?.has(peer.toString()) !== false)
+  }
+
+  /** Asks a peer whether it follows a recovery, because its epochs do not continue those here. */
+  ask(peer: PeerId): void {
+    void this.#wire.exchange(peer)
+  }
+
+  /** Exchanges standings with all connected members. @returns those whose release knows no recoveries */
+  async survey(): Promise<PeerId[]> {
+    const { libp2p, membership } = this.#init
+    const peers = libp2p.getPeers().filter((peer) => membership.member(peer) !== undefined)
+    const results = await Promise.all(peers.map((peer) => this.#wire.exchange(peer)))
+    return peers.filter((_, at) => results[at] === 'outdated')
+  }
+
+  /** Starts the rounds if there is something to do. */
+  wake(): void {
+    if (this.#running !== undefined || this.#stopped.signal.aborted || !this.recoverer.isActive) return
+    this.#running = this.#run()
+      .catch(this.#init.onFatal)
+      .finally(() => (this.#running = undefined))
+  }
+
+  /** Runs one round: asks the other nodes for their state, and acts on the answers. */
+  async round(): Promise<void> {
+    const { libp2p, membership } = this.#init
+    const { without } = this.recoverer
+    const isAsked = (peer: PeerId): boolean => {
+      const { role, cell } = membership.member(peer) ?? {}
+      return role === 'full' && (without === undefined ? cell === this.#cell : !without.includes(cell!))
+    }
+    const peers = libp2p.getPeers().filter(isAsked)
+    await Promise.all(peers.map((peer) => this.#wire.exchange(peer)))
+    if (!this.#stopped.signal.aborted) await this.recoverer.step()
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopped
+    await this.recoverer.step()
+    while (!signal.aborted && this.recoverer.isActive) {
+      await this.round()
+      await delay(this.recoverer.without === undefined ? TOLD_ROUND_MS : PLEDGED_ROUND_MS, signal)
+    }
+  }
+
+  #hear(peer: PeerId, standing: Standing): void {
+    const member = this.#init.membership.member(peer)
+    if (member?.role !== 'full' && member?.role !== 'witness') return
+    const told = member.role === 'full' ? standing : { ...standing, request: null, pledge: null }
+    this.recoverer.hear({ key: strictKeyOf(peer), cell: member.cell }, told)
+    this.wake()
+  }
+
+  get #needsRecovery(): boolean {
+    const { cell, record } = this.#init
+    return cell !== undefined && needsRecovery(this.#cell, cell.tree, record.state)
+  }
+
+  #speaksForCell({ key }: RecoveryPeer): boolean {
+    const { membership, cell, isBeginning } = this.#init
+    const peerId = peerIdOf(key)
+    const member = membership.member(peerId)
+    if (member?.role !== 'full' || member.cell !== this.#cell || isBeginning()) return false
+    return cell === undefined || (memberOf(cell.tree, peerId)?.status ?? 'removed') !== 'removed'
+  }
+
+  async #isCurrent(upTo: number | undefined): Promise<boolean> {
+    const { libp2p, record, onBehind, isBeginning } = this.#init
+    // A node that begins at a checkpoint takes no earlier epochs.
+    if (isBeginning()) return upTo !== undefined
+    const client = syncClient(libp2p)
+    const asked = this.keepers().map((peer) => client.head(peer, this.#stopped.signal).catch(() => undefined))
+    const heads = (await Promise.all(asked)).filter((head) => head !== undefined)
+    if (this.#stopped.signal.aborted) return false
+    if (heads.length === 0) return upTo !== undefined || performance.now() - this.#startedAt >= this.#patienceMs
+    const { height } = record.state
+    const ahead = heads.filter((head) => head.height > height && head.lowest <= height + 1)
+    if (ahead.length === 0) return true
+    onBehind(Math.max(...ahead.map((head) => head.height)) + 1)
+    if (this.#behindSince?.height !== height) this.#behindSince = { height, at: performance.now() }
+    return performance.now() - this.#behindSince.at > NO_PROGRESS_MS
+  }
+
+  /** A node that has just started waits for others to connect, because they may have later epochs. */
+  get #patienceMs(): number {
+    const { record, knowsPeers, membership } = this.#init
+    const genesisAgeMs = (this.#init.system ?? machineTime)() - membership.genesis.created
+    return patienceOf({ height: record.state.height, validators: 1, knowsPeers, genesisAgeMs })
+  }
+
+  #ports(): RecovererPorts {
+    const { record, cell, privateKey, directory, config, epochs, validating, follow, onBehind } = this.#init
+    const key = privateKey.publicKey.raw
+    return {
+      self: { key, cell: this.#cell },
+      checkpoint: config.checkpoint === undefined ? undefined : parseCheckpoint(config.checkpoint),
+      epochs,
+      state: () => record.state,
+      followed: () =>
+        record.recoveries.slice(-MAX_FOLLOWED).map(
+          ({
+            statement: {
+              record: { height, after },
+              block,
+            },
+          }) => ({ height, after, value: block.value }),
+        ),
+      now: this.#init.system ?? machineTime,
+      epochTime: this.#init.now,
+      elapsed: () => performance.now(),
+      entry: (without) => cell && entryOf(this.#cell, cell.tree, record.state, without),
+      generation: () => cell && (generationOf(cell.tree)?.number ?? 0),
+      isDue: () => this.#needsRecovery && !this.isUndecided,
+      speaksForCell: (peer) => this.#speaksForCell(peer),
+      isStalled: () => this.isStalled,
+      isCurrent: (upTo) => this.#isCurrent(upTo),
+      save: (memory) => writeMemory(directory, memory),
+      votedHeight: () => record.wal?.height ?? 0,
+      async stopVoting() {
+        await validating()?.hold()
+        const { wal, state } = record
+        // The others may go on without this node, so it begins to follow them.
+        onBehind(state.height + 2)
+        return wal === undefined || wal.height <= state.height ? [] : precommittedIn(await wal.read(wal.height), key)
+      },
+      resumeVoting: async () => validating()?.resume(),
+      voteFrom: (height) => record.wal!.append(height, []),
+      sign: (domain, body) => sign(privateKey, domain, body),
+      fetch: (peer, height) => this.#wire.fetch(peerOf(peer.key), height),
+      follow,
+    }
+  }
+}

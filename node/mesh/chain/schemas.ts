@@ -1,0 +1,213 @@
+import { z } from 'zod'
+import { complex, count, errorDocument, isoTime, lineOfText, peer } from '../../base/http/shapes.ts'
+
+const magnitudeSquared = z.number().describe('|T|², 0 to 1')
+
+export const chainSummary = z
+  .object({
+    height: count,
+    cid: z.string().describe('Of the head'),
+    time: isoTime.nullable().describe('Time of the latest epoch, ISO 8601; null at height 0'),
+    role: z.enum(['validator', 'follower']).describe('This node’s part in the next epoch'),
+    finalizedMs: z
+      .object({ p50: z.number(), p99: z.number() })
+      .nullable()
+      .describe('From the start of a height here to its decision; null before the first'),
+    t: complex.nullable().describe('Agreed T of the epoch before the head; null at height 0'),
+    magnitudeSquared: magnitudeSquared.nullable(),
+    collapsed: z.boolean().nullable(),
+    validators: count,
+    operators: count,
+    toleratedFaults: count.describe('Number of Byzantine operators that the chain tolerates'),
+    trust: z.enum(['genesis', 'checkpoint']).describe('The root of trust of this node’s chain'),
+    behind: count.describe('Number of epochs that this node is behind its most advanced peer; 0 when it is up to date'),
+    problem: errorDocument.nullable().describe('Why the chain is not advancing on this node; null when it is'),
+    counters: z
+      .object({
+        rounds: count,
+        missedProposals: count,
+        evidence: count,
+        traps: count,
+        refusedMessages: count,
+        syncedEpochs: count,
+      })
+      .describe('Since the start of this node'),
+  })
+  .meta({ id: 'ChainSummary' })
+/** The chain in a node's status. */
+export type ChainSummary = z.output<typeof chainSummary>
+export type MeshCounters = ChainSummary['counters']
+
+export const epochRow = z
+  .object({
+    height: count,
+    cid: z.string(),
+    time: isoTime,
+    round: count,
+    proposer: z.string(),
+    proposerName: z.string(),
+    reports: count,
+    t: complex,
+    magnitudeSquared,
+    collapsed: z.boolean(),
+    evidence: count,
+    governance: count,
+  })
+  .meta({ id: 'EpochRow' })
+export type EpochRow = z.output<typeof epochRow>
+
+const power = z.number().describe('Of the votes')
+const attested = z.object({ epoch: count, root: z.string(), t: complex.nullable() })
+
+export const epochDocument = epochRow
+  .extend({
+    previous: z.string(),
+    state: z.string(),
+    recovery: z
+      .object({ height: count, after: count })
+      .exactOptional()
+      .describe('The last recovery of the chain, which may be this epoch, and the last final epoch before it'),
+    median: complex,
+    decision: z.object({ collapsed: z.boolean(), agreeing: z.number(), reporting: z.number() }),
+    validators: z.object({ cid: z.string(), nextCid: z.string() }),
+    certificate: z
+      .object({
+        round: count,
+        signers: z.array(z.object({ peerId: z.string(), name: z.string(), power })),
+        power,
+        total: power,
+      })
+      .describe('The signers, with their share of the voting power'),
+    reportRows: z.array(
+      z.object({
+        peerId: z.string(),
+        name: z.string(),
+        cell: z.string(),
+        t: complex,
+        counted: z.boolean(),
+        omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+      }),
+    ),
+    attestations: z.array(attested.extend({ cell: z.string(), revoked: z.array(z.string()) })),
+    governanceRows: z.array(z.object({ by: z.string(), kind: z.enum(['move', 'vote']), text: z.string() })),
+    evidenceRows: z.array(z.object({ key: z.string(), height: count, kind: z.string() })),
+  })
+  .meta({ id: 'EpochDocument' })
+export type EpochDocument = z.output<typeof epochDocument>
+
+const ms = z.number().int().min(1).max(Number.MAX_SAFE_INTEGER)
+const policy = z.strictObject({
+  epochMs: ms.describe('Minimum time between two epochs'),
+  idleEpochMs: ms.describe('Minimum time between two epochs while nothing changes'),
+  trustingMs: ms.describe('How long the signatures of a former validator set are trusted'),
+  collapseThreshold: z
+    .number()
+    .int()
+    .min(1)
+    .max(2 ** 30 - 1)
+    .describe('I_c in units of 2⁻³⁰'),
+  maxValidators: z.number().int().min(1).max(16).describe('Of one operator'),
+  doubleVote: z.enum(['remove', 'note']).describe('What happens to a validator that votes twice'),
+  arithmetic: z
+    .literal('sites')
+    .exactOptional()
+    .describe('Signal sites share their operator’s weight; without this key, the nodes that report do'),
+  rhythm: z
+    .number()
+    .positive()
+    .max(1e15)
+    .nullable()
+    .exactOptional()
+    .describe('The ω whose reports count, in rad/s; null or absent for the ω with the most weight'),
+})
+
+export const validatorsDocument = z
+  .object({
+    height: count,
+    operators: z.array(
+      z.object({
+        name: z.string(),
+        cell: z.string(),
+        weight: z.number(),
+        members: z.array(
+          z.object({
+            peerId: z.string(),
+            name: z.string(),
+            isValidator: z.boolean(),
+            isSite: z.boolean().exactOptional().describe('Whether the cell attests it as a signal site'),
+            power,
+            isSelf: z.boolean(),
+            isConnected: z.boolean(),
+          }),
+        ),
+        attested: attested.nullable(),
+      }),
+    ),
+    policy,
+    total: power,
+    toleratedFaults: count,
+    next: z.object({ height: count, validators: z.array(z.object({ peerId: z.string(), power })) }),
+    out: z.array(z.string()).describe('Peer ids that voted twice and are permanently excluded'),
+    revoked: z.array(z.object({ peerId: z.string(), cell: z.string(), height: count })),
+  })
+  .meta({ id: 'ValidatorsDocument' })
+export type ValidatorsDocument = z.output<typeof validatorsDocument>
+
+const policyChange = z.strictObject({
+  epochMs: policy.shape.epochMs.exactOptional(),
+  idleEpochMs: policy.shape.idleEpochMs.exactOptional(),
+  trustingMs: policy.shape.trustingMs.exactOptional(),
+  collapseThreshold: policy.shape.collapseThreshold.exactOptional(),
+  maxValidators: policy.shape.maxValidators.exactOptional(),
+  doubleVote: policy.shape.doubleVote.exactOptional(),
+  arithmetic: policy.shape.arithmetic,
+  rhythm: policy.shape.rhythm,
+})
+
+/** The name of an operator's cell, in the form that certificates use. */
+const cell = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'a-z, 0-9 and -; at most 32')
+export const changeDocument = z
+  .discriminatedUnion('type', [
+    z.strictObject({
+      type: z.literal('operator-set'),
+      name: lineOfText(64).min(1),
+      cell,
+      weight: z
+        .number()
+        .int()
+        .min(1)
+        .max(2 ** 33 - 1),
+      members: z
+        .array(peer)
+        .max(64)
+        .readonly()
+        .describe('The first nodes of a new operator, as peer ids or known names'),
+    }),
+    z.strictObject({ type: z.literal('operator-remove'), cell }),
+    z.strictObject({
+      type: z.literal('cell-generation'),
+      cell,
+      generation: z.number().int().min(1).max(Number.MAX_SAFE_INTEGER),
+      members: z.array(peer).min(1).max(32).readonly().describe('The members of the new generation'),
+    }),
+    z.strictObject({
+      type: z.literal('policy-set'),
+      policy: policyChange.refine((given) => Object.keys(given).length > 0, 'give what is to change'),
+    }),
+  ])
+  .meta({ id: 'Change' })
+
+export const motionDocument = z
+  .object({
+    id: z.string(),
+    change: changeDocument,
+    text: z.string().describe('The change in words'),
+    by: z.string(),
+    opened: count,
+    expires: count,
+    state: z.enum(['open', 'carried']),
+    holdsFrom: count.nullable().describe('Height at which the change takes effect if it passes'),
+    yes: z.number().describe('Share of the voting power, 0 to 1'),
+    no: z.number(),
+  })
+  .meta({ id: 'MotionDocument' })

@@ -1,0 +1,405 @@
+import { CID } from 'multiformats/cid'
+import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
+import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
+import type { BftTransport } from '../../../protocols/bft/index.ts'
+import type { PhaseReport } from '../../../protocols/phase/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { SyncHandler } from '../../../protocols/sync/index.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type { ChainSummary } from './schemas.ts'
+import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
+import { createAttester, type Attester } from './attester.ts'
+import { checkAgainst, fetchCheckpoint } from './checkpoint.ts'
+import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
+import { countedReport, createEpochPorts } from './epoch-ports.ts'
+import { EpochReader } from './epoch-reader.ts'
+import { EpochRecord } from './epoch-record.ts'
+import type { Gaps } from './gaps.ts'
+import { keepers } from './keepers.ts'
+import { createFollowing, followProblem, syncClient, type ChainSync } from './sync.ts'
+import { Motions } from './governance.ts'
+import { hearOthers, patienceOf } from './hear-others.ts'
+import { createNaming } from './peer-names.ts'
+import { readMemory } from './recovery/memory-file.ts'
+import { RecoveryOperations } from './recovery/operations.ts'
+import { ChainRecovery } from './recovery/service.ts'
+import { ReportFetch } from './report-fetch.ts'
+import { requireReadable } from './sites.ts'
+import { createServing, createMeshWire } from './wire.ts'
+import { ChainCounters } from './counters.ts'
+import { Validating } from './validating.ts'
+import { aheadOfEpochs } from './wal.ts'
+
+/** The default number of epochs that each role keeps. 0 keeps all, as a witness does. */
+const KEPT = { validator: 100_000, certificates: 64, evidence: 0 } as const
+/** A node that keeps up may still be this many epochs behind, because they are in flight. */
+const UNDER_WAY = 2
+
+/** The chain on this node. It stores the epochs, validates or follows them, and answers queries about them. */
+export class NodeMesh implements MeshService {
+  readonly name = 'mesh'
+  recovery!: RecoveryOperations
+  readonly #init: MeshServiceInit
+  readonly #log
+  readonly #mesh: Uint8Array
+  readonly #ports
+  readonly #tally = new ChainCounters()
+  readonly #naming: Naming
+  readonly #reports: ReportFetch
+  #record!: EpochRecord
+  #reader!: EpochReader
+  #motions!: Motions
+  #recovery: ChainRecovery | undefined
+  #transport: BftTransport | undefined
+  #validating: Validating | undefined
+  #attester: Attester | undefined
+  #sync: SyncHandler | undefined
+  #follow: ChainSync | undefined
+  readonly #stopped = new AbortController()
+  /** Ends the wait for a checkpoint or for other nodes, when the node stops or follows a recovery. */
+  #waits = new AbortController()
+  #beginning: Promise<void> = Promise.resolve()
+  #releasing: Promise<void> | undefined
+  /** Why the chain has not begun here yet. */
+  #pending: CodedError | undefined
+  #last: Pick<ChainSummary, 't' | 'collapsed'> | undefined
+
+  constructor(init: MeshServiceInit) {
+    const { libp2p, membership } = init
+    this.#init = init
+    this.#log = init.log.forComponent('kairos:mesh')
+    this.#mesh = CID.parse(membership.meshId).bytes
+    this.#ports = createEpochPorts(this.#mesh)
+    this.#naming = createNaming(init, () => this.state)
+    this.#reports = new ReportFetch({
+      reports: () => this.#record.application.reports,
+      request: (epoch, digests, of) => this.#transport?.requestReports(epoch, digests, of),
+      isConnected: (peer) => libp2p.getConnections(peer).length > 0,
+    })
+  }
+
+  async start(): Promise<void> {
+    const { directory, membership, role, onFatal, libp2p } = this.#init
+    const { genesis, meshId } = membership
+    const record = await EpochRecord.open({
+      directory,
+      genesis,
+      meshId,
+      mesh: this.#mesh,
+      peerId: libp2p.peerId.toString(),
+      keep: this.keep,
+      now: this.#init.now,
+      isValidator: role === 'validator',
+      ports: this.#ports,
+      fetchReports: (epoch, missing, signal) => this.#reports.fetch(epoch, missing, signal),
+      onFatal,
+      log: this.#log,
+    })
+    this.#record = record
+    this.#reader = new EpochReader({ record, genesis, naming: this.#naming })
+    const head = await record.final(record.state.height)
+    this.#last = head && lastOf(head)
+    membership.noteRecord(record.state)
+    record.onFinal((final, state) => this.#final(final, state))
+    this.#motions = new Motions({
+      privateKey: this.#init.privateKey,
+      record,
+      naming: this.#naming,
+      publish: (bytes) => this.#transport?.publishGovernance(bytes),
+    })
+    const recovery = await this.#openRecovery()
+    const { checkpoint } = this.#init.config
+    if (checkpoint !== undefined) await checkAgainst(record.chain, parseCheckpoint(checkpoint))
+    if (checkpoint === undefined || record.state.height > 0) await this.#takePart()
+    else this.#beginning = this.#beginAt(parseCheckpoint(checkpoint)).catch(onFatal)
+    await recovery.start()
+  }
+
+  async #openRecovery(): Promise<ChainRecovery> {
+    const record = this.#record
+    const recovery = new ChainRecovery({
+      ...this.#init,
+      record,
+      epochs: this.#ports,
+      memory: await readMemory(this.#init.directory),
+      validating: () => this.#validating,
+      isBeginning: () => this.#follow === undefined,
+      onBehind: (height) => this.#follow?.behind(height),
+      follow: (recovered) => this.#recover(recovered),
+    })
+    this.#recovery = recovery
+    const { signal } = this.#stopped
+    const problem = (): CodedError | undefined => this.#problem
+    this.recovery = new RecoveryOperations({ ...this.#init, recovery, record, naming: this.#naming, problem, signal })
+    return recovery
+  }
+
+  /** Stops everything that writes epochs, stores the recovery epoch, and resumes from there. */
+  async #recover(recovery: Recovery): Promise<void> {
+    const { height, after, removed } = recovery.statement.record
+    this.#waits.abort()
+    await this.#beginning
+    await this.#follow?.stop()
+    await this.#releasing
+    await this.#validating?.withhold()
+    if (this.#stopped.signal.aborted) return
+    this.#waits = new AbortController()
+    this.#pending = undefined
+    const hasSigned = this.#record.wal?.height === height + 1
+    if (this.state.height < height) {
+      await this.#record.recover(recovery)
+      this.#log.warn('the chain continues after a recovery', { height, after, removed: removed.join(' ') })
+    }
+    if (this.#follow === undefined) return this.#takePart()
+    await this.#startFollowing()
+    // A signer's log proves that it has not voted since, so it need not ask others first.
+    if (hasSigned) await this.#validating?.release()
+    else this.#releaseSoon()
+  }
+
+  /** Runs in the background, because a peer that has the checkpoint may take long to connect. */
+  async #beginAt(checkpoint: Checkpoint): Promise<void> {
+    const { libp2p } = this.#init
+    const beginning = await fetchCheckpoint({
+      checkpoint,
+      client: syncClient(libp2p),
+      peers: () => keepers(this.#init),
+      verify: this.#ports.verify,
+      onProblem: (problem) => (this.#pending = problem),
+      onRecovered: (peer) => this.#recovery?.ask(peer),
+      signal: this.#waits.signal,
+    })
+    if (beginning === undefined) return
+    await this.#record.beginAt(beginning)
+    this.#pending = undefined
+    this.#init.membership.noteRecord(this.state)
+    this.#log.info('the chain begins at a checkpoint', { height: this.state.height })
+    await this.#takePart()
+  }
+
+  async #takePart(): Promise<void> {
+    const { role, libp2p } = this.#init
+    if (role === 'validator') await this.#validate()
+    if (role !== 'certificates') {
+      this.#sync = createServing({ ...this.#init, record: this.#record, reader: this.#reader, tally: this.#tally })
+      await this.#sync.start()
+    }
+    await this.#startFollowing()
+    libp2p.addEventListener('peer:connect', this.#onConnect)
+    this.#releaseSoon()
+  }
+
+  async #startFollowing(): Promise<void> {
+    const recovery = this.#recovery!
+    this.#follow = createFollowing({
+      ...this.#init,
+      record: this.#record,
+      validating: this.#validating,
+      isValidator: () => this.#isValidator,
+      keepers: () => recovery.keepers(),
+      onDiverged: (peer) => recovery.ask(peer),
+      tally: this.#tally,
+    })
+    await this.#follow.start()
+  }
+
+  #releaseSoon(): void {
+    if (this.#validating !== undefined) this.#releasing = this.#release(this.#validating).catch(this.#init.onFatal)
+  }
+
+  /** Lets the validator vote, but only after it has asked its peers for their heights. */
+  async #release(validating: Validating): Promise<void> {
+    const { knowsPeers, membership } = this.#init
+    const { signal } = this.#waits
+    const patienceMs = patienceOf({
+      height: this.state.height,
+      validators: this.#isValidator ? this.state.validators.length : 1,
+      knowsPeers,
+      genesisAgeMs: (this.#init.system ?? machineTime)() - membership.genesis.created,
+    })
+    if (patienceMs > 0 && this.#follow !== undefined) await hearOthers(this.#follow, patienceMs, signal)
+    if (signal.aborted) return
+    await validating.release()
+    if (!validating.mayStart && this.#recovery?.mayVote === true)
+      this.#log.error('this node may have voted in later epochs than it has: it follows until it has them', {})
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#recovery?.stop()
+    this.#waits.abort()
+    await this.#beginning
+    this.#init.libp2p.removeEventListener('peer:connect', this.#onConnect)
+    await this.#follow?.stop()
+    await this.#releasing
+    await this.#validating?.stop()
+    await this.#attester?.stop()
+    await this.#transport?.stop()
+    await this.#sync?.stop()
+    await (this.#record as EpochRecord | undefined)?.close()
+  }
+
+  get state(): MeshState {
+    return this.#record.state
+  }
+
+  get head(): Uint8Array {
+    return this.#record.state.head
+  }
+
+  get observe() {
+    return this.#tally.observe
+  }
+
+  /** The number of newest epochs that are kept; 0 keeps all. */
+  get keep(): number {
+    const { role, config } = this.#init
+    return role === 'evidence' ? 0 : (config.keep_epochs ?? KEPT[role])
+  }
+
+  get oldest(): number {
+    return this.#record.chain.head.oldest
+  }
+
+  get gaps(): Gaps {
+    return this.#record.chain.gaps
+  }
+
+  /** @returns the encoded block of a final epoch; undefined when it is not kept */
+  async block(height: number): Promise<Uint8Array | undefined> {
+    return (await this.#record.chain.epoch(height))?.block
+  }
+
+  /** Whether this node has every known epoch, except those in flight. */
+  get isCurrent(): boolean {
+    return this.#behind <= UNDER_WAY
+  }
+
+  /** Handles the `HEIGHT:CID` in a peer's status, which is an unverified hint. */
+  heard(head: string | undefined): void {
+    const height = Number(/^(\d{1,15}):/.exec(head ?? '')?.[1])
+    if (!(height > 0)) return
+    this.#follow?.heard(height)
+    // A returning validator learns from this hint that it is behind, before it hears any votes.
+    if (this.#isValidator) this.#follow?.behind(height)
+  }
+
+  readonly onFinal: MeshService['onFinal'] = (listener) => this.#record.onFinal(listener)
+
+  /** Accepts a signed report that gossip has verified, or one of this node's own. */
+  readonly onReport = (envelope: Uint8Array, report: PhaseReport): void => {
+    const counted = countedReport(report)
+    if (counted === undefined) return
+    const code = this.#record.application.reports.put(envelope, counted)
+    // Count these, because each one uses up part of its author's budget.
+    if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
+  }
+
+  readonly summary = (): ChainSummary =>
+    summaryOf({
+      state: this.state,
+      last: this.#last,
+      trust: this.#record.chain.head.trust,
+      tally: this.#tally,
+      behind: this.#behind,
+      problem: this.#problem,
+      isSelf: this.#naming.isSelf,
+    })
+
+  /**
+   * Called before a member of this node's cell leaves.
+   *
+   * @returns whether the chain stopped depending on the member in time
+   */
+  readonly release = async (peerId: string, signal: AbortSignal): Promise<boolean> => {
+    // If the chain is not advancing, waiting would not help.
+    if (this.#problem !== undefined) return false
+    // The members of a single cell all connect to each other, so a missing quorum shows before the chain stalls.
+    if (this.state.operators.length === 1 && missingQuorum(this.state, this.#naming) !== undefined) return false
+    return (await this.#attester?.release(peerId, signal)) ?? true
+  }
+
+  readonly epochs: MeshOperations['epochs'] = (options) => this.#reader.rows(options)
+  readonly epoch: MeshOperations['epoch'] = (height) => this.#reader.document(height)
+  readonly exportEpoch: MeshOperations['exportEpoch'] = (height, from) => this.#reader.export(height, from)
+  readonly validators: MeshOperations['validators'] = async () => this.#reader.validators()
+  readonly motions: MeshOperations['motions'] = async () => this.#motions.list()
+  readonly move: MeshOperations['move'] = async (change, options) => {
+    requireReadable(change, { ...this.#init, state: this.state, naming: this.#naming })
+    await this.recovery.checkMotion(change)
+    return this.#motions.move(change, options)
+  }
+  readonly vote: MeshOperations['vote'] = (motion, yes) => this.#motions.vote(motion, yes)
+
+  async #validate(): Promise<void> {
+    const record = this.#record
+    const transport = createMeshWire({
+      ...this.#init,
+      record,
+      validating: () => this.#validating,
+      attester: () => this.#attester,
+      reports: this.#reports,
+      tally: this.#tally,
+    })
+    this.#transport = transport
+    this.#validating = new Validating({
+      ...this.#init,
+      mesh: this.#mesh,
+      record,
+      wal: record.wal!,
+      transport,
+      tally: this.#tally,
+      mayVote: () => this.#recovery?.mayVote === true,
+      onBehind: (height) => this.#follow?.behind(height),
+      log: this.#log,
+    })
+    await transport.start()
+    const { cell } = this.#init
+    if (cell !== undefined) {
+      const { isSelf } = this.#naming
+      this.#attester = createAttester({ ...this.#init, cell, record, transport, isSelf })
+      await this.#attester.start()
+    }
+  }
+
+  #final(final: FinalEpoch, state: MeshState): void {
+    this.#last = lastOf(final)
+    this.#tally.counters.evidence += final.block.evidence.length
+    this.#transport?.reached(state.height)
+    this.#init.membership.noteRecord(state)
+  }
+
+  readonly #onConnect = (): void => {
+    // A validator is kept at the head by consensus.
+    if (!this.#isValidator) this.#follow?.look()
+  }
+
+  get #isValidator(): boolean {
+    return this.state.validators.some(({ key }) => this.#naming.isSelf(key))
+  }
+
+  /** A validator believes a height that more than a third of the power claims. Other nodes believe any peer. */
+  get #behind(): number {
+    const { behind = 0 } = this.#validating?.status ?? {}
+    if (this.#isValidator && this.#validating?.isRunning === true) return Math.max(0, behind - 1 - this.state.height)
+    return this.#follow?.progress.behind ?? 0
+  }
+
+  get #problem(): CodedError | undefined {
+    const { wal } = this.#record
+    if (this.#pending !== undefined) return this.#pending
+    if (this.#validating?.hasTwin === true) return twin()
+    const recovering = this.recovery.problem
+    if (recovering !== undefined) return recovering
+    if (this.#validating?.mayStart === false && wal !== undefined)
+      return aheadOfEpochs(this.state.height + 1, wal.height)
+    if (this.#isValidator) return missingQuorum(this.state, this.#naming) ?? this.recovery.silence
+    return (this.#follow && followProblem(this.#follow.progress)) ?? this.recovery.silence
+  }
+}
+
+function twin(): CodedError {
+  return new CodedError('E_KEY_TWICE', 'another machine signs epochs with the key of this node', {
+    hint: 'stop one of the two permanently; the other votes again after a restart',
+  })
+}

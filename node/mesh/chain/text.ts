@@ -1,0 +1,239 @@
+import type { Policy } from '../../../consensus/chain/types.ts'
+import type { ChainSummary, EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
+import { narrowTable } from '../../base/cli/narrow.ts'
+import { list, printable, table, humanDuration } from '../../base/cli/text.ts'
+import type { MotionDocument } from './types.ts'
+
+type Pair = [label: string, value: string]
+
+/** The chain in one line of `status`. */
+export function chainText(chain: ChainSummary): string {
+  const { height, finalizedMs, magnitudeSquared, collapsed, behind, problem } = chain
+  const head =
+    height === 0 || magnitudeSquared === null
+      ? 'no epoch is final yet'
+      : `epoch ${height} of ${chain.time}, T_global agreed ${power(magnitudeSquared, collapsed === true)}`
+  const pace = finalizedMs === null ? '' : `, final after ${ms(finalizedMs.p50)} (p99 ${ms(finalizedMs.p99)})`
+  const late = behind === 0 ? '' : `, ${behind} behind`
+  const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})${remedyOf(problem)}`
+  return `${head}${pace}${late} (${partText(chain)}; rests on the ${chain.trust})${trouble}`
+}
+
+/** A halted chain may stay so for good, so the line names the way out. */
+function remedyOf({ code, hint }: NonNullable<ChainSummary['problem']>): string {
+  return hint !== undefined && /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVER)/.test(code) ? `; ${hint}` : ''
+}
+
+function partText({ role, validators }: ChainSummary): string {
+  if (role === 'follower') return `follows ${counted(validators, 'validator')}`
+  return validators === 1 ? 'the only validator' : `one of ${validators} validators`
+}
+
+const HEADER = ['HEIGHT', 'TIME', 'ROUND', 'PROPOSER', 'REPORTS', '|T|²', 'STATE', 'CHANGES', 'EVIDENCE', 'CID']
+
+export function epochsText(rows: EpochRow[], width?: number): string {
+  const drop = ['EVIDENCE', 'CHANGES', 'ROUND', 'REPORTS', 'PROPOSER']
+  return narrowTable(HEADER, rows.map(columns), width, { ids: ['CID', 'PROPOSER'], drop })
+}
+
+function columns(row: EpochRow): string[] {
+  return [
+    String(row.height),
+    row.time,
+    String(row.round),
+    nameOr(row.proposerName, row.proposer),
+    String(row.reports),
+    row.magnitudeSquared.toFixed(3),
+    row.collapsed ? 'collapsed' : 'open',
+    String(row.governance),
+    String(row.evidence),
+    row.cid,
+  ]
+}
+
+export function epochText(epoch: EpochDocument, width?: number): string {
+  const { certificate, decision } = epoch
+  const parts = [
+    list([...headPairs(epoch), ...factPairs(epoch)], width),
+    `\nSigned by ${share(certificate.power, certificate.total)} of the power, in round ${certificate.round}:\n`,
+    table(
+      ['SIGNER', 'POWER'],
+      certificate.signers.map(({ peerId, name, power }) => [nameOr(name, peerId), share(power, certificate.total)]),
+    ),
+  ]
+  if (epoch.reportRows.length === 0) return parts.join('')
+  const reporting = `${Math.round(decision.reporting * 100)} % of the weight reports`
+  parts.push(
+    `\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(decision.agreeing * 100)} % agrees):\n`,
+  )
+  const hasRhythms = epoch.reportRows.some(({ omega }) => omega !== undefined)
+  const rows = epoch.reportRows.map((row) => [...reportColumns(row), ...(hasRhythms ? [rhythmText(row.omega)] : [])])
+  parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...(hasRhythms ? ['RHYTHM'] : [])], rows))
+  return parts.join('')
+}
+
+function headPairs(epoch: EpochDocument): Pair[] {
+  return [
+    ['epoch', `${epoch.height}, ${epoch.cid}`],
+    ['time', epoch.time],
+    ['proposed by', `${nameOr(epoch.proposerName, epoch.proposer)} in round ${epoch.round}`],
+    ['T_global', `${point(epoch.t)}, ${power(epoch.magnitudeSquared, epoch.collapsed)}`],
+    ['median', point(epoch.median)],
+    ['previous', epoch.previous],
+    ...recoveryPairs(epoch),
+    ['state before', epoch.state],
+    ['validators', epoch.validators.cid],
+    ['next validators', epoch.validators.nextCid],
+  ]
+}
+
+function recoveryPairs({ height, recovery }: EpochDocument): Pair[] {
+  if (recovery === undefined) return []
+  const where = recovery.height === height ? 'by this epoch' : `at epoch ${recovery.height}`
+  return [['last break', `the chain halted after epoch ${recovery.after} and was recovered ${where}`]]
+}
+
+/** Lists the attestations, governance commands and evidence. Most epochs have none. */
+function factPairs({ attestations, governanceRows, evidenceRows }: EpochDocument): Pair[] {
+  return [
+    ...attestations.map(({ cell, epoch, root, t, revoked }): Pair => {
+      const own = t === null ? 'no T_cell' : `T_cell ${point(t)}`
+      const gone = revoked.length === 0 ? '' : `; revokes ${revoked.join(', ')}`
+      return ['attested', `cell ${cell}, epoch ${epoch}, state ${root}, ${own}${gone}`]
+    }),
+    ...governanceRows.map(({ by, kind, text }): Pair => [kind === 'move' ? 'moved' : 'voted', `${text}, by ${by}`]),
+    ...evidenceRows.map(({ key, height, kind }): Pair => [
+      'evidence',
+      `${key} contradicted itself at ${height} (${kind})`,
+    ]),
+  ]
+}
+
+function reportColumns({ name, peerId, cell, t: [re, im], counted }: EpochDocument['reportRows'][number]): string[] {
+  return [nameOr(name, peerId), cell, (re * re + im * im).toFixed(3), counted ? 'yes' : 'no']
+}
+
+function rhythmText(omega: number | undefined): string {
+  return omega === undefined ? '-' : `${omega} rad/s`
+}
+
+export function nameOr(name: string, peerId: string): string {
+  return printable(name === '' ? peerId : name)
+}
+
+/** A point of the unit disc. */
+export function point([re, im]: [re: number, im: number]): string {
+  return `${re.toFixed(4)} ${im < 0 ? '-' : '+'} ${Math.abs(im).toFixed(4)}i`
+}
+
+/** A part as percent. */
+export function share(part: number, total: number): string {
+  return total === 0 ? '0 %' : `${((100 * part) / total).toFixed(1)} %`
+}
+
+export function counted(count: number, what: string): string {
+  return `${count} ${what}${count === 1 ? '' : 's'}`
+}
+
+function power(magnitudeSquared: number, collapsed: boolean): string {
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''}`
+}
+
+function ms(value: number): string {
+  return `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`
+}
+
+/** 2³⁰: I_c of the policy is in Q1.30. */
+export const ONE_Q30 = 2 ** 30
+/** Tables show this many characters of a motion's id, which is enough to identify it. */
+const SHOWN_ID = 12
+
+const OPERATOR_HEADER = ['OPERATOR', 'CELL', 'WEIGHT', 'NODE', 'VOTES', 'POWER', 'CONNECTED', 'PEER', 'ATTESTED']
+
+export function validatorsText(document: ValidatorsDocument, width?: number): string {
+  const { operators, total, toleratedFaults, height, policy, next, out, revoked } = document
+  const faults = toleratedFaults === 0 ? 'none of them may be Byzantine' : `${toleratedFaults} of them may be Byzantine`
+  const voting = operators.flatMap(({ members }) => members.filter(({ isValidator }) => isValidator)).length
+  const facts: [string, string][] = [
+    ['epoch', String(height)],
+    ['who', `${counted(voting, 'validator')} of ${counted(operators.length, 'operator')}; ${faults}`],
+    ['next', `${counted(next.validators.length, 'validator')} from epoch ${next.height} on`],
+    ...policyPairs(policy),
+    ...sitePairs(document),
+    ...out.map((key): [string, string] => ['out for good', key]),
+    ...revoked.map((row): [string, string] => ['revoked', `${row.peerId}, by cell ${row.cell} in epoch ${row.height}`]),
+  ]
+  const rows = operators.flatMap((operator) => operator.members.map((_, i) => operatorColumns(operator, i, total)))
+  const drop = ['ATTESTED', 'PEER', 'CELL', 'CONNECTED']
+  return `${narrowTable(OPERATOR_HEADER, rows, width, { ids: ['PEER', 'NODE'], drop })}\n${list(facts, width)}`
+}
+
+type Operator = ValidatorsDocument['operators'][number]
+
+/** The operator's attestation appears only in the row of its first node. */
+function operatorColumns(operator: Operator, index: number, total: number): string[] {
+  const member = operator.members[index]!
+  return [
+    operator.name,
+    operator.cell,
+    String(operator.weight),
+    `${nameOr(member.name, member.peerId)}${member.isSelf ? ' (this)' : ''}`,
+    member.isValidator ? 'yes' : 'no',
+    member.isValidator ? share(member.power, total) : '-',
+    member.isSelf || member.isConnected ? 'yes' : 'no',
+    member.peerId,
+    index === 0 ? attestedText(operator) : '',
+  ]
+}
+
+function attestedText({ attested }: Operator): string {
+  if (attested === null) return '-'
+  return `epoch ${attested.epoch}${attested.t === null ? '' : `, T_cell ${point(attested.t)}`}`
+}
+
+function policyPairs(policy: Policy): [string, string][] {
+  const pace = `an epoch every ${pause(policy.epochMs)}, every ${pause(policy.idleEpochMs)} while nothing changes`
+  return [
+    ['pace', pace],
+    ['trusting period', humanDuration(policy.trustingMs / 1000)],
+    ['collapse', `at |T|² ${(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
+    ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
+    ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
+  ]
+}
+
+function sitePairs({ policy: { arithmetic, rhythm }, operators }: ValidatorsDocument): Pair[] {
+  if (arithmetic === undefined) return [['arithmetic', 'the nodes that report share their operator’s weight']]
+  const sites = operators.flatMap(({ members }) => members.filter(({ isSite }) => isSite))
+  return [
+    ['arithmetic', 'the signal sites share their operator’s weight'],
+    ['signal sites', sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ') || 'none yet'],
+    ['rhythm', typeof rhythm === 'number' ? rhythmText(rhythm) : 'the one with the most weight'],
+  ]
+}
+
+function pause(ms: number): string {
+  return ms < 100 ? `${ms} ms` : humanDuration(ms / 1000)
+}
+
+const MOTION_HEADER = ['MOTION', 'STATE', 'YES', 'NO', 'LAPSES AFTER', 'HOLDS FROM', 'CHANGE']
+
+export function motionsText(motions: MotionDocument[], width?: number): string {
+  return narrowTable(MOTION_HEADER, motions.map(motionColumns), width, { drop: ['LAPSES AFTER', 'HOLDS FROM', 'NO'] })
+}
+
+export function motionText(motion: MotionDocument): string {
+  const { id, text, state, yes, no, holdsFrom, expires, opened, by } = motion
+  return list([
+    ['motion', id],
+    ['change', printable(text)],
+    ['moved by', `${by} in epoch ${opened}`],
+    ['state', state === 'carried' ? `carried, holds from epoch ${holdsFrom}` : `open until epoch ${expires}`],
+    ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than 66.7 % carries it`],
+  ])
+}
+
+function motionColumns({ id, state, yes, no, expires, holdsFrom, text }: MotionDocument): string[] {
+  const from = holdsFrom === null ? '-' : String(holdsFrom)
+  return [id.slice(0, SHOWN_ID), state, share(yes, 1), share(no, 1), String(expires), from, text]
+}

@@ -1,0 +1,118 @@
+import type { z } from 'zod'
+import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
+import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
+import type { PhaseReport } from '../../../protocols/phase/index.ts'
+import type { Verdict } from '../../../protocols/shared/verdict.ts'
+import type { Service } from '../../base/host/service.ts'
+import type { RecoveryOperations } from './recovery/operations.ts'
+import type { MotionOptions } from './routes.ts'
+import type {
+  changeDocument,
+  ChainSummary,
+  EpochDocument,
+  EpochRow,
+  motionDocument,
+  ValidatorsDocument,
+} from './schemas.ts'
+import type { StateView } from '../cell/index.ts'
+import type { Config } from '../../base/config/schema.ts'
+import type { Membership } from '../membership/index.ts'
+import type { RoleServices } from '../../base/host/roles.ts'
+import type { NodeLog } from '../../base/telemetry/log.ts'
+
+/** The chain on this node, as the rest of the node sees it. */
+export interface MeshService extends Service, MeshOperations {
+  /** Whether this node has every final epoch that it has heard of. */
+  readonly isCurrent: boolean
+  /** Offers a valid signed phase report for the coming epochs. */
+  onReport(envelope: Uint8Array, report: PhaseReport): void
+  /** The state after the last final epoch, or the genesis state before the first. */
+  readonly state: MeshState
+  /** CID of the head, for status heads */
+  readonly head: Uint8Array
+  /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
+  onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
+  readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
+  /** Hooks for the metrics. */
+  readonly observe: MeshObserver
+}
+
+export interface MeshObserver {
+  /** Called for each epoch that this validator decides, with the time in ms since its height began. */
+  onDecided?: (ms: number) => void
+  /** Called for each message from a peer that is refused. */
+  onRefused?: (code: string) => void
+}
+
+/** The operations on the chain. Keys are peer ids, CIDs are text, and T is a pair of numbers. */
+export interface MeshOperations {
+  summary(): ChainSummary
+  /** Lists at most `limit` (1 to 1000) epochs, newest first, or in ascending order starting at `from`. */
+  epochs(options: { from?: number; limit: number }): AsyncIterable<EpochRow>
+  /** @throws {CodedError} E_EPOCH_UNKNOWN if the epoch is not final yet or has been pruned */
+  epoch(height: number | 'latest'): Promise<EpochDocument>
+  /**
+   * Exports an epoch with the genesis, skip path and certificate that a third party needs, in at most 16 MiB.
+   *
+   * @param from - the height of the verifier's checkpoint; without it, the proof starts at the genesis
+   */
+  exportEpoch(height: number | 'latest', from?: number): Promise<Uint8Array>
+  validators(): Promise<ValidatorsDocument>
+  motions(): Promise<MotionRow[]>
+  /** Moves a change, and votes for it. Resolves when it is in an epoch. @throws {CodedError} E_NOT_VALIDATOR, E_MOTION_REFUSED, E_NO_QUORUM */
+  move(change: Change, options: MotionOptions): Promise<MotionRow>
+  vote(motion: string, yes: boolean): Promise<MotionRow>
+}
+
+/** The same operations in plain JSON for the API. Nodes may be given by name, and motions by a prefix of their id. */
+export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move' | 'vote'> {
+  motions(): Promise<MotionDocument[]>
+  /** @throws {CodedError} also E_PEER_ID_INVALID; E_INVALID_INPUT for an ambiguous name */
+  move(change: ChangeDocument, options: MotionOptions): Promise<MotionDocument>
+  /** @throws {CodedError} also E_MOTION_UNKNOWN; E_INVALID_INPUT for an ambiguous prefix */
+  vote(motion: string, yes: boolean): Promise<MotionDocument>
+}
+
+export interface MotionRow {
+  id: string
+  change: Change
+  /** the change in words */
+  text: string
+  by: string
+  opened: number
+  expires: number
+  state: 'open' | 'carried'
+  /** The height at which the change takes effect if the motion passes. */
+  holdsFrom: number | null
+  /** Shares of the voting power, from 0 to 1. */
+  yes: number
+  no: number
+}
+
+/** Members are peer ids. */
+export type ChangeDocument = z.output<typeof changeDocument>
+export type MotionDocument = z.output<typeof motionDocument>
+
+export interface MeshServiceInit {
+  libp2p: Libp2p
+  privateKey: Ed25519PrivateKey
+  membership: Membership
+  role: RoleServices['meshConsensus']
+  config: Config['mesh']
+  /** The time that this validator proposes for epochs, Unix milliseconds. */
+  now: () => number
+  /** Makes a node that is no validator fetch new epochs this often, instead of having each one pushed. */
+  pollMs?: number | undefined
+  /** Whether this node has addresses of others, remembered or configured. */
+  knowsPeers: boolean
+  /** `mesh` beside the node's database */
+  directory: string
+  /** Only a full node has a cell. */
+  cell: StateView | undefined
+  judge: (peer: PeerId, verdict: Verdict) => void
+  log: NodeLog
+  /** Disk, engine or state failed: the node stops. */
+  onFatal: (error: unknown) => void
+  /** The machine's time, Unix milliseconds. */
+  system?: () => number
+}

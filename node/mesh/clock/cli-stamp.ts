@@ -1,0 +1,73 @@
+import { createHash } from 'node:crypto'
+import { stat } from 'node:fs/promises'
+import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readBounded, trustFlags, trustOf, type TrustFlags } from '../chain/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { readSource } from '../../base/cli/input.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { STDOUT, writeOutput } from '../../base/cli/output.ts'
+import { countArgument, examples } from '../../base/cli/program.ts'
+import { counted, list, printable } from '../../base/cli/text.ts'
+import { stampTime } from './routes.ts'
+import type { VerifiedStamp } from './stamp.ts'
+
+const EXTENSION = '.stamp'
+
+export function registerStamps(time: Command, io: Io): void {
+  const stamp = time
+    .command('stamp')
+    .argument('<file>', 'the file, or - for stdin; only its hash is sent')
+    .description('have the validators sign that a file exists now')
+    .option('-o, --output <proof>', `where to write the proof; FILE${EXTENSION} by default`)
+    .option('--from <height>', 'start the proof at this epoch, for a verifier who has its checkpoint', countArgument(1))
+    .action(async (file: string, flags: { output?: string; from?: number }) => {
+      const { from, output = file === '-' ? STDOUT : `${file}${EXTENSION}` } = flags
+      const sha256 = (await hashOf(io, file)).toString('hex')
+      if (await writeOutput(io, output, createClient(io).bytes(stampTime, { sha256, from })))
+        await io.document({ sha256, output }, () => `saved to ${printable(output)}`)
+    })
+  examples(stamp, 'kairos time stamp report.pdf -o report.stamp')
+
+  const verify = time
+    .command('verify')
+    .argument('<file>', 'the file that was stamped, or - for stdin')
+    .argument('[proof]', `its proof; FILE${EXTENSION} by default`)
+    .description('verify by when a file existed; no node is needed')
+  trustFlags(verify).action(async (file: string, given: string | undefined, flags: TrustFlags) => {
+    if (file === '-' && given === undefined)
+      throw new CodedError('E_USAGE', 'the proof is missing', { hint: 'name it after the -' })
+    const { verifyStamp } = await import('./stamp.ts')
+    const sha256 = await hashOf(io, file)
+    const proof = await readBounded(
+      given ?? `${file}${EXTENSION}`,
+      'give a proof that `kairos time stamp` wrote',
+      io.signal,
+    )
+    const verified = verifyStamp(proof, sha256, { ...(await trustOf(io, flags)), now: Date.now() })
+    await io.document(verified, (width) => verifiedText(verified, width))
+  })
+  examples(verify, 'kairos time verify report.pdf report.stamp', 'kairos time verify report.pdf --genesis genesis.json')
+}
+
+async function hashOf(io: Io, file: string): Promise<Buffer> {
+  if (file !== '-' && (await stat(file)).isDirectory())
+    throw new CodedError('E_INVALID_INPUT', `${printable(file)} is a directory`, {
+      hint: 'name a file, such as an archive of it',
+    })
+  const hash = createHash('sha256')
+  for await (const chunk of readSource(io, file)) hash.update(chunk)
+  return hash.digest()
+}
+
+function verifiedText(stamp: VerifiedStamp, width: number | undefined): string {
+  const { existedBy, isUtc, sha256, mesh, signers, power, checkpoint } = stamp
+  const signed = `${counted(signers.length, 'validator')} with ${Math.floor(100 * power)} % of the voting power`
+  const facts: [string, string][] = [
+    ['sha256', sha256],
+    ['signed by', signed],
+    ['mesh', `“${printable(mesh.name)}” (${mesh.id})`],
+    ['checkpoint', checkpoint],
+  ]
+  return `The file existed by ${existedBy} (${isUtc ? 'UTC' : 'mesh time; UTC is not vouched for'}).\n${list(facts, width)}`
+}

@@ -1,0 +1,3 @@
+import { timeReset } from '../../../consensus/cell-state/index.ts'
+
+export const COMMANDS = [timeReset]

@@ -1,0 +1,22 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { errors } from './errors.ts'
+import type { MeshClock } from './mesh/mesh-clock.ts'
+
+/** Keeps mesh time, and guards against jumps of the machine's clock (docs/time.md). Every node runs it. */
+export const clock = defineFeature<MeshClock>({
+  name: 'time',
+  config: () => import('./config.ts'),
+  commands: () => import('./commands.ts'),
+  errors,
+  early: () => import('./service.ts'),
+})
+
+/** The verbs and routes of the clock, which an idle node does not load. */
+export const clockApi = defineFeature({
+  name: 'time-api',
+  verbs: { time: () => import('./cli.ts') },
+  otherNames: { clock: 'time', date: 'time' },
+  routes: () => import('./routes.ts'),
+  service: () => import('./handlers.ts'),
+  onDemand: { paths: ['/api/v1/time'] },
+})

@@ -1,0 +1,49 @@
+import { Readable } from 'node:stream'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { clock } from './feature.ts'
+import { recordedTimes, trustJump } from './jumps.ts'
+import { finiteOrNull } from './mesh/discipline.ts'
+import { listTimeSources, resetClock, showTime, stampTime, trustClock, type TimeDocument } from './routes.ts'
+import { preciseIso } from './text.ts'
+
+export function create(node: NodeContext): RunningFeature {
+  return {
+    handlers: [
+      serve(showTime, () => documentOf(node)),
+      serve(listTimeSources, () => ({ sources: node.use(clock).rows() })),
+      serve(stampTime, async ({ params: { sha256, from }, signal }) => {
+        const { collectStamp } = await import('./collect-stamp.ts')
+        const proof = await collectStamp(node, Uint8Array.from(Buffer.from(sha256, 'hex')), from, signal)
+        return Readable.from([proof])
+      }),
+      serve(trustClock, async () => ({ done: await trustJump(node, 'the operator') })),
+      serve(resetClock, async () => ({ done: await node.clock.reset() })),
+    ],
+  }
+}
+
+function documentOf(node: NodeContext): TimeDocument {
+  const { cell, chain } = recordedTimes(node)
+  const { time, state, boundMs, utcBoundMs, hostAheadMs } = node.use(clock).read()
+  return {
+    time: preciseIso(time),
+    unixMs: time,
+    state,
+    boundMs: finiteOrNull(boundMs),
+    earliest: finiteOrNull(time - boundMs),
+    latest: finiteOrNull(time + boundMs),
+    utcBoundMs: finiteOrNull(utcBoundMs),
+    hostAheadMs,
+    system: iso(node.clock.system()),
+    trusted: iso(node.clock.now()),
+    jumpMs: node.clock.jumpMs,
+    cell: cell === 0 ? null : iso(cell),
+    chain: chain === 0 ? null : iso(chain),
+  }
+}
+
+function iso(ms: number): string {
+  return new Date(ms).toISOString()
+}

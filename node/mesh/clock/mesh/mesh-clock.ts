@@ -1,0 +1,248 @@
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import type { ClockState } from '../../../../protocols/time/index.ts'
+import type { MeshTime } from '../../../base/host/mesh-time.ts'
+import type { EarlyContext } from '../../../base/host/node-context.ts'
+import type { Bounds } from './course.ts'
+import { Discipline, type Moment, type Roster } from './discipline.ts'
+import { ForwardTime } from './forward-time.ts'
+import { HostClock } from './host-clock.ts'
+import { timeAt } from './line.ts'
+import { Sources, type Outcome } from './sources.ts'
+
+const ROUND_MS = 8000
+/** After a change, so many rounds follow each other at every tick. */
+const QUICK_ROUNDS = 12
+/** A node that is no validator asks at most so many validators of its cell. */
+const MAX_LEADERS = 3
+/** If the machine's clock gains this much on the monotonic clock at once, the machine may have been suspended. */
+const SUSPEND_MS = 50
+/** The network usually connects a node to its cell by itself within this time. */
+const DIAL_AFTER_MS = 15_000
+
+type Node = Pick<EarlyContext, 'clock' | 'membership' | 'mesh' | 'network' | 'store'>
+
+export interface TimeReading extends Bounds {
+  time: number
+  state: ReturnType<Discipline['stateAt']>
+  /** How far the machine's clock is ahead of the estimate of mesh time. */
+  hostAheadMs: number
+  /** How far `time` is ahead of that estimate, because it must not go backwards. */
+  excessMs: number
+}
+
+export interface SourceRow {
+  peerId: string
+  name: string
+  cell: string
+  state: 'in step' | 'listening' | 'silent' | 'unsupported'
+  via: Extract<Outcome, 'stream' | 'udp'> | null
+  offsetMs: number | null
+  delayMs: number | null
+  hostAheadMs: number | null
+}
+
+/** The mesh clock of a running node. It measures the validators in rounds, and hands the results to the discipline. */
+export class MeshClock implements MeshTime {
+  readonly sources: Sources
+  readonly #node: Node
+  readonly #hostErrorMs: number
+  readonly #host: HostClock
+  readonly #forward: ForwardTime
+  readonly #discipline: Discipline
+  readonly #startedAt = performance.now()
+  #hostOffsetMs: number
+  #asked = ''
+  #quickRounds = QUICK_ROUNDS
+  #nextRoundAt = 0
+  #dials = 0
+  #isStopped = false
+
+  private constructor(node: Node, hostErrorMs: number, forward: ForwardTime) {
+    this.#node = node
+    this.#hostErrorMs = hostErrorMs
+    this.#forward = forward
+    this.#host = new HostClock(node.clock.system)
+    this.#hostOffsetMs = this.#host.offsetMs()
+    this.#discipline = new Discipline(node.membership.self.peerId, this.#moment())
+    this.sources = new Sources(node.network.libp2p)
+  }
+
+  static async open(node: Node, hostErrorMs = Infinity): Promise<MeshClock> {
+    const clock = new MeshClock(node, hostErrorMs, await ForwardTime.open(node.store('time'), performance.now()))
+    await clock.#steer()
+    return clock
+  }
+
+  readonly now = (): number => {
+    const now = performance.now()
+    return this.#forward.read(this.#estimate(now), now)
+  }
+
+  readonly boundMs = (): number => this.read().boundMs
+
+  readonly fromHost = (hostMs: number): number => {
+    this.#noticeSuspend()
+    return this.#estimate(hostMs - this.#hostOffsetMs)
+  }
+
+  read(): TimeReading {
+    this.#noticeSuspend()
+    const now = performance.now()
+    const estimate = this.#estimate(now)
+    const time = this.#forward.read(estimate, now)
+    const { boundMs, utcBoundMs } = this.#discipline.boundsAt(now)
+    const excessMs = time - estimate
+    return {
+      time,
+      boundMs: boundMs + Math.abs(excessMs),
+      utcBoundMs: utcBoundMs + Math.abs(excessMs),
+      state: this.#discipline.stateAt(now),
+      hostAheadMs: now + this.#hostOffsetMs - estimate,
+      excessMs,
+    }
+  }
+
+  /** The answer to a peer that asks for this node's state. */
+  tell(): ClockState {
+    this.#noticeSuspend()
+    return this.#discipline.tell(this.#moment())
+  }
+
+  /** The validators that this node measures, or would measure if they were connected. */
+  rows(): SourceRow[] {
+    const { membership, mesh } = this.#node
+    const { leaders } = this.#roster()
+    const now = performance.now()
+    const all = mesh.state.operators.flatMap(({ cell, validators }) =>
+      validators.map((key) => ({ cell, peerId: peerIdOf(key) })),
+    )
+    return all.flatMap(({ cell, peerId }): SourceRow[] => {
+      const [reading, outcome] = [this.#discipline.readingOf(peerId, now), this.sources.outcomeOf(peerId)]
+      if (peerId === membership.self.peerId) return []
+      if (reading === undefined && leaders.length > 0 && !leaders.slice(0, MAX_LEADERS).includes(peerId)) return []
+      const absent = outcome === 'unsupported' ? outcome : 'silent'
+      const row = {
+        peerId,
+        name: membership.member(peerId)?.name || peerId,
+        cell,
+        state: reading === undefined ? absent : reading.hasJoined ? 'in step' : 'listening',
+        via: reading === undefined ? null : outcome === 'udp' ? outcome : 'stream',
+        offsetMs: reading?.offset ?? null,
+        delayMs: reading?.delayMs ?? null,
+        hostAheadMs: reading?.host ?? null,
+      } as const
+      return [row]
+    })
+  }
+
+  /** Runs a round if one is due. Call it every second, and never twice at once. */
+  async tick(): Promise<void> {
+    this.#noticeSuspend()
+    const peerIds = this.#peersToAsk()
+    if (peerIds.join() !== this.#asked) this.#hurry()
+    this.#asked = peerIds.join()
+    // Without peers a round costs nothing, and the only validator of a mesh follows its machine's clock closely.
+    if (peerIds.length > 0 && performance.now() < this.#nextRoundAt) return
+    this.#nextRoundAt = this.#quickRounds-- > 0 ? 0 : performance.now() + ROUND_MS - 500
+    this.sources.keepOnly(peerIds)
+    const measured = await Promise.all(
+      peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId)] as const),
+    )
+    if (this.#isStopped) return
+    this.#noticeSuspend()
+    for (const [peerId, one] of measured) if (one) this.#discipline.hear(peerId, one.exchanges, one.state, one.askedAt)
+    await this.#steer()
+  }
+
+  /** Connects a node that is no validator to one of its cell's validators, if it has heard none. */
+  async dialLeader(signal: AbortSignal): Promise<void> {
+    const { leaders } = this.#roster()
+    if (leaders.length === 0 || performance.now() - this.#startedAt < DIAL_AFTER_MS) return
+    if (leaders.some((peerId) => this.sources.isConnected(peerId))) return
+    await this.#node.network.connect(leaders[this.#dials++ % leaders.length]!, signal)
+  }
+
+  /** Keeps the stored ceiling ahead of the time. Call it every second. */
+  async raiseCeiling(): Promise<void> {
+    const now = performance.now()
+    if (!this.#isStopped) await this.#forward.raise(this.#estimate(now), now, this.#discipline.hasJoined)
+  }
+
+  /** Lets the time go back to where the mesh is. @returns by how much it went back */
+  async reset(): Promise<number> {
+    const before = this.now()
+    this.#discipline.breakPromises()
+    await this.#steer()
+    const now = performance.now()
+    const estimate = this.#estimate(now)
+    await this.#forward.reset(estimate, now)
+    return before - estimate
+  }
+
+  /** Ends the round that is under way. */
+  interrupt(): void {
+    this.#isStopped = true
+    this.sources.keepOnly([])
+  }
+
+  async close(): Promise<void> {
+    this.interrupt()
+    await this.#forward.close()
+  }
+
+  async #steer(): Promise<void> {
+    const hadJoined = this.#discipline.hasJoined
+    this.#discipline.steer(this.#moment(), this.#roster())
+    if (!hadJoined && this.#discipline.hasJoined) {
+      this.#forward.join(this.#estimate(performance.now()))
+      this.#hurry()
+    }
+    await this.raiseCeiling()
+  }
+
+  #hurry(): void {
+    this.#quickRounds = QUICK_ROUNDS
+    this.#nextRoundAt = 0
+  }
+
+  /** A suspend stops the monotonic clock. It looks the same as a step of the machine's clock, so only peers can tell. */
+  #noticeSuspend(): void {
+    const before = this.#hostOffsetMs
+    this.#hostOffsetMs = this.#host.offsetMs()
+    if (this.#hostOffsetMs - before < SUSPEND_MS) return
+    this.#discipline.listenAgain(performance.now())
+    this.#hurry()
+  }
+
+  #estimate(monotonic: number): number {
+    return timeAt(this.#discipline.line, monotonic)
+  }
+
+  /** A jump of the machine's clock that nobody has confirmed does not reach mesh time. */
+  #moment(): Moment {
+    const { jumpMs, skewMs } = this.#node.clock
+    const monotonic = performance.now()
+    const host = Math.max(0, monotonic + this.#hostOffsetMs - jumpMs)
+    return { monotonic, host, hostErrorMs: jumpMs === 0 && !skewMs ? this.#hostErrorMs : Infinity }
+  }
+
+  #roster(): Roster {
+    const { cell, peerId } = this.#node.membership.self
+    const operators = this.#node.mesh.state.operators
+      .filter(({ validators }) => validators.length > 0)
+      .map((operator) => ({
+        cell: operator.cell,
+        weight: operator.weight,
+        validators: operator.validators.map(peerIdOf),
+      }))
+    const own = operators.find((operator) => operator.cell === cell)?.validators ?? []
+    return { operators, leaders: own.includes(peerId) ? [] : own }
+  }
+
+  #peersToAsk(): string[] {
+    const { operators, leaders } = this.#roster()
+    const isThere = (peerId: string): boolean => this.sources.isConnected(peerId)
+    const near = leaders.filter(isThere).slice(0, MAX_LEADERS)
+    return near.length > 0 ? near : operators.flatMap(({ validators }) => validators).filter(isThere)
+  }
+}

@@ -1,0 +1,40 @@
+import { Option } from 'commander'
+import { inviteMember } from './routes.ts'
+import type { Right, Role } from '../../../protocols/admission/types.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { advise } from '../../base/cli/io.ts'
+import { lifetimeFlag } from '../../base/cli/lifetime.ts'
+import { countArgument, durationArgument, examples, type Register } from '../../base/cli/program.ts'
+
+interface Flags {
+  role: Role
+  cell?: string
+  rights?: Right[]
+  expires?: number
+  uses?: number
+}
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('invite')
+    .description('create a ticket that lets another node join the mesh')
+    .addOption(
+      new Option('--role <role>', 'the role of the new node')
+        .choices(['full', 'light', 'witness', 'relay'])
+        .default('full'),
+    )
+    .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
+    .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
+    .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
+    .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
+    .action(async ({ expires, ...flags }: Flags) => {
+      const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
+      const document = await createClient(io).ask(inviteMember, request)
+      const { ticket, role, cell, uses } = document
+      io.note(`${role} of cell ${cell}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
+      await io.document(document, () => ticket)
+      if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
+    })
+  lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
+  examples(command, 'kairos invite --role light', 'kairos invite --role full --for 2h --uses 3')
+}

@@ -1,0 +1,86 @@
+import { advise, type Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
+import { list } from '../../base/cli/text.ts'
+
+interface Flags extends ProfileFlags {
+  name?: string
+  at?: string[]
+}
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('join <ticket...>')
+    .description('join a mesh with a ticket; a node that the ticket names must be running')
+    .option('--name <name>', 'name of this node; by default the host name')
+    .option(
+      '--listen <address...>',
+      'multiaddrs to listen on; by default all addresses, or loopback for a loopback ticket',
+    )
+    .option(
+      '--at <address...>',
+      'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
+    )
+    .addOption(profileOption())
+    // There are several parts if a ticket was pasted with line breaks and without quotes.
+    .action((parts: string[], flags: Flags) => join(io, parts.join(' '), flags))
+  examples(command, 'kairos join kairos1…', 'kairos join kairos1… --at /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…')
+}
+
+async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
+  const [
+    { meshIdOf, parseTicket },
+    { isLoopbackOnly, redeemTicket },
+    { ticketIn },
+    { writeMembership },
+    setup,
+    { atWorkplace },
+    { writeConfig },
+  ] = await Promise.all([
+    import('../../../protocols/admission/index.ts'),
+    import('./join.ts'),
+    import('./invitation.ts'),
+    import('./files.ts'),
+    import('./setup.ts'),
+    import('../../base/cli/workplace.ts'),
+    import('../../configuration.ts'),
+  ])
+  const { readPeerAddress } = await import('../network/index.ts')
+  const ticket = ticketIn(pasted)
+  const parsed = parseTicket(ticket)
+  const { mesh, role, cell } = parsed
+  const at = (flags.at ?? []).map(readPeerAddress)
+  await atWorkplace(io, async (place) => {
+    await setup.requireFree(place, (files) => meshIdOf(files.genesis) === mesh)
+    const isChosen =
+      (flags.profile ?? flags.listen) !== undefined || (await setup.isConfigured(place, 'network.listen'))
+    // A node whose mesh spans machines must listen beyond loopback, or its neighbours could not dial it.
+    const opensUp = !isChosen && !isLoopbackOnly(parsed, at)
+    const wanted = {
+      ...profileSettings(opensUp ? { profile: 'server' } : flags),
+      name: flags.name,
+      'node.role': role,
+      'node.cell': cell,
+    }
+    const { config, changes } = await setup.planConfig(place, wanted)
+    const { key, peerId } = await setup.ensureKey(place)
+    const { name } = config
+    const { transport } = config.security
+    const joined = await redeemTicket({ privateKey: key, name, ticket, transport, at, signal: io.signal })
+    const { genesis, chain } = joined
+    const bootstrap = [...new Set([...config.network.bootstrap, ...joined.bootstrap])]
+    // Write the configuration first, because the membership files mark the join as complete.
+    await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
+    await writeMembership(place.paths, { genesis, chain })
+    const document = { peerId, name, role, cell, meshId: mesh, meshName: genesis.name }
+    await io.document(document, () =>
+      list([
+        ['mesh', `${genesis.name} ${mesh}`],
+        ['node', `${name}, ${role} of cell ${cell}`],
+        ['peer', peerId],
+      ]),
+    )
+    if (opensUp) io.note('The node will listen on port 18789 of all addresses. Only members can connect to it.')
+    advise(io, 'next: kairos run')
+  })
+}

@@ -1,0 +1,38 @@
+import { denied, invalid, late, refused, unhealthy, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
+
+/** Admission, tickets, membership. */
+export const ERRORS: ErrorTable = {
+  E_GENESIS_INVALID: invalid('The genesis document breaks a rule; the message says which.'),
+  E_ALREADY_MEMBER: refused('The node belongs to a mesh already.'),
+  E_NOT_FOUNDER: denied('The genesis does not list this node as a founder.'),
+  E_MEMBERSHIP_MISSING: refused('This node belongs to no mesh yet.'),
+  E_MEMBERSHIP_CORRUPT: invalid('The genesis or certificate file of this node cannot be read.'),
+  E_MESH_MISMATCH: denied('The two nodes belong to different meshes.'),
+  E_VERSION_UNSUPPORTED: denied('The protocol versions of the two nodes are incompatible.'),
+  E_CERT_MISSING: denied('The node is not a founder and presents neither a certificate nor a ticket.'),
+  E_CERT_EXPIRED: denied('A certificate in the chain has expired.'),
+  E_CERT_SIGNATURE: denied('A certificate was altered or not signed by its issuer.'),
+  E_CERT_DEPTH: denied('The certificate chain is longer than 4.'),
+  E_CERT_CROSSES_CELLS: denied('A certificate is for a cell that its issuer may not issue for.'),
+  E_CERT_NOT_FROM_GENESIS: denied('The certificate chain does not start at a founder or a known grantee.'),
+  E_CERT_RIGHTS: denied('A certificate grants more rights than its issuer has.'),
+  E_CERT_SUBJECT: denied('The certificate belongs to another key.'),
+  E_KEY_WEAK: denied('The key is not a strictly valid ed25519 key.'),
+  E_TICKET_USED: denied('The ticket has been used up.'),
+  E_TICKET_EXPIRED: denied('The ticket has expired.'),
+  E_TICKET_VOID: denied('The cell was recovered or restored after the ticket was made.'),
+  E_TICKET_MESH: denied('The ticket is for another mesh.'),
+  E_TICKET_ALTERED: invalid('The ticket is damaged or was altered.'),
+  E_TICKET_RIGHTS: denied('The ticket grants more rights than its issuer has.'),
+  E_TICKET_NOT_ISSUER: denied(
+    'A ticket can be redeemed only by its signer, or by a full node of the same cell with the same rights.',
+  ),
+  E_PASS_INVALID: denied('A relay does not accept the pass in the ticket.'),
+  E_PASS_NO_ROUTE: unreachable('A relay cannot forward the joining node to a member that redeems its ticket.'),
+  E_PASS_BUSY: unhealthy('A relay has reached its limit of joining nodes for this ticket or cell.'),
+  E_NAME_TAKEN: refused('Another node of the mesh already has this name.'),
+  E_ISSUER_UNREACHABLE: unreachable('No node that can redeem the ticket answers.'),
+  E_ADMISSION_TIMEOUT: late('The admission exchange timed out.'),
+  E_ADMISSION_MALFORMED: denied('The other node does not support the admission protocol.'),
+  E_ADMISSION_UNAVAILABLE: unhealthy('The node cannot admit other nodes at the moment.'),
+}

@@ -1,0 +1,23 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
+
+/** Who belongs to the mesh: certificates, and the tickets by which others come in. */
+export const membership = defineFeature({
+  name: 'membership',
+  verbs: {
+    init: () => import('./cli-init.ts'),
+    genesis: () => import('./cli-genesis.ts'),
+    join: () => import('./cli-join.ts'),
+    invite: () => import('./cli-invite.ts'),
+  },
+  otherNames: {
+    'member add': 'invite',
+    'peers add': 'invite',
+  },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  events: ['peer.revoked'],
+  queries: QUERIES,
+  service: () => import('./handlers.ts'),
+})

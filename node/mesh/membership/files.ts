@@ -1,0 +1,78 @@
+import { readFile } from 'node:fs/promises'
+import {
+  chainCodec,
+  meshIdOf,
+  parseGenesis,
+  type Certificate,
+  type Genesis,
+} from '../../../protocols/admission/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import { writeFileDurable } from '../../base/storage/files.ts'
+import { isMissing, storageError } from '../../base/storage/storage-error.ts'
+
+/** The files that make a node a member. */
+export interface MembershipFiles {
+  genesis: Genesis
+  /** Empty for a founder. */
+  chain: Certificate[]
+}
+
+/** @returns undefined when the node belongs to no mesh yet */
+export async function readMembership(paths: Paths): Promise<MembershipFiles | undefined> {
+  const genesis = await readOptional(paths.genesis)
+  if (genesis === undefined) return undefined
+  const certificate = await readOptional(paths.certificate)
+  try {
+    return {
+      genesis: parseGenesis(JSON.parse(genesis.toString('utf8'))),
+      chain: certificate === undefined ? [] : chainCodec.decode(certificate),
+    }
+  } catch (cause) {
+    throw new CodedError('E_MEMBERSHIP_CORRUPT', `${paths.genesis} or ${paths.certificate} cannot be read`, {
+      hint: 'restore both from a backup, or move them away and join again with the same key and ticket',
+      cause,
+    })
+  }
+}
+
+/** @throws {CodedError} E_MEMBERSHIP_MISSING, E_MEMBERSHIP_CORRUPT */
+export async function requireMembership(paths: Paths): Promise<MembershipFiles> {
+  const files = await readMembership(paths)
+  if (files !== undefined) return files
+  throw new CodedError('E_MEMBERSHIP_MISSING', 'this node belongs to no mesh yet', {
+    hint: 'kairos init makes a mesh of one; kairos join TICKET enters one; a founder adopts its genesis with kairos init --genesis FILE',
+  })
+}
+
+/**
+ * Writes the certificate first, because the genesis marks the node as a member. The genesis of a previous mesh may be
+ * the only copy, so it is kept as `genesis.old-…`, with the end of its mesh id.
+ */
+export async function writeMembership(paths: Paths, files: MembershipFiles): Promise<void> {
+  const former = (await readMembership(paths))?.genesis
+  if (former !== undefined && meshIdOf(former) !== meshIdOf(files.genesis)) {
+    await writeFileDurable(`${paths.genesis}.old-${meshIdOf(former).slice(-8)}`, genesisText(former))
+  }
+  if (files.chain.length > 0) await writeFileDurable(paths.certificate, chainCodec.encode(files.chain))
+  await writeFileDurable(paths.genesis, genesisText(files.genesis))
+}
+
+/** Formats a genesis for people. Its id comes from its dag-cbor form, so the spacing does not matter. */
+export function genesisText(genesis: Genesis): string {
+  return `${JSON.stringify(genesis, null, 2)}\n`
+}
+
+/** Whether the genesis describes a mesh of one node. Others may have joined with tickets since. */
+export function isMeshOfOne({ genesis, chain }: MembershipFiles): boolean {
+  return chain.length === 0 && genesis.operators.length === 1 && genesis.operators[0]?.founders.length === 1
+}
+
+async function readOptional(file: string): Promise<Buffer | undefined> {
+  try {
+    return await readFile(file)
+  } catch (error) {
+    if (isMissing(error)) return undefined
+    throw storageError(error, file)
+  }
+}

@@ -1,0 +1,89 @@
+import type { Libp2p, Stream } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import {
+  GUEST_PROTOCOL,
+  isPassSigned,
+  MAX_TICKET_SECONDS,
+  refuse,
+  type ForwardRequest,
+  type Member,
+  type Pass,
+} from '../../../protocols/admission/index.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import type { Membership } from './membership.ts'
+
+/** Guests that are forwarded at the same time. The limit per cell holds however many passes its members sign. */
+export const MAX_GUESTS = { pass: 4, cell: 8, all: 32 }
+/** How often guests are forwarded. */
+export const GUEST_RATES = { pass: { ratePerSecond: 0.5, burst: 10 }, cell: { ratePerSecond: 2, burst: 20 } }
+const MAX_TRACKED_KEYS = 1024
+/** The issuer's clock may be a little ahead. */
+const MAX_AHEAD_MS = (MAX_TICKET_SECONDS + 86_400) * 1000
+
+export interface GuestRelayInit {
+  libp2p: Pick<Libp2p, 'getConnections'>
+  membership: Pick<Membership, 'meshId' | 'member'>
+  /** Unix milliseconds. */
+  now(): number
+}
+
+/** Decides whether the holder of a pass is forwarded to a hidden member (protocols/admission/spec.md, "Passes"). */
+export class GuestRelay {
+  readonly #init: GuestRelayInit
+  readonly #rates = new TokenBuckets(MAX_TRACKED_KEYS)
+  readonly #guests = new Set<{ pass: string; cell: string }>()
+
+  constructor(init: GuestRelayInit) {
+    this.#init = init
+  }
+
+  /**
+   * Opens a stream to the member over a connection that exists. A guest never makes this node dial.
+   *
+   * @throws {CodedError} E_PASS_INVALID, E_TICKET_EXPIRED, E_PASS_BUSY, E_PASS_NO_ROUTE
+   */
+  async forward({ pass, to }: ForwardRequest, signal: AbortSignal): Promise<Stream> {
+    const { cell } = this.#issuerOf(pass)
+    const leave = this.#enter({ pass: Buffer.from(pass.signature).toString('base64'), cell })
+    try {
+      const stream = await this.#open(to, cell, signal)
+      stream.addEventListener('close', leave, { once: true })
+      return stream
+    } catch {
+      leave()
+      // Every failure gets the same answer, so that a guest learns nothing about other cells.
+      throw refuse('E_PASS_NO_ROUTE')
+    }
+  }
+
+  #issuerOf(pass: Pass): Member {
+    const { membership, now } = this.#init
+    const issuer = pass.mesh === membership.meshId ? membership.member(pass.issuer) : undefined
+    // Only the issuer's cell knows all of its rights, and that cell checks them when it redeems the ticket.
+    if (issuer?.role !== 'full' || pass.expires > now() + MAX_AHEAD_MS || !isPassSigned(pass))
+      throw refuse('E_PASS_INVALID')
+    if (pass.expires <= now()) throw refuse('E_TICKET_EXPIRED')
+    return issuer
+  }
+
+  /** @returns the function that frees the guest's place */
+  #enter(guest: { pass: string; cell: string }): () => void {
+    const others = [...this.#guests]
+    const hasRoom = (kind: 'pass' | 'cell'): boolean =>
+      others.filter((other) => other[kind] === guest[kind]).length < MAX_GUESTS[kind] &&
+      this.#rates.take(`${kind} ${guest[kind]}`, GUEST_RATES[kind], this.#init.now())
+    if (others.length >= MAX_GUESTS.all || !hasRoom('pass') || !hasRoom('cell')) throw refuse('E_PASS_BUSY')
+    this.#guests.add(guest)
+    return () => this.#guests.delete(guest)
+  }
+
+  #open(peerId: string, cell: string, signal: AbortSignal): Promise<Stream> {
+    const member = this.#init.membership.member(peerId)
+    if (member?.role !== 'full' || member.cell !== cell) throw new Error('not a full node of the cell')
+    const connection = this.#init.libp2p
+      .getConnections(peerIdFromString(peerId))
+      .findLast(({ direct, status }) => direct && status === 'open')
+    if (connection === undefined) throw new Error('not connected')
+    return connection.newStream(GUEST_PROTOCOL, { signal })
+  }
+}

@@ -1,0 +1,22 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { Guests } from './guests.ts'
+import { checkAddresses } from './invite.ts'
+import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
+import { inviteMember } from './routes.ts'
+
+export function create(node: NodeContext): RunningFeature {
+  const { role } = node.membership.self
+  const guests = role === 'full' || role === 'relay' ? new Guests(node) : undefined
+  return {
+    async start() {
+      node.membership.useNetwork(issuerNetwork(node))
+      await guests?.start()
+    },
+    stop: async () => guests?.stop(),
+    answers: { issuers: () => answerIssuers(node) },
+    handlers: [serve(inviteMember, ({ params }) => node.operations.invite(params))],
+    checks: async () => [await checkAddresses(node)],
+  }
+}

@@ -1,0 +1,62 @@
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import type { Member } from '../../../protocols/admission/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import type { Config } from '../../base/config/schema.ts'
+import type { CellRecord } from './cell-record.ts'
+import { requireMembership } from './files.ts'
+import { MeshRevocations } from './revocations.ts'
+import { createMembership, type Membership } from './membership.ts'
+import { ROLES } from '../../base/host/roles.ts'
+import { loadNodeKey } from '../../base/storage/key-file.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+
+export interface IdentityInit {
+  paths: Paths
+  config: Config
+  store: Sublevel
+  now: () => number
+  /** Admission consults the cell in the roles that take part in one. */
+  cell: Promise<CellRecord>
+  fatal: (error: unknown) => void
+}
+
+/**
+ * Loads this node's key and membership.
+ *
+ * @throws {CodedError} E_CONFIG_INVALID if the configured role or cell differs from the membership's; errors of the key
+ * and membership files
+ */
+export async function openIdentity({ paths, config, store, now, cell, fatal }: IdentityInit): Promise<{
+  privateKey: Ed25519PrivateKey
+  membership: Membership
+}> {
+  const privateKey = await loadNodeKey(paths.key)
+  const membership = createMembership({
+    privateKey,
+    ...(await requireMembership(paths)),
+    name: config.name,
+    store,
+    now,
+    fatal,
+    asksPeers: true,
+    revocations: await MeshRevocations.open(store),
+    ...(ROLES[config.node.role].cellConsensus === 'voter' ? { cell } : {}),
+  })
+  checkPlace(config, membership.self)
+  return { privateKey, membership }
+}
+
+/** The configured role and cell must match the membership, because every peer would disconnect otherwise. */
+function checkPlace({ node }: Config, self: Member): void {
+  for (const key of ['role', 'cell'] as const) {
+    if (node[key] === self[key]) continue
+    throw new CodedError(
+      'E_CONFIG_INVALID',
+      `node.${key} is ${node[key]}, but this node was admitted as ${self[key]}`,
+      {
+        hint: `kairos config set node.${key} ${self[key]}; another ${key} needs another ticket`,
+      },
+    )
+  }
+}

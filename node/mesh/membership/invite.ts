@@ -1,0 +1,81 @@
+import { peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { grantees } from '../../../consensus/cell-state/index.ts'
+import { brokenBy, routesOf, type Grant, type Member, type Right } from '../../../protocols/admission/index.ts'
+import type { Finding } from '../../base/host/findings.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import { isRelayed, withoutPeer } from '../network/index.ts'
+import { addressAdvice, findingOf } from './address-advice.ts'
+import type { InviteDocument, InviteRequest } from './routes.ts'
+import { chooseRoutes, type Helper, type RouteChoice } from './ticket-routes.ts'
+
+type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState'>
+
+/** Signs a ticket with the addresses at which it can be redeemed now, and warns if few machines can use them. */
+export async function invite(node: Inviter, request: InviteRequest): Promise<InviteDocument> {
+  const { self } = node.membership
+  const { role, cell = self.cell, rights = [] } = request
+  const { addresses, scope } = await currentRoutes(node, { role, cell, rights })
+  const document = await node.membership.invite({ ...request, addresses })
+  const advice = addressAdvice(scope, node.config.network, true)
+  return {
+    ...document,
+    addresses: routesOf({ issuer: self.peerId, addresses }),
+    ...(advice === undefined ? {} : { warning: advice }),
+  }
+}
+
+/** The check of `kairos doctor`: from where can other nodes reach this one, directly or through a member? */
+export async function checkAddresses(node: Inviter): Promise<Finding> {
+  const { scope } = await currentRoutes(node, { role: 'full', cell: node.membership.self.cell, rights: [] })
+  const isPublicNear = node.network.libp2p
+    .getPeers()
+    .some((peer) => node.network.link(peer.toString())?.reachability === 'public')
+  return findingOf(addressAdvice(isPublicNear ? 'internet' : scope, node.config.network, true))
+}
+
+async function currentRoutes(node: Inviter, grant: Grant): Promise<RouteChoice> {
+  const { network, membership } = node
+  const announced = network.addresses().map((address) => multiaddr(address))
+  const relays = new Set(announced.filter(isRelayed).map(firstPeerOf))
+  const granted = node.cellState === undefined ? [] : grantees(node.cellState.tree)
+  const kindOf = (member: Member): Helper['kind'] | undefined => {
+    const isFellow = member.role === 'full' && member.cell === membership.self.cell
+    const rights: Right[] = granted.includes(member.peerId) ? [...member.rights, 'issue'] : member.rights
+    if (isFellow && brokenBy(membership.genesis, { ...member, rights }, grant) === undefined) return 'redeemer'
+    return isFellow || member.role === 'relay' || relays.has(member.peerId) ? 'relay' : undefined
+  }
+  const candidates = network.libp2p
+    .getPeers()
+    .flatMap((peer) => membership.member(peer) ?? [])
+    .map((member) => ({ peerId: member.peerId, kind: kindOf(member), link: network.link(member.peerId) }))
+    .toSorted((a, b) => (a.link?.roundTripMs ?? Number.MAX_VALUE) - (b.link?.roundTripMs ?? Number.MAX_VALUE))
+    // Members that were found reachable come first, and of those the redeemers, because they work without the issuer.
+    .toSorted((a, b) => Number(b.kind === 'redeemer') - Number(a.kind === 'redeemer'))
+    .toSorted((a, b) => Number(b.link?.reachability === 'public') - Number(a.link?.reachability === 'public'))
+  const helpers: Helper[] = []
+  for (const { peerId, kind, link } of candidates) {
+    if (kind === undefined || (kind === 'relay' && link?.kind === 'relayed')) continue
+    helpers.push({ peerId, kind, addresses: await addressesOf(node, peerId) })
+  }
+  return chooseRoutes(directOnes(announced), network.reachability, helpers)
+}
+
+/** @returns the addresses at which this node has dialled the member, then those that it announces unless it is hidden */
+async function addressesOf({ network }: Inviter, peerId: string): Promise<string[]> {
+  const peer = peerIdFromString(peerId)
+  const link = network.link(peerId)
+  if (link?.reachability === 'hidden') return []
+  const outbound = network.libp2p.getConnections(peer).filter(({ direction }) => direction === 'outbound')
+  const dialled = link?.kind === 'direct' ? outbound.map(({ remoteAddr }) => remoteAddr) : []
+  const stored = await network.libp2p.peerStore.get(peer).catch(() => undefined)
+  return directOnes([...dialled, ...(stored?.addresses ?? []).map((address) => address.multiaddr)])
+}
+
+function directOnes(addresses: Multiaddr[]): string[] {
+  return addresses.filter((address) => !isRelayed(address)).map((address) => withoutPeer(address).toString())
+}
+
+function firstPeerOf(address: Multiaddr): string | undefined {
+  return address.getComponents().find(({ name }) => name === 'p2p')?.value
+}

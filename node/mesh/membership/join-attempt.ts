@@ -1,0 +1,65 @@
+import type { ConnectionEncrypter, Ed25519PrivateKey } from '@libp2p/interface'
+import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
+import { tcp } from '@libp2p/tcp'
+import { webSockets } from '@libp2p/websockets'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { joinHost, passOf, refusalFrom, type Joined, type Ticket } from '../../../protocols/admission/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { isRelayed, encrypterOf, MAX_STREAM_WINDOW_BYTES, patchedYamux } from '../network/index.ts'
+
+const DIAL_TIMEOUT_MS = 15_000
+
+export interface Joiner {
+  privateKey: Ed25519PrivateKey
+  name: string
+  ticket: Ticket
+  transport: 'noise' | 'tls'
+}
+
+/** @returns the address that is dialled first: the relay's for a circuit address */
+export function firstHopOf(route: Multiaddr): Multiaddr {
+  return isRelayed(route) ? route.decapsulate('/p2p-circuit') : route
+}
+
+/**
+ * Redeems the ticket at one address, over a connection that carries nothing else. At a circuit address the relay is shown
+ * only the pass. Each attempt has its own libp2p, because one instance would merge all dials to a peer into one queue.
+ *
+ * @throws {CodedError} the refusal, or else the error of the dial
+ */
+export async function attemptJoin(joiner: Joiner, route: Multiaddr, signal: AbortSignal): Promise<Joined> {
+  const { privateKey, name, ticket, transport } = joiner
+  const { host, joined } = joinHost({ ticket, self: peerIdFromPrivateKey(privateKey), name })
+  const encrypter = await encrypterOf(transport, isRelayed(route) ? { ...host, via: viaOf(ticket, route) } : host)
+  const libp2p = await createLibp2p({
+    privateKey,
+    transports: [tcp(), webSockets()],
+    connectionEncrypters: [encrypter as (components: unknown) => ConnectionEncrypter],
+    streamMuxers: [patchedYamux({ streamOptions: { maxStreamWindowSize: MAX_STREAM_WINDOW_BYTES } })],
+    // By default, libp2p in a browser dials neither private addresses nor WebSockets without TLS.
+    connectionGater: { denyDialMultiaddr: () => false },
+    connectionManager: { reconnectRetries: 0, addressDialTimeout: DIAL_TIMEOUT_MS, dialTimeout: DIAL_TIMEOUT_MS },
+  })
+  try {
+    await libp2p.dial(firstHopOf(route), { signal: AbortSignal.any([signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)]) })
+  } catch (error) {
+    // A dial through a relay always fails, because the connection ends with the exchange.
+    if (joined() === undefined) throw refusalFrom(error) ?? error
+  } finally {
+    await libp2p.stop()
+  }
+  const membership = joined()
+  if (membership === undefined) throw new CodedError('E_ADMISSION_MALFORMED', 'no certificate came for the ticket')
+  return membership
+}
+
+function viaOf(ticket: Ticket, route: Multiaddr) {
+  const pass = passOf(ticket)
+  if (pass === undefined) {
+    throw new CodedError('E_PASS_INVALID', 'the ticket carries no pass for a relay', {
+      hint: 'use a direct address, or ask for a new ticket while the inviting node is connected to the relay',
+    })
+  }
+  return { pass, to: peerIdFromString(route.getComponents().at(-1)!.value!) }
+}

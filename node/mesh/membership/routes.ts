@@ -1,0 +1,41 @@
+import { z } from 'zod'
+import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../protocols/admission/constants.ts'
+import { cellSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
+import { defineRoute } from '../../base/http/route.ts'
+import { isoTime } from '../../base/http/shapes.ts'
+
+const inviteRequest = z.strictObject({
+  role: roleSchema,
+  cell: cellSchema.exactOptional(),
+  rights: z.array(rightSchema).max(2).exactOptional(),
+  expiresInSeconds: z.number().int().min(1).max(MAX_TICKET_SECONDS, 'is over 30 days').exactOptional(),
+  uses: z.number().int().min(1).max(MAX_TICKET_USES).exactOptional(),
+})
+export type InviteRequest = z.output<typeof inviteRequest>
+
+const inviteDocument = z
+  .object({
+    ticket: z.string(),
+    meshId: z.string(),
+    cell: z.string(),
+    role: roleSchema,
+    rights: z.array(rightSchema),
+    expires: isoTime,
+    uses: z.number().int(),
+    addresses: z.array(z.string()).exactOptional().describe('Where the ticket can be redeemed'),
+    warning: z
+      .object({ message: z.string(), remedy: z.string() })
+      .exactOptional()
+      .describe('Present if only this machine or this LAN can use the addresses'),
+  })
+  .meta({ id: 'InviteDocument' })
+export type InviteDocument = z.output<typeof inviteDocument>
+
+export const inviteMember = defineRoute({
+  method: 'POST',
+  path: '/api/v1/invite',
+  policy: 'admin',
+  summary: 'Creates a ticket that lets other nodes join the mesh.',
+  params: inviteRequest,
+  answers: { document: inviteDocument },
+})

@@ -1,0 +1,88 @@
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { access } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { loadConfig } from '../../configuration.ts'
+import { applyConfiguredPaths } from '../../base/config/paths.ts'
+import type { Config } from '../../base/config/schema.ts'
+import { isMeshOfOne, readMembership, type MembershipFiles } from './files.ts'
+import { hasRedemptions } from './ticket-ledger.ts'
+import { createNodeKey, loadNodeKey } from '../../base/storage/key-file.ts'
+import type { Workplace } from '../../base/cli/workplace.ts'
+
+/** New values by dotted key. A key whose value is undefined stays unchanged. */
+type Changes = Record<string, string | undefined>
+
+/** @returns the node's key, created if there is none; its peer id is the multihash of its public key */
+export async function ensureKey({ paths }: Workplace): Promise<{ key: Ed25519PrivateKey; peerId: string }> {
+  const key = await ((await exists(paths.key)) ? loadNodeKey(paths.key) : createNodeKey(paths.key))
+  return { key, peerId: key.publicKey.toString() }
+}
+
+/**
+ * Plans the configuration. Nothing is written yet, so that a refused flag leaves nothing behind.
+ *
+ * @returns the changes, which name an unnamed node after its machine
+ * @throws {CodedError} E_CONFIG_INVALID
+ */
+export async function planConfig(
+  { paths, env }: Workplace,
+  wanted: Changes,
+): Promise<{ config: Config; changes: Changes }> {
+  const { sources } = await loadConfig({ path: paths.config, env })
+  const name = wanted['name'] ?? (sources['name'] === 'default' ? defaultName() : undefined)
+  const changes = { ...wanted, name }
+  const { config } = await loadConfig({ path: paths.config, env, flags: changes })
+  return { config, changes }
+}
+
+/** @returns whether the configuration file or the environment sets this key */
+export async function isConfigured({ paths, env }: Workplace, key: string): Promise<boolean> {
+  return (await loadConfig({ path: paths.config, env })).sources[key] !== 'default'
+}
+
+/**
+ * @throws {CodedError} E_ALREADY_MEMBER when the node would leave a mesh that has other members for a different mesh
+ */
+export async function requireFree(place: Workplace, isSame: (files: MembershipFiles) => boolean): Promise<void> {
+  const files = await readMembership(place.paths)
+  if (files === undefined || isSame(files)) return
+  if (!isMeshOfOne(files)) throw alreadyMember(files)
+  if (await hasGuests(place)) throw alreadyMember(files, ', which others have joined with its tickets')
+}
+
+/** @throws {CodedError} E_ALREADY_MEMBER when the node belongs to any mesh */
+export async function requireNone({ paths }: Workplace): Promise<void> {
+  const files = await readMembership(paths)
+  if (files !== undefined) throw alreadyMember(files)
+}
+
+function alreadyMember({ genesis }: MembershipFiles, more = ''): CodedError {
+  return new CodedError('E_ALREADY_MEMBER', `this node belongs to the mesh ${genesis.name}${more}`, {
+    hint: 'use another directory with --path: one node belongs to one mesh',
+  })
+}
+
+async function hasGuests({ paths, env }: Workplace): Promise<boolean> {
+  const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)
+  if (!(await exists(data))) return false
+  const { openDatabase } = await import('../../base/storage/database.ts')
+  const database = await openDatabase(data, { onFatal: () => undefined, configKey: 'storage.path' })
+  try {
+    return await hasRedemptions(database.sublevel('admission'))
+  } finally {
+    await database.close()
+  }
+}
+
+/** By default a node is named after its machine. */
+function defaultName(): string {
+  return hostname().split('.')[0]?.slice(0, 64) || 'kairos'
+}
+
+async function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  )
+}

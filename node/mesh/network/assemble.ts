@@ -1,0 +1,78 @@
+import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
+import type { GossipSub } from '@libp2p/gossipsub'
+import type { Identify } from '@libp2p/identify'
+import type { KadDHT } from '@libp2p/kad-dht'
+import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface'
+import { createLibp2p, type Libp2pOptions } from 'libp2p'
+import { ROLES } from '../../base/host/roles.ts'
+import { cacheAddressBook, type AddressBook } from './address-book.ts'
+import type { AddressRanges } from './address-range.ts'
+import { DhtDatastore } from './dht-datastore.ts'
+import { dhtService } from './dht.ts'
+import { encrypterOf } from './encrypter.ts'
+import { gossipService } from './gossip.ts'
+import { baseServices, libp2pOptions } from './libp2p-options.ts'
+import type { OwnAddresses } from './reach/own-addresses.ts'
+import { relayServer, relayTransport } from './relay.ts'
+import type { SocketHooks } from './tcp.ts'
+import type { NetworkInit } from './types.ts'
+
+export interface Parts {
+  gater: ConnectionGater
+  trusted: AddressRanges
+  own: OwnAddresses
+  sockets: SocketHooks
+  /** Returns the peer's score in the ledger. */
+  score(peerId: string): number
+}
+
+export type MeshLibp2p = Libp2p<{ pubsub: GossipSub; dht: KadDHT; identify: Identify; relay?: CircuitRelayService }>
+
+/** Builds libp2p for a role: what the role does not use is not imported. */
+export async function assembleLibp2p(
+  init: NetworkInit,
+  parts: Parts,
+): Promise<{ libp2p: MeshLibp2p; datastore: DhtDatastore; addressBook: AddressBook }> {
+  const { membership, config } = init
+  const { isLowPower } = config
+  const role = ROLES[init.role]
+  const relays = config.relay.enabled !== false && role.relay !== 'none'
+  const encrypters = [await encrypterOf(config.transport, membership.host)]
+  // `/p2p-circuit` asks for a place at a relay, which reach/reservations.ts finds.
+  const listen = config.listen.filter((address) => address !== '/p2p-circuit')
+  const base = libp2pOptions({ config: { ...config, listen }, encrypters, ...parts })
+  const namespaces = init.dhtNamespaces ?? {}
+  const datastore = new DhtDatastore(init.datastore, membership.self.peerId, namespaces, init.holds)
+  await datastore.load()
+  const options = {
+    ...base,
+    addresses: { listen, announceFilter: () => parts.own.all() },
+    privateKey: init.privateKey,
+    datastore,
+    logger: init.logger,
+    nodeInfo: { name: 'kairos', version: init.version, userAgent: init.userAgent },
+    transports: [...base.transports, await relayTransport()],
+    peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
+    services: {
+      ...baseServices(init.started),
+      pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score, isLowPower }),
+      dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces, isLowPower }),
+      ...(relays ? { relay: await relayServer(config.relay) } : {}),
+    },
+  }
+  const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  parts.own.attach(libp2p)
+  libp2p.getPeers = () => connectedPeers(libp2p)
+  return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }
+}
+
+/** libp2p's own `getPeers` parses each id anew from its text, and timers ask for them ten times a second. */
+function connectedPeers(libp2p: Libp2p): PeerId[] {
+  return [...new Map(libp2p.getConnections().map(({ remotePeer }) => [remotePeer.toString(), remotePeer])).values()]
+}
+
+/** Uses the mesh's own service name, so that nodes of other meshes on the same network do not even dial. */
+async function mdnsDiscovery(meshId: string) {
+  const { mdns } = await import('@libp2p/mdns')
+  return mdns({ serviceTag: `_kairos-${meshId.slice(-16)}._udp.local` })
+}

@@ -1,0 +1,38 @@
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import type { ReachSummary } from './schemas.ts'
+import { linksText, reachText } from './text.ts'
+import type { PortMappingState } from './types.ts'
+
+const OPEN_A_PORT = 'forward the TCP port of network.listen on the router, or run `kairos config set network.upnp true`'
+
+export async function checkNetwork({ network, config }: Pick<Parts, 'network' | 'config'>): Promise<Finding[]> {
+  const summary = network.reachSummary()
+  const peers = await network.peers()
+  const relayed = peers.filter(({ link }) => link === 'relayed').map(({ name }) => name)
+  const wantsRelay = config.network.relay.enabled !== false && peers.some(({ connected }) => connected)
+  const mapping = network.portMapping
+  return [reach(summary, wantsRelay), links(summary, relayed), ...(mapping === undefined ? [] : [upnp(mapping)])]
+}
+
+/** A missing relay is only a warning: a hidden node still works through the connections that it opens itself. */
+function reach(summary: ReachSummary, wantsRelay: boolean): Finding {
+  const message = reachText(summary)
+  if (summary.reachability !== 'hidden' || summary.relays.length > 0 || !wantsRelay)
+    return good('reachability', message)
+  const remedy = `let a full node of this cell or a node of the relay role join on a public host; or ${OPEN_A_PORT}`
+  return warning('reachability', message, remedy)
+}
+
+function links(summary: ReachSummary, relayed: string[]): Finding {
+  if (relayed.length === 0) return good('links', linksText(summary))
+  const message = `${linksText(summary)}; the link to ${relayed.slice(0, 8).join(', ')} ends when its relay stops`
+  return warning('links', message, `at either end, ${OPEN_A_PORT}`)
+}
+
+function upnp(mapping: PortMappingState): Finding {
+  if (mapping.state === 'searching') return good('port mapping', 'the node is looking for the router')
+  if (mapping.state === 'mapped') return good('port mapping', `the router forwards ${mapping.address} to this node`)
+  const remedy = 'turn UPnP on in the router, or forward the port by hand and set network.upnp to false'
+  return bad('port mapping', `no port is mapped: ${mapping.reason}`, remedy)
+}

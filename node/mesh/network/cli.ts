@@ -1,0 +1,89 @@
+import type { Command } from 'commander'
+import { removePeer, removalText } from '../cell/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { routeFlags, routeVerb } from '../../base/cli/route-verb.ts'
+import { narrowTable } from '../../base/cli/narrow.ts'
+import { humanDuration, printable } from '../../base/cli/text.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { connectPeer, listPeers, pingPeer } from './routes.ts'
+import type { PeerRow, PingRow } from './schemas.ts'
+
+const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
+
+export const register: Register = (program, io) => {
+  const peers = program.command('peer').alias('peers').description('list and manage connections to members of the mesh')
+  examples(peers, 'kairos peers', 'kairos peer ls --json')
+  routeVerb(peers, io, listPeers, {
+    name: 'ls',
+    isDefault: true,
+    description: 'list them',
+    examples: ['kairos peer ls'],
+    isTable: true,
+    text: ({ peers }, width) => peersText(peers, width),
+  })
+  registerPing(peers, io)
+  routeVerb(peers, io, connectPeer, {
+    name: 'connect',
+    arguments: ['address'],
+    description: 'connect to a member by its multiaddr, peer id or name',
+    examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
+    text: (peer, width) => peersText([peer], width),
+  })
+  routeVerb(peers, io, removePeer, {
+    name: 'rm',
+    arguments: ['peer'],
+    description: 'permanently revoke the certificate of a node (peer id or name), so that it can no longer connect',
+    examples: [`kairos peer rm ${PEER} --reason "disk stolen"`],
+    text: removalText,
+  })
+}
+
+function registerPing(peers: Command, io: Io): void {
+  const command = peers
+    .command('ping')
+    .description('measure the round-trip time to a member (peer id or name); exit code 2 if it never answers')
+  const paramsOf = routeFlags(command, pingPeer, { arguments: ['peer'], flags: { count: { short: '-n' } } })
+  command.action(async (...given: unknown[]) => {
+    let answered = 0
+    for await (const row of createClient(io).rows(pingPeer, paramsOf(given))) {
+      if (row.roundTripMs !== null) answered++
+      await io.row(row, () => pingText(row))
+    }
+    if (answered === 0) io.exitCode = EXIT.unreachable
+  })
+  examples(command, `kairos peer ping ${PEER} -n 2`)
+}
+
+const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SCORE', 'REPORT', 'KIND', 'REACH']
+
+const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RTT ms', 'REACH'] }
+
+function peersText(peers: PeerRow[], width: number | undefined): string {
+  return narrowTable(HEADER, peers.map(columns), width, NARROW)
+}
+
+function columns(peer: PeerRow): string[] {
+  const link = peer.connected ? `${peer.direction ?? ''}${peer.relayed ? ', relayed' : ''}` : 'not connected'
+  return [
+    peer.peerId,
+    peer.name === peer.peerId ? '-' : peer.name,
+    peer.role ?? '-',
+    peer.cell ?? '-',
+    peer.version ?? '-',
+    link,
+    peer.roundTripMs?.toFixed(1) ?? '-',
+    peer.score.toFixed(1),
+    peer.reportAgeSeconds === null ? '-' : `${humanDuration(peer.reportAgeSeconds)} ago`,
+    // A node of an older release reports neither the link nor the reachability.
+    peer.link ?? '-',
+    peer.connected ? (peer.reachability ?? 'unknown') : '-',
+  ]
+}
+
+function pingText({ peerId, sequence, roundTripMs, error }: PingRow): string {
+  const result =
+    roundTripMs === null ? `no answer: ${printable(error?.message ?? 'unknown')}` : `${roundTripMs.toFixed(2)} ms`
+  return `${printable(peerId)} ${sequence}: ${result}`
+}

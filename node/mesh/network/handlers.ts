@@ -1,0 +1,26 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { agreedMembers } from './agreed-members.ts'
+import { checkNetwork } from './checks.ts'
+import { observeReach } from './metrics.ts'
+import * as route from './routes.ts'
+
+export function create(node: NodeContext): RunningFeature {
+  const { operations, network, metrics } = node
+  network.expectMembers(() => agreedMembers(node))
+  observeReach(metrics, network)
+  return {
+    checks: () => checkNetwork(node),
+    answers: {
+      async *peers() {
+        yield* await operations.peers()
+      },
+    },
+    handlers: [
+      serve(route.listPeers, async () => ({ peers: await operations.peers() })),
+      serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
+      serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),
+    ],
+  }
+}

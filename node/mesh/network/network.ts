@@ -1,0 +1,458 @@
+import { randomBytes } from 'node:crypto'
+import { EventEmitter } from 'node:events'
+import type { GossipSub } from '@libp2p/gossipsub'
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import type { CID } from 'multiformats/cid'
+import { refusalFrom } from '../../../protocols/admission/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { PROTOCOL_VERSION, type PeerStatus } from '../../../protocols/status/index.ts'
+import type { Service } from '../../base/host/service.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type { AddressBook } from './address-book.ts'
+import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
+import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
+import { loadBans, saveBans } from './ban-store.ts'
+import { joinTopics, separateWindow } from './dormant-topics.ts'
+import { createGater } from './gater.ts'
+import { INVALID_MESSAGE_WEIGHT, topicValidator } from './gossip.ts'
+import { PeerScores } from './peer-score.ts'
+import type { DhtDatastore } from './dht-datastore.ts'
+import { askForNeighbours, dhtProtocol } from './dht.ts'
+import { DhtDiscovery } from './dht-discovery.ts'
+import { PeerMemory } from './peer-memory.ts'
+import { closeListeners } from './listeners.ts'
+import { PeerStoreSweep } from './peer-store-sweep.ts'
+import { countPeers, listPeers } from './peers.ts'
+import { OwnAddresses } from './reach/own-addresses.ts'
+import { Reach } from './reach/reach.ts'
+import { hasPlaceFor } from './reach/relay-policy.ts'
+import { readAddress } from './read-address.ts'
+import { Reconnect } from './reconnect.ts'
+import { recoveryServices } from './recovery.ts'
+import { releaseReservation, reservationsOf } from './relay.ts'
+import { ReplayWindow } from './replay-window.ts'
+import { ProviderRecords } from './provider-records.ts'
+import type { ReachSummary } from './schemas.ts'
+import { StatusService } from './status-service.ts'
+import type { SocketHooks } from './tcp.ts'
+import { ValueRecords } from './value-records.ts'
+import type {
+  Link,
+  ListedMember,
+  PortMappingState,
+  Reachability,
+  Network,
+  NetworkEvents,
+  NetworkInit,
+  NetworkPeer,
+  PeerCounts,
+  Provider,
+} from './types.ts'
+import { LedgerShare, Watchdog } from './watchdog.ts'
+
+const REPLAY_KEY = 'replay-windows'
+
+/**
+ * Builds the node's network: libp2p with its limits, gossip, DHT, relay as the role says. Nothing is listened on or
+ * dialled before `start`.
+ *
+ * @throws {CodedError} if the storage fails
+ */
+export async function createNetwork(init: NetworkInit): Promise<Network> {
+  const now = init.now ?? machineTime
+  const ledger = new PeerScores(now, await loadBans(init.store))
+  const share = new LedgerShare(ledger)
+  const trusted = new AddressRanges([...LOOPBACK_RANGES, ...init.config.allowRanges])
+  const memory = new PeerMemory(init.store)
+  await memory.load()
+  const replay = new ReplayWindow()
+  const windows = await init.store.get(REPLAY_KEY)
+  if (windows !== undefined) replay.restore(windows)
+  let libp2p: MeshLibp2p | undefined
+  let network: MeshNetwork | undefined
+  const gater = createGater({
+    trusted,
+    ledger,
+    now,
+    isIsolated: () => network?.isIsolated === true,
+    connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
+    reservations: () => reservationsOf(libp2p?.services.relay),
+    hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)]),
+  })
+  const own = new OwnAddresses(init.config.announce)
+  const sockets: SocketHooks = {
+    localPort: (target) => network?.reach.localPort(target),
+    portTaken: () => network?.reach.portTaken(),
+    takesSocket: (bytes) => network?.reach.takesSocket(bytes) === true,
+  }
+  const assembled = await assembleLibp2p(init, { gater, trusted, own, sockets, score: (peerId) => share.tell(peerId) })
+  libp2p = assembled.libp2p
+  network = new MeshNetwork(init, { ...assembled, own, ledger, share, memory, replay })
+  return network
+}
+
+interface Made {
+  libp2p: MeshLibp2p
+  datastore: DhtDatastore
+  addressBook: AddressBook
+  own: OwnAddresses
+  ledger: PeerScores
+  share: LedgerShare
+  memory: PeerMemory
+  replay: ReplayWindow
+}
+
+class MeshNetwork implements Network {
+  readonly name = 'network'
+  readonly libp2p: MeshLibp2p
+  readonly events = new EventEmitter<NetworkEvents>()
+  readonly knowsPeers: boolean
+  readonly records: ValueRecords
+  readonly reach: Reach
+  isIsolated = false
+  /** Distinguishes this run of the node from other runs with the same key. */
+  readonly #run = randomBytes(8).toString('hex')
+  readonly #init: NetworkInit
+  readonly #made: Made
+  readonly #now: () => number
+  readonly #status: StatusService
+  readonly #watchdog: Watchdog
+  readonly #reconnect: Reconnect
+  readonly #roots: ProviderRecords
+  /** In the order of their start. */
+  readonly #parts: Service[]
+  #expected = (): ListedMember[] => []
+  #starting: Promise<void> | undefined
+  #stopping: Promise<void> | undefined
+
+  constructor(init: NetworkInit, made: Made) {
+    const { libp2p, ledger, share, memory } = made
+    const { logger, membership } = init
+    this.libp2p = libp2p
+    this.knowsPeers = memory.all().length > 0 || init.config.bootstrap.length > 0
+    this.records = new ValueRecords(libp2p, libp2p.services.dht, this.knowsPeers, made.datastore)
+    this.#init = init
+    this.#made = made
+    this.#now = init.now ?? machineTime
+    this.#status = new StatusService({
+      libp2p,
+      logger,
+      member: (peerId) => membership.member(peerId),
+      own: () => this.#ownStatus(),
+      isLowPower: init.config.isLowPower,
+      onStatus: (peerId, status) => this.#onStatus(peerId, status),
+      onRefused: (peerId, { side, refusal }) => this.events.emit('refused', { peerId, side, ...refusal }),
+    })
+    this.reach = new Reach({ ...init, libp2p, own: made.own, status: this.#status })
+    this.#watchdog = new Watchdog({
+      pubsub: this.pubsub,
+      share,
+      ledger,
+      connected: () => libp2p.getPeers().map(String),
+      ban: (peerId, score) => this.#ban(peerId, score),
+      isLowPower: init.config.isLowPower,
+    })
+    this.#reconnect = new Reconnect({
+      libp2p,
+      logger,
+      bootstrap: init.config.bootstrap,
+      remembered: memory.all(),
+      isLowPower: init.config.isLowPower,
+      isBanned: (peerId) => ledger.isBanned(peerId),
+      dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
+    })
+    this.#roots = new ProviderRecords({
+      libp2p,
+      dht: libp2p.services.dht,
+      meshId: membership.meshId,
+      records: made.datastore,
+      logger,
+    })
+    this.#parts = this.#inOrderOfStart()
+  }
+
+  #inOrderOfStart(): Service[] {
+    const { libp2p } = this
+    const { logger, membership } = this.#init
+    const neighbourhood = new DhtDiscovery({
+      libp2p,
+      logger,
+      protocol: dhtProtocol(membership.meshId),
+      ask: (peer, signal) => askForNeighbours(libp2p.services.dht, libp2p.peerId, peer, signal),
+      wanted: () => this.#reconnect.wantsPeers(),
+    })
+    const sweep = new PeerStoreSweep(libp2p, logger)
+    const recovery = recoveryServices({
+      libp2p,
+      logger,
+      membership,
+      reconnect: this.#reconnect,
+      relays: () => this.relays(),
+      isLowPower: this.#init.config.isLowPower,
+    })
+    return [this.#status, this.reach, ...recovery, this.#watchdog, this.#roots, sweep, neighbourhood, this.#reconnect]
+  }
+
+  get twins(): string[] {
+    return this.#status.twins
+  }
+
+  get ownTwinSeenBy(): string[] {
+    return this.#status.ownTwinSeenBy
+  }
+
+  get pubsub(): GossipSub {
+    return this.libp2p.services.pubsub
+  }
+
+  get reachability(): Reachability {
+    return this.reach.reachability
+  }
+
+  addresses(): string[] {
+    return this.libp2p.getMultiaddrs().map(String)
+  }
+
+  link(peerId: string): Link | undefined {
+    return this.reach.link(peerId)
+  }
+
+  get portMapping(): PortMappingState | undefined {
+    return this.reach.portMapping
+  }
+
+  reachSummary(): ReachSummary {
+    return this.reach.summary(this.libp2p.services.relay?.reservations.size ?? 0)
+  }
+
+  expectMembers(members: () => ListedMember[]): void {
+    this.#expected = members
+  }
+
+  relays(): string[] {
+    return this.reach.relays()
+  }
+
+  async start(): Promise<void> {
+    this.#starting = this.#start()
+    await this.#starting
+  }
+
+  async #start(): Promise<void> {
+    const { replay } = this.#made
+    const startedMs = this.#now()
+    for (const [index, spec] of this.#init.topics.entries()) {
+      const validator = topicValidator(spec, {
+        self: this.libp2p.peerId,
+        replay: spec.beforeJoin === undefined ? replay : separateWindow(replay, index),
+        now: this.#now,
+        startedMs,
+        onVerdict: this.#init.onVerdict,
+        onFlood: (author) => this.penalise(author, -INVALID_MESSAGE_WEIGHT),
+      })
+      this.pubsub.topicValidators.set(spec.topic, validator)
+    }
+    this.libp2p.addEventListener('peer:connect', ({ detail }) => {
+      this.events.emit('connected', { peerId: detail.toString() })
+    })
+    this.libp2p.addEventListener('peer:disconnect', ({ detail }) => {
+      releaseReservation(this.libp2p.services.relay, detail)
+      this.#watchdog.left(detail.toString())
+      this.events.emit('disconnected', { peerId: detail.toString() })
+    })
+    const [status, ...later] = this.#parts
+    const steps = [
+      () => status?.start(),
+      () => this.reach.prepare(),
+      () => this.#listen(),
+      () => joinTopics(this.pubsub, this.#init, (error) => this.#logFailure('join a gossip topic', error)),
+      ...later.map((part) => () => part.start()),
+    ]
+    for (const step of steps) {
+      if (this.#stopping !== undefined) throw new CodedError('E_STOPPING', 'the node is stopping')
+      await step()
+    }
+  }
+
+  async #listen(): Promise<void> {
+    try {
+      await this.libp2p.start()
+    } catch (cause) {
+      const taken = messageOf(cause).includes('EADDRINUSE')
+      const { listen } = this.#init.config
+      throw new CodedError(
+        taken ? 'E_PORT_TAKEN' : 'E_LISTEN',
+        `cannot listen on ${listen.join(', ')}${taken ? ': a port is in use by another program' : ''}`,
+        { hint: 'change network.listen; port 0 takes a free one', cause },
+      )
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping ??= this.#stop()
+    await this.#stopping
+  }
+
+  async publish(topic: string, data: Uint8Array): Promise<void> {
+    if (!this.#init.topics.some((spec) => spec.topic === topic)) {
+      throw new CodedError('E_GOSSIP_TOPIC', `${topic} is not a topic of this mesh`)
+    }
+    await this.pubsub.publish(topic, data)
+  }
+
+  async connect(target: string, signal: AbortSignal): Promise<string> {
+    const destination = destinationOf(target)
+    const peerId = 'multihash' in destination ? destination.toString() : undefined
+    if (peerId !== undefined && this.#made.ledger.isBanned(peerId)) {
+      throw new CodedError('E_PEER_BANNED', `${peerId} is banned by this node`, {
+        hint: 'the ban expires automatically',
+      })
+    }
+    try {
+      const connection = await this.libp2p.dial(destination, { signal })
+      return connection.remotePeer.toString()
+    } catch (cause) {
+      throw (
+        refusalFrom(cause) ??
+        new CodedError('E_DIAL_FAILED', `${target} was not reached: ${messageOf(cause)}`, {
+          hint: 'check that the node runs and that the address is its own',
+          cause,
+        })
+      )
+    }
+  }
+
+  peers(): Promise<NetworkPeer[]> {
+    return listPeers({
+      libp2p: this.libp2p,
+      members: () => this.#members(),
+      status: (peerId) => this.#status.latest(peerId),
+      link: (peerId) => this.link(peerId),
+      scores: () => this.#watchdog.scores(),
+    })
+  }
+
+  peerCounts(): PeerCounts {
+    return countPeers({ libp2p: this.libp2p, members: () => this.#members() })
+  }
+
+  status(peerId: string): PeerStatus | undefined {
+    return this.#status.latest(peerId)
+  }
+
+  refreshStatus(): void {
+    this.#status.refresh()
+  }
+
+  isolate(isIsolated: boolean): void {
+    this.isIsolated = isIsolated
+    if (!isIsolated) return this.#reconnect.hurry()
+    for (const connection of this.libp2p.getConnections()) connection.abort(new CodedError('E_ABORTED', 'isolated'))
+  }
+
+  penalise(peerId: string, points: number): void {
+    this.#made.ledger.penalise(peerId, points)
+  }
+
+  provide(root: CID): void {
+    if (this.#init.config.isLowPower !== true) this.#roots.provide(root)
+  }
+
+  findProviders(root: CID, signal: AbortSignal): AsyncIterable<Provider> {
+    return this.#roots.find(root, signal)
+  }
+
+  #members(): ListedMember[] {
+    const { membership } = this.#init
+    const met = membership.members()
+    const known = new Set(met.map(({ peerId }) => peerId))
+    return [
+      ...met,
+      ...this.#expected().filter(({ peerId, cell }) => !known.has(peerId) && !membership.isRevoked(peerId, cell)),
+    ]
+  }
+
+  #ownStatus(): PeerStatus {
+    const { cell, name } = this.#init.membership.self
+    const { role, version } = this.#init
+    const power = this.#init.config.isLowPower === true && { power: 'low' }
+    const heads = { ...this.#init.heads?.(), ...power, run: this.#run, reach: this.reachability }
+    return { role, cell, name, version, protocolVersion: PROTOCOL_VERSION, heads, time: this.#now() }
+  }
+
+  #onStatus(peerId: string, status: PeerStatus): void {
+    this.events.emit('status', { peerId, status })
+    this.reach.changed()
+    void this.#remember(peerIdFromString(peerId)).catch((error: unknown) => this.#logFailure('remember a peer', error))
+  }
+
+  /** Notes that a message came from a member, which may not be connected. */
+  spoke(peerId: PeerId): void {
+    this.#reconnect.spoke(peerId)
+  }
+
+  async #remember(peerId: PeerId): Promise<void> {
+    const { memory } = this.#made
+    const { addresses } = await this.libp2p.peerStore.get(peerId)
+    memory.remember({
+      peerId: peerId.toString(),
+      addresses: addresses.map((address) => address.multiaddr.toString()),
+      seen: this.#now(),
+    })
+    this.#reconnect.keep(peerId)
+    await memory.saveSoon()
+  }
+
+  #ban(peerId: string, score: number): void {
+    const { ledger, memory } = this.#made
+    const connections = this.libp2p.getConnections(peerIdFromString(peerId))
+    const host = connections.map(({ remoteAddr }) => hostOf(remoteAddr)).find((found) => found !== undefined)
+    const { until } = ledger.ban(peerId, host === undefined ? undefined : ownerOf(host))
+    memory.forget(peerId)
+    for (const connection of connections) connection.abort(new CodedError('E_PEER_BANNED', 'banned for its score'))
+    this.events.emit('banned', { peerId, until, score })
+    void saveBans(this.#init.store, ledger.bans()).catch((error: unknown) => this.#logFailure('save bans', error))
+  }
+
+  async #stop(): Promise<void> {
+    // libp2p cannot stop while it is starting, and would keep listening.
+    await this.#starting?.catch(() => undefined)
+    const { addressBook, memory, replay } = this.#made
+    const steps = [
+      ...this.#parts.toReversed().map((part) => () => part.stop()),
+      () => this.libp2p.stop(),
+      () => closeListeners(this.libp2p),
+      () => addressBook.flush(),
+      () => memory.save(),
+      () => this.#init.store.put(REPLAY_KEY, replay.save(), { sync: false }),
+    ]
+    // On a full disk some parts cannot stop cleanly. The others must still stop.
+    const failures: unknown[] = []
+    for (const step of steps) {
+      try {
+        await step()
+      } catch (error) {
+        failures.push(error)
+      }
+    }
+    this.events.removeAllListeners()
+    if (failures.length > 0) throw failures[0]
+  }
+
+  #logFailure(what: string, error: unknown): void {
+    this.#init.logger.forComponent('kairos:network').error('could not %s: %s', what, messageOf(error))
+  }
+}
+
+function destinationOf(target: string) {
+  if (target.startsWith('/')) return readAddress(target)
+  try {
+    return peerIdFromString(target)
+  } catch (cause) {
+    throw new CodedError('E_ADDRESS_INVALID', `${target} is neither a multiaddr nor a peer id`, {
+      hint: 'an address looks like /ip4/192.0.2.1/tcp/18789/p2p/12D3KooW…',
+      cause,
+    })
+  }
+}

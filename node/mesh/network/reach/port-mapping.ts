@@ -1,0 +1,130 @@
+import { randomInt } from 'node:crypto'
+import { isIPv4 } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ComponentLogger } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import type { Service } from '../../../base/host/service.ts'
+import { hostOf } from '../address-range.ts'
+import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../address-scope.ts'
+import type { PortMappingState } from '../types.ts'
+import { callGateway, findGateway, RouterRefusal, textOf, type Gateway } from './upnp.ts'
+
+/** The mapping of a node that was killed ends after this time. */
+const LEASE_S = 3_600
+/** Much shorter than the lease, because a router that restarts forgets its mappings. */
+const RENEW_MS = 60_000
+const RETRY_MS = 15_000
+const UNMAP_TIMEOUT_MS = 2_000
+const PORT_ATTEMPTS = 4
+const PORT_IS_TAKEN = 718
+const ONLY_PERMANENT_LEASES = 725
+
+export interface PortMappingInit {
+  logger: ComponentLogger
+  listening(): Multiaddr[]
+  /** The public address that leads to this node, or none. */
+  onMapped(addresses: Multiaddr[]): void
+}
+
+interface Mapping {
+  gateway: Gateway
+  port: number
+  externalPort: number
+}
+
+/** Asks the home router by UPnP to forward a port to this node, for as long as the node runs. */
+export class PortMapping implements Service {
+  readonly name = 'port-mapping'
+  state: PortMappingState = { state: 'searching' }
+  readonly #init: PortMappingInit
+  readonly #stopped = new AbortController()
+  #mapping: Mapping | undefined
+  #running: Promise<void> | undefined
+
+  constructor(init: PortMappingInit) {
+    this.#init = init
+  }
+
+  async start(): Promise<void> {
+    this.#running = this.#run()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#running
+    const mapping = this.#mapping
+    this.#mapping = undefined
+    if (mapping === undefined) return
+    const signal = AbortSignal.timeout(UNMAP_TIMEOUT_MS)
+    await callGateway(mapping.gateway, 'DeletePortMapping', keyOf(mapping.externalPort), signal).catch(() => undefined)
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopped
+    const log = this.#init.logger.forComponent('kairos:upnp')
+    while (!signal.aborted) {
+      try {
+        const address = await this.#map(signal)
+        this.state = { state: 'mapped', address: address.toString() }
+        this.#init.onMapped([address])
+      } catch (error) {
+        if (signal.aborted) return
+        if (this.state.state !== 'failed') log.error('no port is mapped: %s', messageOf(error))
+        this.state = { state: 'failed', reason: messageOf(error) }
+        this.#init.onMapped([])
+      }
+      await delay(this.state.state === 'mapped' ? RENEW_MS : RETRY_MS, undefined, { signal }).catch(() => undefined)
+    }
+  }
+
+  /** The router is looked for each time: the machine may have moved, and a restarted router may have another URL. */
+  async #map(signal: AbortSignal): Promise<Multiaddr> {
+    const { gateway, port } = await this.#find(signal)
+    const host = textOf(await callGateway(gateway, 'GetExternalIPAddress', {}, signal), 'NewExternalIPAddress') ?? ''
+    if (!isIPv4(host) || host === '0.0.0.0' || scopeOfHost(host) !== 'internet')
+      throw new CodedError('E_UPNP', 'the router has no public address itself, so a port on it would not help')
+    let externalPort = this.#mapping?.externalPort ?? port
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await add({ gateway, port, externalPort }, signal)
+        this.#mapping = { gateway, port, externalPort }
+        return tcpAddress(host, externalPort)
+      } catch (error) {
+        if (!isRefusal(error, PORT_IS_TAKEN) || attempt === PORT_ATTEMPTS) throw error
+        externalPort = randomInt(10_000, 20_000)
+      }
+    }
+  }
+
+  async #find(signal: AbortSignal): Promise<Omit<Mapping, 'externalPort'>> {
+    const sockets = this.#init.listening().flatMap((address) => {
+      const [host = '', port] = [hostOf(address), tcpPortOf(address)]
+      return isIPv4(host) && port !== undefined && scopeOf(address) === 'lan' ? [{ host, port }] : []
+    })
+    if (sockets.length === 0) throw new CodedError('E_UPNP', 'network.listen has no IPv4 address on a LAN')
+    const gateways = await Promise.all(sockets.map(({ host }) => findGateway(host, signal)))
+    const at = gateways.findIndex((gateway) => gateway !== undefined)
+    if (at < 0) throw new CodedError('E_UPNP', 'no router answers on the LAN')
+    return { gateway: gateways[at]!, port: sockets[at]!.port }
+  }
+}
+
+async function add({ gateway, port, externalPort }: Mapping, signal: AbortSignal): Promise<void> {
+  const target = { NewInternalPort: port, NewInternalClient: gateway.client, NewEnabled: 1 }
+  const leased = (seconds: number): Promise<string> => {
+    const lease = { NewPortMappingDescription: 'kairos', NewLeaseDuration: seconds }
+    return callGateway(gateway, 'AddPortMapping', { ...keyOf(externalPort), ...target, ...lease }, signal)
+  }
+  await leased(LEASE_S).catch((error: unknown) =>
+    isRefusal(error, ONLY_PERMANENT_LEASES) ? leased(0) : Promise.reject(error),
+  )
+}
+
+function keyOf(externalPort: number): Record<string, string | number> {
+  return { NewRemoteHost: '', NewExternalPort: externalPort, NewProtocol: 'TCP' }
+}
+
+function isRefusal(error: unknown, number: number): boolean {
+  return error instanceof RouterRefusal && error.number === number
+}

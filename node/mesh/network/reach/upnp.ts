@@ -1,0 +1,133 @@
+import { createSocket } from 'node:dgram'
+import { request } from 'node:http'
+import { isIPv4 } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { scopeOfHost } from '../address-scope.ts'
+
+const SSDP_GROUP = '239.255.255.250'
+const SSDP_PORT = 1900
+const SEARCHES = 3
+const SEARCH_EVERY_MS = 1_000
+const MAX_ANSWERS = 8
+const HTTP_TIMEOUT_MS = 5_000
+const MAX_DOCUMENT_BYTES = 131_072
+const CONNECTION_SERVICE = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]$/
+
+/** The service of an Internet Gateway Device (version 1 or 2) that maps ports. */
+export interface Gateway {
+  control: URL
+  service: string
+  /** This machine's address on the router's LAN. */
+  client: string
+}
+
+/** A router's refusal, with the number that the UPnP standard gives it. */
+export class RouterRefusal extends CodedError {
+  readonly number: number
+
+  constructor(action: string, number: number) {
+    super('E_UPNP', `the router refused ${action} with UPnP error ${number}`)
+    this.number = number
+  }
+}
+
+/**
+ * Searches the LAN of one interface for a router.
+ *
+ * @param client - the IPv4 address of the interface
+ */
+export async function findGateway(client: string, signal: AbortSignal): Promise<Gateway | undefined> {
+  const socket = createSocket('udp4')
+  const locations = new Set<string>()
+  socket.on('error', () => undefined)
+  socket.on('message', (bytes, { address }) => {
+    const location = /^location:[ \t]*(\S+)/im.exec(bytes.toString('latin1'))?.[1]
+    const url = location === undefined ? undefined : urlOnHost(location, address)
+    if (url !== undefined && locations.size < MAX_ANSWERS) locations.add(url.href)
+  })
+  try {
+    socket.bind(0, client, () => socket.setMulticastInterface(client))
+    for (let search = 0; search < SEARCHES; search++) {
+      for (const version of [1, 2]) socket.send(searchFor(version), SSDP_PORT, SSDP_GROUP)
+      await delay(SEARCH_EVERY_MS, undefined, { signal })
+      for (const location of locations) {
+        const found = await http(new URL(location), client, signal).catch(() => undefined)
+        const service = found === undefined ? undefined : serviceIn(found, new URL(location))
+        if (service !== undefined) return { ...service, client }
+      }
+    }
+    return undefined
+  } finally {
+    socket.close()
+  }
+}
+
+function searchFor(version: number): string {
+  const target = `urn:schemas-upnp-org:device:InternetGatewayDevice:${version}`
+  const headers = [`HOST: ${SSDP_GROUP}:${SSDP_PORT}`, 'MAN: "ssdp:discover"', 'MX: 1', `ST: ${target}`]
+  return ['M-SEARCH * HTTP/1.1', ...headers, '', ''].join('\r\n')
+}
+
+/** Anybody on the LAN can answer a search, so a device may name only its own private address. */
+export function urlOnHost(text: string, host: string, base?: URL): URL | undefined {
+  const url = URL.parse(text, base?.href)
+  const isOwn = url?.protocol === 'http:' && url.hostname === host && isIPv4(host) && scopeOfHost(host) === 'lan'
+  return isOwn ? url : undefined
+}
+
+/** Finds the service that maps ports in the description of a device. */
+export function serviceIn(description: string, location: URL): Omit<Gateway, 'client'> | undefined {
+  for (const entry of description.split('<service>').slice(1)) {
+    const service = textOf(entry, 'serviceType') ?? ''
+    const path = textOf(entry, 'controlURL')?.replaceAll('&amp;', '&')
+    const control = path === undefined ? undefined : urlOnHost(path, location.hostname, location)
+    if (CONNECTION_SERVICE.test(service) && control !== undefined) return { control, service }
+  }
+  return undefined
+}
+
+export function textOf(xml: string, element: string): string | undefined {
+  return new RegExp(`<(?:\\w{1,16}:)?${element}(?: [^<>]{0,256})?>([^<]{0,1024})<`).exec(xml)?.[1]?.trim()
+}
+
+/**
+ * Calls an action of the router. Routers expect the parameters in the order of the standard.
+ *
+ * @returns the XML of the answer
+ * @throws {RouterRefusal}
+ */
+export async function callGateway(
+  { control, service, client }: Gateway,
+  action: string,
+  parameters: Record<string, string | number>,
+  signal: AbortSignal,
+): Promise<string> {
+  const values = Object.entries(parameters).map(([name, value]) => `<${name}>${value}</${name}>`)
+  const body =
+    '<?xml version="1.0"?><s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/" ' +
+    's:encodingStyle="http://schemas.xmlsoap.org/soap/encoding/">' +
+    `<s:Body><u:${action} xmlns:u="${service}">${values.join('')}</u:${action}></s:Body></s:Envelope>`
+  const answer = await http(control, client, signal, { body, action: `"${service}#${action}"` })
+  if (!answer.includes(`${action}Response`)) throw new RouterRefusal(action, Number(textOf(answer, 'errorCode') ?? 0))
+  return answer
+}
+
+/** Follows no redirect, and reads a bounded answer. */
+function http(url: URL, client: string, stop: AbortSignal, soap?: { body: string; action: string }): Promise<string> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(HTTP_TIMEOUT_MS)])
+  const headers = soap === undefined ? {} : { 'Content-Type': 'text/xml; charset="utf-8"', SOAPAction: soap.action }
+  const options = { method: soap === undefined ? 'GET' : 'POST', headers, signal, localAddress: client, agent: false }
+  return new Promise((resolve, reject) => {
+    const call = request(url, options, (response) => {
+      let text = ''
+      response.setEncoding('latin1').on('error', reject)
+      response.on('end', () => resolve(text))
+      response.on('data', (piece: string) => {
+        text += piece
+        if (text.length > MAX_DOCUMENT_BYTES) call.destroy(new CodedError('E_UPNP', 'the router’s answer is too long'))
+      })
+    })
+    call.on('error', reject).end(soap?.body)
+  })
+}

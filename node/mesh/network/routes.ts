@@ -1,0 +1,35 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { nothing, peer } from '../../base/http/shapes.ts'
+import { peerRow, pingRow } from './schemas.ts'
+
+export const listPeers = defineRoute({
+  method: 'GET',
+  path: '/api/v1/peers',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Connected and known members.',
+  params: nothing,
+  answers: { document: z.object({ peers: z.array(peerRow) }) },
+})
+
+export const pingPeer = defineRoute({
+  method: 'GET',
+  path: '/api/v1/peers/ping',
+  policy: 'read',
+  summary: 'Measures the round-trip time to a peer.',
+  params: z.strictObject({
+    peer,
+    count: z.number().int().min(1).max(1000).default(4),
+  }),
+  answers: { rows: pingRow },
+})
+
+export const connectPeer = defineRoute({
+  method: 'POST',
+  path: '/api/v1/peers/connect',
+  policy: 'admin',
+  summary: 'Connects to a member by its multiaddr.',
+  params: z.strictObject({ address: z.string().min(1).max(1024).describe('Multiaddr, peer id or name') }),
+  answers: { document: peerRow },
+})

@@ -1,0 +1,83 @@
+import type { Command } from 'commander'
+import type { Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+
+const load = () =>
+  Promise.all([import('../../configuration.ts'), import('../../base/config/paths.ts'), import('yaml')] as const)
+
+export const register: Register = (program, io) => {
+  const config = program.command('config').description('show and change the configuration of this node')
+  examples(config, 'kairos config show', 'kairos config get api.port')
+  registerShow(config, io)
+  registerGet(config, io)
+  registerSet(config, io)
+  registerValidate(config, io)
+}
+
+function registerShow(config: Command, io: Io): void {
+  const command = config
+    .command('show')
+    .description('list every key with its effective value; secrets are hidden')
+    .option('--sources', 'show where each value comes from: variable, file or default')
+    .action(async ({ sources: wanted }: { sources?: true }) => {
+      const [{ loadConfig }, { resolvePaths }, yaml] = await load()
+      const { redact } = await import('../../base/http/redact.ts')
+      const path = resolvePaths({ path: io.flags.path, env: io.env }).config
+      const { config, sources } = await loadConfig({ path, env: io.env })
+      const document = wanted === undefined ? redact(config) : sources
+      await io.document(document, () => yaml.stringify(document))
+    })
+  examples(command, 'kairos config show --sources')
+}
+
+function registerGet(config: Command, io: Io): void {
+  const command = config
+    .command('get <key>')
+    .description('print the effective value of a key or section')
+    .action(async (key: string) => {
+      const [{ getKey, loadConfig }, { resolvePaths }, yaml] = await load()
+      const path = resolvePaths({ path: io.flags.path, env: io.env }).config
+      const value = getKey((await loadConfig({ path, env: io.env })).config, key) ?? null
+      await io.document(value, () => (typeof value === 'object' ? yaml.stringify(value) : String(value)))
+    })
+  examples(command, 'kairos config get kairos.omega')
+}
+
+function registerSet(config: Command, io: Io): void {
+  const command = config
+    .command('set <key> <value>')
+    .description('change one key in the file, keeping its comments')
+    // A value may begin with a dash: a negative number, a list.
+    .allowUnknownOption()
+    .action(async (key: string, value: string) => {
+      const [{ getKey, loadConfig, readConfigFile }, { resolvePaths }] = await load()
+      const { dirname } = await import('node:path')
+      const { ensureDirectory } = await import('../../base/storage/files.ts')
+      const { config: path } = resolvePaths({ path: io.flags.path, env: io.env })
+      await ensureDirectory(dirname(path))
+      const document = await readConfigFile(path)
+      document.set(key, value)
+      await document.write()
+      const now = getKey((await loadConfig({ path, env: io.env })).config, key)
+      await io.document({ key, value: now }, () => `${key} = ${JSON.stringify(now)}`)
+      io.note('a running node takes it when it starts again')
+    })
+  examples(command, 'kairos config set logging.level debug')
+}
+
+function registerValidate(config: Command, io: Io): void {
+  const command = config
+    .command('validate [file]')
+    .description('validate the configuration file, or another file; exit code 3 if it is invalid')
+    .action(async (file?: string) => {
+      const [{ loadConfig }, { resolvePaths }] = await load()
+      const { checkConfig } = await import('../../sensing/coherence/index.ts')
+      const path = file ?? resolvePaths({ path: io.flags.path, env: io.env }).config
+      const { readFile, stat } = await import('node:fs/promises')
+      // A file that was named must be there; the node's own may be missing. A pipe can be read only once.
+      if (file !== undefined && !(await stat(file)).isFIFO()) await readFile(file)
+      checkConfig((await loadConfig({ path, env: io.env })).config)
+      await io.document({ file: path, valid: true }, () => `${path}: valid`)
+    })
+  examples(command, 'kairos config validate', 'kairos config validate --json')
+}

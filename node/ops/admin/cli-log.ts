@@ -1,0 +1,47 @@
+import { Argument, type Command } from 'commander'
+import { setLogLevel, showLog, tailLog } from './routes.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { printable, table } from '../../base/cli/text.ts'
+import { LOG_LEVELS, type LogLevel } from '../../base/config/sections-source.ts'
+
+type Line = Record<string, unknown>
+
+export const register: Register = (program, io) => {
+  const log = program.command('log').description('read the log of the running node, or set its level')
+  examples(log, 'kairos log tail --no-follow', 'kairos log level debug kairos:network')
+  registerTail(log, io)
+  registerLevel(log, io)
+}
+
+function registerTail(log: Command, io: Io): void {
+  const command = log
+    .command('tail')
+    .description('print the last lines, then follow the log until Ctrl-C')
+    .option('--no-follow', 'print the last lines and exit')
+    .action(async ({ follow }: { follow: boolean }) => {
+      const client = createClient(io)
+      const lines = follow ? client.rows(tailLog) : (await client.ask(showLog)).lines
+      for await (const line of lines) await io.row(line, () => describe(line))
+    })
+  examples(command, 'kairos log tail --no-follow --json')
+}
+
+function registerLevel(log: Command, io: Io): void {
+  const command = log
+    .command('level')
+    .description('set the lowest level that is logged, until the node stops')
+    .addArgument(new Argument('<level>', 'lowest level').choices(LOG_LEVELS))
+    .argument('[component]', 'a component such as kairos:network; all components by default')
+    .action(async (level: LogLevel, component?: string) => {
+      const document = await createClient(io).ask(setLogLevel, { level, component })
+      await io.document(document, () => table(['COMPONENT', 'LEVEL'], Object.entries(document.levels)))
+    })
+  examples(command, 'kairos log level debug', 'kairos log level warn libp2p')
+}
+
+function describe({ time, level, component, msg, ...fields }: Line): string {
+  const rest = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`
+  return printable(`${String(time)} ${String(level)} ${String(component)}: ${String(msg)}${rest}`)
+}

@@ -1,0 +1,92 @@
+import type { RunningNode } from '../../node.ts'
+import { saveCode } from '../../base/host/code-cache.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { collectGarbage, tuneHeap } from '../../base/host/heap.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+
+/** A terminal, npm and this program's own launcher may all pass on the same Ctrl-C. */
+const SAME_SIGNAL_MS = 500
+const PARENT_CHECK_MS = 500
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('run')
+    .description('run the node until Ctrl-C or SIGTERM; a second signal stops it immediately')
+    .option('--insecure-listen', 'let the API accept connections from other machines without TLS (api.insecure_listen)')
+    .option('--log-level <level>', 'lowest level that is logged (logging.level)')
+    .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
+      const stopAsked = stopRequest(io.env)
+      const node = await start(io, { 'api.insecure_listen': flags.insecureListen, 'logging.level': flags.logLevel })
+      await announce(io, node)
+      endLoading()
+      await Promise.race([stopAsked, node.stopped])
+      await node.stop()
+      await node.stopped
+    })
+  examples(command, 'kairos run', 'kairos run --log-level debug')
+}
+
+async function start({ flags, env }: Io, overrides: Record<string, unknown>): Promise<RunningNode> {
+  const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
+    import('../../configuration.ts'),
+    import('../../base/config/paths.ts'),
+    import('../../base/telemetry/log.ts'),
+    import('../../node.ts'),
+  ])
+  const { cachePublicKeys } = await import('../../mesh/network/index.ts')
+  const { checkConfig } = await import('../../sensing/coherence/index.ts')
+  const paths = resolvePaths({ path: flags.path, env })
+  const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
+  checkConfig(config)
+  cachePublicKeys()
+  return startNode({ paths, config, log: createLog(config.logging) })
+}
+
+/**
+ * Keeps what was compiled for the next start, and gives back what loading 1500 modules left behind: V8
+ * would hold 40 MB of empty heap ready for the like, which a running node never does again.
+ */
+function endLoading(): void {
+  saveCode()
+  // Not sooner: under other flags V8 takes nothing from the compile cache.
+  tuneHeap()
+  collectGarbage('major')
+}
+
+async function announce(io: Io, { operations, api }: RunningNode): Promise<void> {
+  const node = operations.id()
+  if (io.flags.json) await io.row({ ready: true, api, ...node }, () => '')
+  io.note(`ready: ${node.name}, ${node.role} of cell ${node.cell}, ${node.peerId}, API ${api}`)
+  advise(io, `page: ${api}/, which \`kairos ui\` opens signed in`)
+}
+
+/** Resolves at the first signal, or when the process that started this one has gone; the second signal exits. */
+function stopRequest(env: NodeJS.ProcessEnv): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  let first: number | undefined
+  const onSignal = () => {
+    const now = performance.now()
+    if (first !== undefined && now - first > SAME_SIGNAL_MS) process.exit(EXIT.interrupted)
+    first ??= now
+    resolve()
+  }
+  for (const signal of SIGNALS) process.on(signal, onSignal)
+  process.once('disconnect', () => resolve())
+  // It may have gone while this was loading.
+  if (process.connected === false) resolve()
+  if (env['npm_command'] !== undefined) whenLeftBehind(resolve)
+  return promise
+}
+
+/** npx ends at a signal and passes none on: what it had started would run for ever, and hold its lock. */
+function whenLeftBehind(stop: () => void): void {
+  const parent = process.ppid
+  const timer = setInterval(() => {
+    if (process.ppid === parent) return
+    clearInterval(timer)
+    stop()
+  }, PARENT_CHECK_MS)
+  timer.unref()
+}

@@ -1,0 +1,25 @@
+import { defineFeature } from '../../base/host/feature.ts'
+
+/** The process: running and stopping it, its configuration, its key and its log. */
+export const admin = defineFeature({
+  name: 'admin',
+  verbs: {
+    run: () => import('./cli-run.ts'),
+    stop: () => import('./cli-stop.ts'),
+    config: () => import('./cli-config.ts'),
+    key: () => import('./cli-key.ts'),
+    log: () => import('./cli-log.ts'),
+    completion: () => import('../../base/cli/completion-verb.ts'),
+  },
+  otherNames: {
+    daemon: 'run',
+    start: 'run',
+    shutdown: 'stop',
+    'key list': 'key show',
+    'key ls': 'key show',
+    'config edit': 'config set KEY VALUE',
+    'log ls': 'log level info',
+  },
+  routes: () => import('./routes.ts'),
+  service: () => import('./handlers.ts'),
+})

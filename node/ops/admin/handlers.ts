@@ -1,0 +1,35 @@
+import type { Config } from '../../base/config/schema.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { ndjson } from '../../base/http/answer.ts'
+import { redact } from '../../base/http/redact.ts'
+import type { RowOf } from '../../base/http/route.ts'
+import { serve } from '../../base/http/serve.ts'
+import * as route from './routes.ts'
+
+export function create({ operations, config }: NodeContext): RunningFeature {
+  const { log } = operations
+  return {
+    handlers: [
+      serve(route.showConfig, () => redact(config) as Record<string, unknown>),
+      serve(route.explainConfig, () => keysOf(config)),
+      serve(route.stopNode, () => {
+        operations.stop()
+        return { stopping: true }
+      }),
+      serve(route.setLogLevel, ({ params: { level, component } }) => log.level(level, component)),
+      serve(route.showLog, () => ({ lines: log.recent() })),
+      // Answer at once, without waiting for a first line.
+      serve(route.tailLog, (call) => ndjson(call, log.tail(call.signal), { live: true })),
+    ],
+  }
+}
+
+async function* keysOf(config: Config): AsyncGenerator<RowOf<typeof route.explainConfig>> {
+  const { getKey, KEYS } = await import('../../configuration.ts')
+  const shown = redact(config) as Config
+  for (const { key, type, isIdle, allowed, default: initial = null, description } of KEYS.values()) {
+    if (type === 'section' || isIdle || key.includes('[]')) continue
+    yield { key, value: getKey(shown, key) ?? null, default: initial, allowed, description }
+  }
+}

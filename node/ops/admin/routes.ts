@@ -1,0 +1,74 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { nothing } from '../../base/http/shapes.ts'
+
+export const showConfig = defineRoute({
+  method: 'GET',
+  path: '/api/v1/config',
+  policy: 'read',
+  summary: 'The configuration in effect, without secrets.',
+  params: nothing,
+  answers: { document: z.record(z.string(), z.unknown()) },
+})
+
+export const explainConfig = defineRoute({
+  method: 'GET',
+  path: '/api/v1/config/keys',
+  policy: 'read',
+  summary: 'Lists every configuration key with its effective value and description, without secrets.',
+  params: nothing,
+  answers: {
+    rows: z
+      .object({
+        key: z.string(),
+        value: z.unknown(),
+        default: z.unknown(),
+        allowed: z.string(),
+        description: z.string(),
+      })
+      .meta({ id: 'ConfigKey' }),
+  },
+})
+
+export const stopNode = defineRoute({
+  method: 'POST',
+  path: '/api/v1/stop',
+  policy: 'admin',
+  summary: 'Stops the node. The response is sent when shutdown has begun.',
+  params: nothing,
+  answers: { document: z.object({ stopping: z.boolean() }) },
+})
+
+/** Level, time, component and message, with the fields of the message. */
+const logLine = z.record(z.string(), z.unknown())
+
+export const setLogLevel = defineRoute({
+  method: 'POST',
+  path: '/api/v1/log/level',
+  policy: 'admin',
+  summary: 'Sets the lowest level that is logged, of one component or of all.',
+  params: z.strictObject({
+    level: z.enum(['trace', 'debug', 'info', 'warn', 'error', 'silent']),
+    component: z.string().min(1).max(128).exactOptional(),
+  }),
+  answers: { document: z.object({ levels: z.record(z.string(), z.string()) }) },
+})
+
+export const showLog = defineRoute({
+  method: 'GET',
+  path: '/api/v1/log',
+  policy: 'admin',
+  summary: 'The last log lines.',
+  params: nothing,
+  answers: { document: z.object({ lines: z.array(logLine) }) },
+})
+
+export const tailLog = defineRoute({
+  method: 'GET',
+  path: '/api/v1/log/tail',
+  policy: 'admin',
+  summary: 'Streams the last log lines, then each new line.',
+  params: nothing,
+  answers: { rows: logLine },
+  live: {},
+})

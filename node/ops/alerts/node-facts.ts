@@ -1,0 +1,131 @@
+import { standing } from '../../mesh/cell/index.ts'
+import type { Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { slug } from './book.ts'
+import type { WatchConfig } from './config.ts'
+import type { Condition } from './types.ts'
+
+export const NO_QUORUM = 'no-quorum'
+/** The causes of whatever a missing node brings about. */
+const ABSENCE = [NO_QUORUM, 'member-down/', 'peers']
+
+/** The warnings of these checks are advice on how the mesh is set up, and no incident. Their failures are facts. */
+const ADVICE = new Set([
+  'addresses',
+  'backup',
+  'cell disk',
+  'cell stores',
+  'cell voters',
+  'links',
+  'pin repair',
+  'record operators',
+  'record trust',
+  'record upgrade',
+  'reports',
+])
+
+/** The checks whose findings are the same on every node of a cell, so that only its leader sends them. */
+const OF_CELL = new Set([
+  'alerts',
+  'cell answers',
+  'cell learners',
+  'cell links',
+  'cell voters',
+  'ipns',
+  'pin copies',
+  'pin proofs',
+  'pin repair',
+  'policy',
+  'quarantine',
+  'record quorum',
+  'record sites',
+  'record split',
+  'reports',
+  'schemas',
+  'tokens',
+])
+
+const CAUSES: Readonly<Record<string, readonly string[]>> = {
+  peers: [NO_QUORUM],
+  cell: ABSENCE,
+  'cell answers': ABSENCE,
+  'cell links': ABSENCE,
+  'pin copies': ABSENCE,
+  'pin queue': ABSENCE,
+  'pin repair': ABSENCE,
+  'pin space': ABSENCE,
+  reachability: ABSENCE,
+  'record quorum': ABSENCE,
+  record: [...ABSENCE, 'record-quorum'],
+  'record sites': [...ABSENCE, 'record-quorum', 'stalled/default'],
+  reports: [...ABSENCE, 'record-quorum', 'stalled/default'],
+  'mesh clock': [...ABSENCE, 'record-quorum', 'clock'],
+  'record clock': [...ABSENCE, 'record-quorum', 'clock', 'machine-clock'],
+  'machine clock': ['clock'],
+  ipns: [NO_QUORUM],
+  tasks: [NO_QUORUM],
+  signal: ['stalled/default'],
+}
+
+/** The findings of `doctor` that are incidents. */
+export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
+  return findings.flatMap(({ check, ok, message, remedy, isRisk }): Condition[] => {
+    if (remedy === undefined || (ok && (isRisk === true || ADVICE.has(check)))) return []
+    const [, signal] = /^signal (.+)/.exec(check) ?? []
+    // Every site finds these. The facts of the signals tell them once for the cell.
+    if (signal !== undefined && /^(stalled|another rhythm)/.test(message)) return []
+    const isChannel = check.startsWith('channel ')
+    return [
+      {
+        id: signal !== undefined || isChannel ? check.replace(' ', '/') : slug(check),
+        text: `${check}: ${message}`,
+        action: remedy,
+        severity: ok ? 'warning' : 'critical',
+        scope: OF_CELL.has(check) ? 'cell' : 'node',
+        causes: signal === undefined ? (CAUSES[check] ?? []) : [`stalled/${signal}`],
+        seenMs,
+      },
+    ]
+  })
+}
+
+/** The members of this node's cell that it has no connection to. */
+export function absentMembers({ cellState, network, membership }: NodeContext): Map<string, string> {
+  if (cellState === undefined) return new Map()
+  const there = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
+  const absent = standing(cellState.tree).filter(({ peerId }) => !there.has(peerId))
+  return new Map(absent.map(({ peerId }) => [peerId, membership.member(peerId)?.name || peerId]))
+}
+
+/** The facts that are cheap to check. They are seen before the findings that they explain. */
+export function nodeFacts(node: NodeContext, config: WatchConfig, absent: ReadonlyMap<string, string>): Condition[] {
+  const facts = [...absent.values()].map((name): Condition => ({
+    id: `member-down/${slug(name)}`,
+    text: `the member ${name} is not connected`,
+    action: `start it, or remove it with \`kairos members rm ${name}\``,
+    severity: 'critical',
+    scope: 'cell',
+    causes: [NO_QUORUM],
+  }))
+  const status = node.cell?.status
+  if (status !== undefined && status.voters.length > 1 && (status.leader === null || !status.hasQuorum))
+    facts.push({
+      id: NO_QUORUM,
+      text: `the cell has no quorum${absent.size === 0 ? '' : `; not connected: ${[...absent.values()].join(', ')}`}`,
+      action: 'start the other voters; `kairos doctor` says what to do if they are lost',
+      severity: 'critical',
+      scope: 'node',
+    })
+  const boundS = node.meshTime.boundMs() / 1000
+  // The finding `mesh clock` covers a clock that has no bound.
+  if (boundS > config.max_clock_error_s && Number.isFinite(boundS))
+    facts.push({
+      id: 'clock-bound',
+      text: `the mesh clock may be off by ${boundS.toPrecision(2)} s, more than watch.max_clock_error_s`,
+      action: 'kairos time sources',
+      severity: 'warning',
+      scope: 'node',
+      causes: [...ABSENCE, 'record-quorum', 'mesh-clock'],
+    })
+  return facts
+}

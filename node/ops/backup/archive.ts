@@ -1,0 +1,128 @@
+import { peerIdFromString } from '@libp2p/peer-id'
+import { z } from 'zod'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { verify } from '../../../protocols/shared/signature.ts'
+import { damaged, decodeFrames, SIGNATURE_DOMAIN, type Frame, type Row } from './frames.ts'
+
+export const FORMAT = 1
+const count = z.int().min(0)
+
+const headerSchema = z.object({
+  format: z.literal(FORMAT),
+  created: z.iso.datetime(),
+  release: z.string(),
+  meshId: z.string(),
+  cell: z.string(),
+  name: z.string(),
+  peerId: z.string(),
+  /** The last log entry that the state includes, and the hash of that state. */
+  index: count,
+  root: z.string(),
+  pins: count,
+  /** The chain has at least this height. */
+  height: count,
+  stale: z.boolean(),
+  content: z.boolean(),
+})
+export type Header = z.output<typeof headerSchema>
+
+const summarySchema = z.object({
+  blocks: count,
+  blockBytes: count,
+  /** Pins whose content was asked for and could not be read in full, and the first few of them. */
+  incompletePins: count,
+  incomplete: z.array(z.string()),
+})
+export type Summary = z.output<typeof summarySchema>
+
+const FILE_NAMES = ['genesis', 'certificate', 'config', 'key'] as const
+export type FileName = (typeof FILE_NAMES)[number]
+
+/** The small parts of a backup. */
+export interface Contents {
+  header: Header
+  summary: Summary
+  files: Partial<Record<FileName, Buffer>>
+  /** SHA-256 of the file up to its signature, in hex. */
+  digest: string
+}
+
+export function jsonFrame(section: 'header' | 'summary', value: Header | Summary): Frame {
+  return { section, rows: [[new Uint8Array(), Buffer.from(JSON.stringify(value))]] }
+}
+
+export function fileRow(name: FileName, bytes: Uint8Array): Row {
+  return [Buffer.from(name), bytes]
+}
+
+/** Reads a backup once, from its first byte to its signature. */
+export class ArchiveReader {
+  #header: Header | undefined
+  #summary: Summary | undefined
+  readonly #files: Contents['files'] = {}
+  #digest: string | undefined
+
+  /** Known from the first frame on. */
+  get header(): Header {
+    if (this.#header === undefined) throw damaged('it has no header')
+    return this.#header
+  }
+
+  /** Known when `frames` has ended. */
+  get contents(): Contents {
+    if (this.#summary === undefined || this.#digest === undefined) throw damaged('it has no summary')
+    return { header: this.header, summary: this.#summary, files: this.#files, digest: this.#digest }
+  }
+
+  /**
+   * Every frame but the signature. Nothing that they hold is proven before the iteration has ended without an error.
+   *
+   * @throws {CodedError} E_BACKUP_DAMAGED, E_DATA_VERSION
+   */
+  async *frames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Frame> {
+    for await (const frame of decodeFrames(chunks)) {
+      if (frame.section === 'end') return this.#checkSignature(frame.rows[0]!)
+      if (this.#header === undefined) this.#header = headerOf(frame)
+      else if (frame.section === 'summary') this.#summary = parsed(summarySchema, frame)
+      else if (frame.section === 'files') for (const row of frame.rows) this.#keepFile(row)
+      yield frame
+    }
+  }
+
+  #keepFile([key, value]: Row): void {
+    const name = FILE_NAMES.find((known) => known === Buffer.from(key).toString())
+    if (name !== undefined) this.#files[name] = Buffer.from(value)
+  }
+
+  #checkSignature([digest, signature]: Row): void {
+    const publicKey = publicKeyOf(this.header.peerId)
+    if (publicKey === undefined || !verify(publicKey, SIGNATURE_DOMAIN, digest, signature))
+      throw damaged('it is not signed by the node that it names')
+    this.#digest = Buffer.from(digest).toString('hex')
+  }
+}
+
+function publicKeyOf(peerId: string): Uint8Array | undefined {
+  try {
+    return peerIdFromString(peerId).publicKey?.raw
+  } catch {
+    return undefined
+  }
+}
+
+function headerOf(frame: Frame): Header {
+  const { format } = parsed(z.object({ format: count }), frame)
+  if (format > FORMAT)
+    throw new CodedError('E_DATA_VERSION', `the backup has format ${format}, and this release reads up to ${FORMAT}`, {
+      hint: 'use the release that made the backup, or a later one',
+    })
+  return parsed(headerSchema, frame)
+}
+
+function parsed<T>(schema: z.ZodType<T>, { section, rows }: Frame): T {
+  try {
+    return schema.parse(JSON.parse(Buffer.from(rows[0]![1]).toString()))
+  } catch (cause) {
+    throw damaged(`its ${section} cannot be read`, cause)
+  }
+}

@@ -1,0 +1,37 @@
+import { isScalar, parseDocument, stringify, visit, type Document } from 'yaml'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { textOf } from '../../base/storage/text-file.ts'
+
+/** A key that is only called `key` names a file or a public key. */
+const SECRET = /(^|_)(token|secret|password|ticket)$|_key$/
+/** They may name the directories of the node that was backed up, which may still exist on this machine. */
+const PLACES = [
+  ['storage', 'path'],
+  ['content', 'path'],
+  ['memory', 'storage', 'path'],
+]
+
+/** The configuration file without secrets, and without comments, which may hold some. */
+export function withoutSecrets(bytes: Uint8Array, file: string): Buffer {
+  const document = parse(bytes, file)
+  visit(document, {
+    Pair: (_, { key, value }) =>
+      isScalar(key) && isScalar(value) && SECRET.test(String(key.value)) ? visit.REMOVE : undefined,
+  })
+  return Buffer.from(stringify(document.toJS() ?? {}))
+}
+
+/** The configuration file of a backup, changed so that all data of the node lie in its new directory. */
+export function withoutPlaces(bytes: Uint8Array): string {
+  const document = parse(bytes, 'the configuration in the backup')
+  for (const path of PLACES) if (document.hasIn(path)) document.deleteIn(path)
+  return document.toString()
+}
+
+function parse(bytes: Uint8Array, file: string): Document {
+  const document = parseDocument(textOf(bytes, file, 'E_CONFIG_INVALID'))
+  if (document.errors.length === 0) return document
+  throw new CodedError('E_CONFIG_INVALID', `${file} is not valid YAML`, {
+    hint: '`kairos config validate` shows where',
+  })
+}

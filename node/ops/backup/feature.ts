@@ -1,0 +1,12 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+/** One file that holds what a cell has agreed on, and the way from that file to a working node. */
+export const backup = defineFeature({
+  name: 'backup',
+  roles: ['full'],
+  verbs: { backup: () => import('./cli-backup.ts'), restore: () => import('./cli-restore.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  service: () => import('./service.ts'),
+})

@@ -1,0 +1,128 @@
+import { existsSync } from 'node:fs'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { createGenesis, meshIdOf } from '../../../protocols/admission/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { Config } from '../../base/config/schema.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import { genesisText, readMembership } from '../../mesh/membership/index.ts'
+import { formatNodeKey, loadNodeKey, parseNodeKey } from '../../base/storage/key-file.ts'
+import { readText } from '../../base/storage/text-file.ts'
+import type { Verified } from './verify.ts'
+
+/** Which node a restore makes of a directory. */
+export interface Identity {
+  /**
+   * `same`: the node that made the backup. `member`: another full node of its cell, whose directory this is. `new`: the
+   * founder of a new mesh, because no key of the old one is at hand.
+   */
+  kind: 'same' | 'member' | 'new'
+  peerId: string
+  meshId: string
+  /** Whether the directory was this node's before, so that the stores which are whole can stay. */
+  isOwnDirectory: boolean
+  /** The files that the directory lacks. */
+  files: Partial<Record<'key' | 'certificate' | 'genesis', Uint8Array | string>>
+}
+
+const UNREADABLE = new Set(['E_KEY_MISSING', 'E_KEY_INVALID', 'E_MEMBERSHIP_CORRUPT'])
+
+/**
+ * @param keyFile - what `kairos key export` wrote
+ * @throws {CodedError} E_BACKUP_FOREIGN, E_KEY_MISSING
+ */
+export async function identityFor(backup: Verified, paths: Paths, config: Config, keyFile?: string): Promise<Identity> {
+  const { header, files } = backup
+  const [own, membership] = [
+    await unlessUnreadable(loadNodeKey(paths.key)),
+    await unlessUnreadable(readMembership(paths)),
+  ]
+  const given = await givenKey(backup, keyFile)
+  if (membership !== undefined && meshIdOf(membership.genesis) !== header.meshId)
+    throw foreign(
+      `the backup is of the mesh ${header.meshId}, but ${paths.root} belongs to ${meshIdOf(membership.genesis)}`,
+    )
+  const ownId = own?.publicKey.toString()
+  if (ownId !== undefined && ownId !== header.peerId) {
+    if (membership === undefined || config.node.role !== 'full' || config.node.cell !== header.cell)
+      throw foreign(`the node in ${paths.root} is not a full node of the cell ${header.cell}, which the backup is of`)
+    return { kind: 'member', peerId: ownId, meshId: header.meshId, isOwnDirectory: true, files: {} }
+  }
+  if (own === undefined && membership !== undefined && existsSync(paths.config) && config.name !== header.name)
+    throw foreign(`${paths.root} is the directory of ${config.name}, but ${header.name} made the backup`)
+  const key = own ?? given
+  if (key === undefined && (membership !== undefined || existsSync(paths.key))) throw keyNeeded(paths)
+  if (key === undefined) return newMesh(backup)
+  const lacking = {
+    ...(own === undefined && { key: formatNodeKey(key) }),
+    ...(files.certificate !== undefined && own === undefined && { certificate: files.certificate }),
+    ...(files.certificate !== undefined && !membership?.chain.length && { certificate: files.certificate }),
+    ...(membership === undefined && { genesis: files.genesis! }),
+  }
+  return {
+    kind: 'same',
+    peerId: header.peerId,
+    meshId: header.meshId,
+    isOwnDirectory: own !== undefined,
+    files: lacking,
+  }
+}
+
+/**
+ * The key for a directory that has lost nothing else.
+ *
+ * @returns the text of its file
+ * @throws {CodedError} E_KEY_EXISTS, E_KEY_MISSING, E_BACKUP_FOREIGN
+ */
+export async function lostKeyOf(backup: Verified, paths: Paths, config: Config): Promise<string> {
+  if ((await unlessUnreadable(loadNodeKey(paths.key))) !== undefined)
+    throw new CodedError('E_KEY_EXISTS', `${paths.key} is whole, and a key is never replaced`, {
+      hint: 'start the node with `kairos run`',
+    })
+  if (backup.files.key === undefined) throw keyNeeded(paths)
+  const genesis = (await readMembership(paths))?.genesis
+  const { meshId, cell, name } = backup.header
+  if (genesis === undefined || meshIdOf(genesis) !== meshId || config.node.cell !== cell || config.name !== name)
+    throw foreign(`${paths.root} is not the directory of the node ${name}, which made the backup`)
+  return backup.files.key.toString()
+}
+
+async function givenKey({ header, files }: Verified, keyFile?: string): Promise<Ed25519PrivateKey | undefined> {
+  if (keyFile === undefined) return files.key && parseNodeKey(files.key.toString(), 'the backup')
+  const key = parseNodeKey(await readText(keyFile), keyFile)
+  if (key.publicKey.toString() === header.peerId) return key
+  throw new CodedError('E_BACKUP_FOREIGN', `${keyFile} is not the key of ${header.peerId}, which made the backup`, {
+    hint: 'nothing was changed; give the key of that node, or use a backup that the node with this key made',
+  })
+}
+
+async function newMesh({ header: { name, cell }, genesis: old }: Verified): Promise<Identity> {
+  const key = await generateKeyPair('Ed25519')
+  const peerId = key.publicKey.toString()
+  const { omega, collapseThreshold, epochMs } = old
+  const settings = { version: 2, name: old.name, omega, collapseThreshold, epochMs } as const
+  const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
+  const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
+  return { kind: 'new', peerId, meshId: meshIdOf(genesis), isOwnDirectory: false, files }
+}
+
+async function unlessUnreadable<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading
+  } catch (error) {
+    if (UNREADABLE.has(codeOf(error))) return undefined
+    throw error
+  }
+}
+
+function foreign(message: string): CodedError {
+  return new CodedError('E_BACKUP_FOREIGN', message, {
+    hint: 'nothing was changed; restore it into an empty directory, which you name with --path',
+  })
+}
+
+function keyNeeded({ root }: Paths): CodedError {
+  return new CodedError('E_KEY_MISSING', `neither ${root} nor the backup has the key of this node`, {
+    hint: 'give an exported key with --key FILE, or restore into an empty directory, which starts a new mesh',
+  })
+}

@@ -1,0 +1,129 @@
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { generationOf, revocations } from '../../../consensus/cell-state/index.ts'
+import { finishSwap, readStoredState, startGeneration, readSuperseded } from '../../mesh/cell/index.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import { writeConfig } from '../../configuration.ts'
+import type { Workplace } from '../../base/cli/workplace.ts'
+import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
+import { fetchers } from '../../files/external-ipfs/index.ts'
+import { commitRestore, stagedOf } from './commit.ts'
+import { withoutPlaces } from './config-file.ts'
+import type { Section } from './frames.ts'
+import type { Identity } from './identity.ts'
+import { placesOf } from './places.ts'
+import { restoredState } from './state.ts'
+import { hasChain, isWhole, unpack } from './stores.ts'
+import type { Verified } from './verify.ts'
+
+export interface RestoreInit {
+  backup: Verified
+  /** Reads the backup again. */
+  chunks: () => AsyncIterable<Uint8Array>
+  identity: Identity
+  /** Its lock is held, and its paths are those of the configuration. */
+  place: Workplace
+  signal: AbortSignal
+}
+
+/**
+ * Prepares everything beside its final place, and then commits. A failure before the commit leaves the node as it was.
+ *
+ * @returns the number of the cell's new generation, and where the replaced files are kept
+ */
+export async function restore(init: RestoreInit): Promise<{ generation: number; kept: string[] }> {
+  const { paths } = init.place
+  const places = placesOf(paths)
+  const staged = [...Object.values(places), paths.key, paths.certificate, paths.genesis].map(stagedOf)
+  const leftovers = [...staged, ...['new', 'ready'].map((end) => `${stagedOf(places.cell)}.${end}`)]
+  const made = [paths.blocks, dirname(places.chain), paths.config].filter((path) => !existsSync(path))
+  await removeAll(leftovers)
+  let prepared: { targets: string[]; generation: number }
+  try {
+    prepared = await prepare(init)
+    init.signal.throwIfAborted()
+    await configure(init)
+  } catch (error) {
+    await removeAll([...leftovers, ...made])
+    throw error
+  }
+  return { generation: prepared.generation, kept: await commitRestore(paths.root, prepared.targets) }
+}
+
+async function prepare(init: RestoreInit): Promise<{ targets: string[]; generation: number }> {
+  const { backup, identity, place } = init
+  const { paths } = place
+  const places = placesOf(paths)
+  const hasBlocks = backup.header.content || existsSync(paths.blocks)
+  const replaced = await storesToReplace(init)
+  const targets = [...replaced.values(), places.cell]
+  // The log of this node's own votes stays if it is whole, because it keeps the node from voting twice at one height.
+  const hasOwnVotes = identity.isOwnDirectory && (await isWhole(places.wal))
+  if (replaced.has('chain') && existsSync(places.wal) && !hasOwnVotes) targets.push(places.wal)
+  for (const target of targets) if (target !== places.cell) await ensureDirectory(stagedOf(target))
+  // The databases name their node, so they serve no other.
+  const filled = identity.kind === 'same' ? [...replaced] : []
+  const databases = new Map(filled.map(([section, target]) => [section, stagedOf(target)]))
+  const blocks = backup.header.content ? paths.blocks : undefined
+  // Only a backup with secrets has the list of foreign blocks.
+  const hasList = databases.has('db') && backup.files.key !== undefined
+  const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
+  await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
+  const { number } = await startGeneration({
+    directory: stagedOf(places.cell),
+    owner: { meshId: identity.meshId, peerId: identity.peerId, cell: backup.header.cell },
+    tree: restoredState(backup.tree, identity, hasBlocks),
+    cause: 'restore',
+    ...(await laterKnowledge(places.cell, identity)),
+  })
+  return { targets: [...targets, ...(await stageFiles(paths, identity))], generation: number }
+}
+
+/** A store of this node that is whole is newer than that of the backup, and stays. */
+async function storesToReplace({ backup, identity, place }: RestoreInit): Promise<Map<Section, string>> {
+  const { db, chain, journal } = placesOf(place.paths)
+  const { isOwnDirectory, kind } = identity
+  const replaced = new Map<Section, string>()
+  if (!isOwnDirectory || !(await isWhole(db))) replaced.set('db', db)
+  if (!isOwnDirectory || !(await isWhole(journal))) replaced.set('journal', journal)
+  const height = kind === 'same' ? backup.header.height : 0
+  if (!isOwnDirectory || !(await hasChain(chain, identity, height))) replaced.set('chain', chain)
+  return replaced
+}
+
+/** A restore must not undo a revocation, or reuse the number of a generation, that the directory still knows of. */
+async function laterKnowledge(
+  directory: string,
+  { kind, peerId }: Identity,
+): Promise<{ above: number; revoke: string[] }> {
+  if (kind === 'new') return { above: 0, revoke: [] }
+  await finishSwap(directory)
+  const [tree, superseded] = [await readStoredState(directory), await readSuperseded(directory)]
+  const above = Math.max(superseded?.number ?? 0, (tree && generationOf(tree)?.number) ?? 0)
+  const revoked = tree === undefined ? [] : Array.from(revocations(tree), (one) => one.peerId)
+  return { above, revoke: revoked.filter((other) => other !== peerId) }
+}
+
+async function stageFiles(paths: Paths, { files }: Identity): Promise<string[]> {
+  const targets: string[] = []
+  for (const name of ['key', 'certificate', 'genesis'] as const) {
+    if (files[name] === undefined) continue
+    await writeFileDurable(stagedOf(paths[name]), files[name])
+    targets.push(paths[name])
+  }
+  return targets
+}
+
+/** A configuration that is there stays. This comes before the commit, because a node reads it before anything else. */
+async function configure({ backup: { header, files }, identity, place }: RestoreInit): Promise<void> {
+  const isThere = existsSync(place.paths.config)
+  if (isThere && identity.kind === 'member') return
+  if (!isThere && files.config !== undefined) await writeFileDurable(place.paths.config, withoutPlaces(files.config))
+  const alone = identity.kind === 'new' ? { 'network.bootstrap': '[]' } : {}
+  await writeConfig(place, { name: header.name, 'node.role': 'full', 'node.cell': header.cell, ...alone })
+}
+
+async function removeAll(paths: readonly string[]): Promise<void> {
+  for (const path of paths) await rm(path, { recursive: true, force: true })
+}

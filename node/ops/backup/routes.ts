@@ -1,0 +1,32 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+
+const lastBackup = z.strictObject({
+  created: z.iso.datetime().describe('When the backup was made'),
+  secrets: z.boolean().describe('Whether it has the key of the node'),
+  content: z.boolean().describe('Whether it has the pinned content'),
+})
+export type LastBackup = z.output<typeof lastBackup>
+
+export const makeBackup = defineRoute({
+  method: 'POST',
+  path: '/api/v1/backup',
+  policy: 'admin',
+  summary:
+    'Streams a backup. The API never serves the key of the node; `kairos backup --secrets` adds it from the disk.',
+  params: z.strictObject({
+    content: z.boolean().default(false).describe('Include the content of all pins'),
+    stores: z.boolean().default(false).describe('Include what features keep on this node, which may be secret'),
+    stale: z.boolean().default(false).describe('Use this node’s own copy of the state, without a quorum'),
+  }),
+  answers: { bytes: ['application/octet-stream'] },
+})
+
+export const noteBackup = defineRoute({
+  method: 'POST',
+  path: '/api/v1/backup/stored',
+  policy: 'admin',
+  summary: 'Notes that a backup has been stored, for `kairos doctor` and the metrics.',
+  params: lastBackup,
+  answers: { document: lastBackup },
+})

@@ -1,0 +1,109 @@
+import { existsSync } from 'node:fs'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { confirm } from '../../base/cli/confirm.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
+import { createTemporary, writeNew } from '../../base/cli/output.ts'
+import { list, printable } from '../../base/cli/text.ts'
+import { loadConfig } from '../../configuration.ts'
+import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
+import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
+import { writeFileDurable } from '../../base/storage/files.ts'
+import { temporaryParent } from '../../base/storage/temporary.ts'
+import { finishRestore } from './commit.ts'
+import { identityFor, lostKeyOf, type Identity } from './identity.ts'
+import { placesOf } from './places.ts'
+import { reportIncomplete } from './report.ts'
+import { restore } from './restore.ts'
+import { notesOnSealed } from './state.ts'
+import { chunksOfFile, verifyBackup, type Verified } from './verify.ts'
+
+export interface RestoreFlags {
+  key?: string
+  keyOnly?: true
+  yes?: true
+}
+
+/** Verifies the whole backup before it touches the directory. A pipe cannot be read twice, so it is copied first. */
+export async function runRestore(io: Io, file: string, flags: RestoreFlags): Promise<void> {
+  const isPipe = file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true
+  const { root } = resolvePaths({ path: io.flags.path, env: io.env })
+  const temporary = isPipe ? createTemporary(temporaryParent(root)) : undefined
+  try {
+    const source = temporary === undefined ? file : join(temporary.path, 'backup')
+    if (isPipe) await writeNew(source, file === '-' ? io.stdin : chunksOfFile(file, io.signal), 0o600)
+    const backup = await verifyBackup(chunksOfFile(source, io.signal))
+    await atWorkplace(io, (place) => restoreAt(io, place, { backup, source, flags }))
+  } finally {
+    await temporary?.remove()
+  }
+}
+
+interface Request {
+  backup: Verified
+  source: string
+  flags: RestoreFlags
+}
+
+async function restoreAt(io: Io, { paths: given, env }: Workplace, { backup, source, flags }: Request): Promise<void> {
+  await finishRestore(given.root)
+  const { config } = await loadConfig({ path: given.config, env })
+  const paths = applyConfiguredPaths(given, config)
+  if (flags.keyOnly === true) {
+    await writeFileDurable(paths.key, await lostKeyOf(backup, paths, config))
+    await io.document({ peerId: backup.header.peerId, key: paths.key }, () => `restored ${paths.key}`)
+    return advise(io, 'next: kairos run')
+  }
+  const identity = await identityFor(backup, paths, config, flags.key)
+  const { created, pins } = backup.header
+  if (flags.yes !== true && existsSync(placesOf(paths).cell))
+    await confirm(io, `The cell of the node in ${paths.root} goes back to ${created}, and loses every later write.`)
+  const { generation, kept } = await untilTerminated(io, (signal) =>
+    restore({ backup, chunks: () => chunksOfFile(source, signal), identity, place: { paths, env }, signal }),
+  )
+  const { peerId, meshId, kind } = identity
+  const document = { peerId, meshId, isNewMesh: kind === 'new', generation, created, pins, path: paths.root, kept }
+  await io.document(document, () =>
+    list([
+      ['peer', peerId],
+      ['mesh', `${meshId}${kind === 'new' ? ' (new)' : ''}`],
+      ['cell', printable(`${backup.header.cell}, generation ${generation}, as it was at ${created}`)],
+      ...kept.map((path): [string, string] => ['kept', path]),
+    ]),
+  )
+  for (const note of notesOn(backup, identity)) advise(io, note)
+  reportIncomplete(io, backup)
+}
+
+/** SIGTERM and SIGHUP would end the process at once. Here they abort the work as Ctrl-C does, so that it cleans up. */
+async function untilTerminated<T>(io: Io, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const terminated = new AbortController()
+  const abort = () => terminated.abort(new CodedError('E_INTERRUPTED', 'the restore was interrupted before its commit'))
+  process.once('SIGTERM', abort).once('SIGHUP', abort)
+  try {
+    return await work(AbortSignal.any([io.signal, terminated.signal]))
+  } finally {
+    process.off('SIGTERM', abort).off('SIGHUP', abort)
+  }
+}
+
+function* notesOn({ header, tree }: Verified, identity: Identity): Generator<string> {
+  if (identity.kind === 'new')
+    yield (
+      'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
+      'one. The old members, epochs, journal, IPNS addresses, agents and channels are not restored. If you have ' +
+      'the key, restore into another empty directory with --key FILE.'
+    )
+  else
+    yield (
+      'This node is the only voter of its cell, and open tickets are void. Members that still run stop when they ' +
+      'learn of this; until then they form a second cell. In a mesh with other operators, those must accept the new ' +
+      'generation by a motion. Revoke again any node that was revoked after the backup was made. All tokens are ' +
+      'void too, and the agents that they started are suspended until `kairos agent update` resumes them.'
+    )
+  yield* notesOnSealed(tree, identity)
+  if (!header.content && header.pins > 0)
+    yield 'The backup has no content. Each pin waits until its blocks are added again, or a connected peer has them.'
+  yield 'next: kairos run'
+}

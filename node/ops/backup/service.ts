@@ -1,0 +1,40 @@
+import { humanDuration } from '../../base/cli/text.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { asRisk, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { makeBackup, noteBackup, type LastBackup } from './routes.ts'
+
+const LAST_KEY = 'last'
+const OLD_MS = 7 * 86_400_000
+const COMMAND = 'run kairos backup --secrets --content -o FILE, and keep the file on another machine'
+
+export function create(node: NodeContext): RunningFeature {
+  const store = node.store('backup')
+  let last: LastBackup | undefined
+  const gauge = node.metrics.gauge('kairos_backup_last_timestamp_seconds', 'When the last backup was made; 0 if never')
+  node.metrics.beforeScrape(() => gauge.set(last === undefined ? 0 : Date.parse(last.created) / 1000))
+  return {
+    async start() {
+      const stored = await store.get(LAST_KEY)
+      last = stored && JSON.parse(Buffer.from(stored).toString())
+    },
+    handlers: [
+      serve(makeBackup, async ({ params, signal }) => (await import('./make.ts')).backupOf(node, params, signal)),
+      serve(noteBackup, async ({ params }) => {
+        await store.put(LAST_KEY, Buffer.from(JSON.stringify(params)))
+        return (last = params)
+      }),
+    ],
+    checks: () => [asRisk(backupFinding(last, node.clock.now()))],
+  }
+}
+
+/** A missing backup is a risk and not a fault, so the finding is at most a warning. */
+export function backupFinding(last: LastBackup | undefined, now: number): Finding {
+  if (last === undefined) return warning('backup', 'no backup has been made on this node', COMMAND)
+  const ageMs = Math.max(0, now - Date.parse(last.created))
+  const lacks = [...(last.secrets ? [] : ['secrets']), ...(last.content ? [] : ['content'])].join(' and ')
+  const message = `the last backup was made ${humanDuration(Math.round(ageMs / 1000))} ago${lacks && `, without ${lacks}`}`
+  return ageMs > OLD_MS ? warning('backup', message, COMMAND) : good('backup', message)
+}

@@ -1,0 +1,58 @@
+import { createReadStream } from 'node:fs'
+import { root, stateOf, TreeBuilder, type Tree } from '../../../consensus/cell-state/index.ts'
+import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admission/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { parseNodeKey } from '../../base/storage/key-file.ts'
+import { ArchiveReader, type Contents } from './archive.ts'
+import { damaged } from './frames.ts'
+
+/** A backup that has been read to its end and found whole. */
+export interface Verified extends Contents {
+  genesis: Genesis
+  tree: Tree
+}
+
+/**
+ * Checks the checksums and the signature, builds the agreed state and compares its hash with that of the header.
+ *
+ * @throws {CodedError} E_BACKUP_DAMAGED; E_DATA_VERSION or E_STATE_FORMAT for a backup of a newer release
+ */
+export async function verifyBackup(chunks: AsyncIterable<Uint8Array>): Promise<Verified> {
+  const reader = new ArchiveReader()
+  const builder = new TreeBuilder()
+  for await (const { section, rows } of reader.frames(chunks)) {
+    if (section !== 'state') continue
+    // The values are copied, so that the tree does not hold on to the frames.
+    inspected(() => rows.forEach(([key, value]) => builder.add(Buffer.from(key).toString(), Uint8Array.from(value))))
+  }
+  const { header, files } = reader.contents
+  const tree = builder.finish()
+  if (root(tree).toString() !== header.root) throw damaged('its state does not match the hash in its header')
+  stateOf(tree)
+  const genesis = inspected(() => parseGenesis(JSON.parse(String(files.genesis))))
+  if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis is that of another mesh')
+  const key = files.key && inspected(() => parseNodeKey(String(files.key), 'the backup'))
+  if (key !== undefined && key.publicKey.toString() !== header.peerId) throw damaged('its key is that of another node')
+  return { ...reader.contents, genesis, tree }
+}
+
+/** @throws {CodedError} E_INVALID_INPUT when the file cannot be read */
+export async function* chunksOfFile(file: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  try {
+    yield* createReadStream(file, { highWaterMark: 1_048_576, signal })
+  } catch (cause) {
+    signal.throwIfAborted()
+    throw new CodedError('E_INVALID_INPUT', `${file} cannot be read`, {
+      hint: 'name a file that `kairos backup -o FILE` wrote',
+      cause,
+    })
+  }
+}
+
+function inspected<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (cause) {
+    throw damaged(messageOf(cause), cause)
+  }
+}

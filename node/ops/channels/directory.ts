@@ -1,0 +1,121 @@
+import { randomBytes } from 'node:crypto'
+import { z } from 'zod'
+import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { names, sealFor, unsealFor } from '../../files/names/index.ts'
+import { channelMap, channelSet, MAX_CHANNELS } from './commands.ts'
+import { secretOf } from './formats.ts'
+import { kind, type Destination } from './routes.ts'
+import { SharedMap } from './shared-map.ts'
+
+/** The sealed text must fit into one value of the agreed state. */
+const MAX_DESTINATION_BYTES = 2600
+const record = z.object({ kind, host: z.string(), box: z.string() })
+type ChannelRecord = z.output<typeof record>
+
+/** The settings that only one kind has, with their flags. */
+const ONLY_FOR = [
+  ['secret', '--secret', 'webhook'],
+  ['room', '--room', 'matrix'],
+  ['number', '--number', 'signal'],
+  ['recipients', '--recipients', 'signal'],
+] as const
+
+/** The channels of a cell, or those of a node that has no cell. */
+export class Directory {
+  readonly #node: NodeContext
+  readonly #map: SharedMap<ChannelRecord>
+
+  constructor(node: NodeContext) {
+    const cell = node.cellState
+    this.#node = node
+    this.#map = new SharedMap(
+      '',
+      record,
+      node.store('channels'),
+      cell && {
+        cell,
+        entries: (tree) => channelMap.entries(tree),
+        request: (key, text) => requestOf(channelSet, { key, text }),
+      },
+    )
+  }
+
+  open(): Promise<void> {
+    return this.#map.open()
+  }
+
+  all(): Map<string, ChannelRecord> {
+    return this.#map.all()
+  }
+
+  /** Finds a channel without a quorum. It asks the leader only if the channel may just have been added elsewhere. */
+  async find(name: string): Promise<ChannelRecord> {
+    if (!this.all().has(name)) await this.#map.catchUp().catch(() => undefined)
+    const found = this.all().get(name)
+    if (found !== undefined) return found
+    throw new CodedError('E_NO_CHANNEL', `there is no channel ${name}`, { hint: '`kairos channel ls` lists them' })
+  }
+
+  /** After a restart this node may not have applied the channel yet. @throws if its cell cannot confirm the removal */
+  async findUnlessRemoved(name: string): Promise<ChannelRecord | undefined> {
+    if (!this.all().has(name)) await this.#map.catchUp()
+    return this.all().get(name)
+  }
+
+  async destination(name: string, { box }: ChannelRecord): Promise<Destination> {
+    const { cellState, privateKey, use } = this.#node
+    const [purpose, sealed] = [`channel ${name}`, Buffer.from(box, 'base64')]
+    const bytes = cellState
+      ? await use(names).secrets().unsealSecret(purpose, sealed)
+      : unsealFor(privateKey.raw, purpose, sealed)
+    return JSON.parse(Buffer.from(bytes).toString()) as Destination
+  }
+
+  /** @returns the signing key, if one was made */
+  async add(name: string, given: Destination, replaces: boolean): Promise<string | null> {
+    const { host } = checkedUrl(given)
+    const secret = given.kind === 'webhook' && given.secret === undefined ? secretOf(randomBytes(32)) : null
+    const bytes = Buffer.from(JSON.stringify({ ...given, ...(secret !== null && { secret }) }))
+    need(bytes.length <= MAX_DESTINATION_BYTES, `the URL and the keys are longer than ${MAX_DESTINATION_BYTES} bytes`)
+    await this.#map.catchUp()
+    const all = this.all()
+    if (all.has(name) && !replaces)
+      throw new CodedError('E_CHANNEL_EXISTS', `the channel ${name} already exists`, { hint: 'add --replace' })
+    if (!all.has(name) && all.size >= MAX_CHANNELS)
+      throw new CodedError('E_CHANNEL_LIMIT', `there are already ${MAX_CHANNELS} channels`, {
+        hint: 'remove one with `kairos channel rm NAME`',
+      })
+    const { cellState, privateKey, use } = this.#node
+    const box = cellState
+      ? await use(names).secrets().sealSecret(`channel ${name}`, bytes)
+      : sealFor(privateKey.raw, `channel ${name}`, bytes)
+    await this.#map.set(name, { kind: given.kind, host, box: Buffer.from(box).toString('base64') })
+    return secret
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.find(name)
+    await this.#map.set(name, null)
+  }
+}
+
+/** No error repeats the URL, because it is a secret. */
+function checkedUrl(to: Destination): URL {
+  const url = URL.parse(to.url)
+  need(url?.protocol === 'https:' || url?.protocol === 'http:', 'the URL must begin with https:// or http://')
+  need(url!.host.length <= 260, 'the host name is too long')
+  for (const [field, flag, only] of ONLY_FOR) {
+    need(to[field] === undefined || to.kind === only, `${flag} goes only with --${only}`)
+    need(to[field] !== undefined || to.kind !== only || field === 'secret', `--${only} needs ${flag}`)
+  }
+  need(to.kind !== 'matrix' || to.accessToken !== undefined, '--matrix needs --access-token')
+  need(to.room?.startsWith('!') ?? true, '--room takes the id of a room, which begins with "!"')
+  need(to.kind !== 'ntfy' || url!.pathname !== '/', 'the URL of ntfy must end with the topic')
+  return url!
+}
+
+function need(condition: boolean, message: string): void {
+  if (!condition) throw new CodedError('E_INVALID_INPUT', message, { hint: 'see `kairos channel add --help`' })
+}

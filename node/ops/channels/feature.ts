@@ -1,0 +1,16 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
+import { ERRORS } from './errors.ts'
+import type { Channels } from './types.ts'
+
+/** Named destinations for messages, such as a webhook or a chat room. */
+export const channels = defineFeature<Channels>({
+  name: 'channels',
+  roles: ['full', 'light'],
+  verbs: { channel: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/channels'], maps: ['channels'], isNeeded: (node) => hasStoredState(node, 'channels') },
+})

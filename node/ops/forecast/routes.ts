@@ -1,0 +1,35 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { count } from '../../base/http/shapes.ts'
+
+const path = z.array(z.number())
+
+const forecast = z
+  .object({
+    series: z.string(),
+    unit: z.enum(['bytes', 'none']),
+    stepS: z.number(),
+    startMs: z.number().describe('When the first forecast step begins'),
+    recent: z.array(z.number().nullable()).describe('The means of the steps before it; null is a gap'),
+    point: path.describe('The expected mean of each step'),
+    lower: path.describe('The lower bound of the 95 % interval'),
+    upper: path,
+    coverage: z.object({ held: count, of: count }).describe('How often such intervals held in the backtest'),
+    action: z.string().nullable().describe('What to do about it'),
+  })
+  .meta({ id: 'Forecast' })
+export type Forecast = z.output<typeof forecast>
+
+export const showForecast = defineRoute({
+  method: 'GET',
+  path: '/api/v1/forecast',
+  policy: 'read',
+  action: 'forecast.read',
+  resources: ({ series }) => [series],
+  summary: 'Forecasts a signal, coherence, disk use or another watched series.',
+  params: z.strictObject({
+    series: z.string().min(1).max(140),
+    forSeconds: z.number().positive().exactOptional().describe('By default an hour, or as far as the history allows'),
+  }),
+  answers: { document: forecast },
+})

@@ -1,0 +1,136 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { Option, type Command } from 'commander'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { readBounded, trustFlags, trustOf, type TrustFlags } from '../../mesh/chain/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { writeOutput } from '../../base/cli/output.ts'
+import { countArgument, defaultVerb, examples, type Register } from '../../base/cli/program.ts'
+import { withOrderlyEnd } from '../../base/cli/termination.ts'
+import { printable } from '../../base/cli/text.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { askWithout, proveStable, releaseStop, showStable, type StableDocument } from './routes.ts'
+import { answerText, reasonsOf, verifiedText } from './text.ts'
+import type { StopVerdict } from './types.ts'
+
+const RETRY_MS = 1000
+/** With `--wait`, these pass by themselves: the asked node is restarting, or its cell is electing a leader. */
+const PASSING = /^E_(NODE_NOT_RUNNING|NODE_UNREACHABLE|STOPPING|NO_QUORUM|OUTCOME_UNKNOWN|NOT_STABLE|EPOCH_UNKNOWN)$/
+
+interface Flags {
+  without?: string
+  allowPause?: true
+  dryRun?: true
+  wait?: true
+  output?: string
+  from?: number
+}
+
+interface Answer {
+  document: StableDocument | StopVerdict
+  proof?: Uint8Array[]
+}
+
+export const register: Register = (program, io) => {
+  const stable = program
+    .command('stable')
+    .helpGroup('Upkeep')
+    .description('ask whether the mesh is stable, or whether a node can be stopped')
+  examples(stable, 'kairos stable', 'kairos stable --without alpha-2 --wait', 'kairos stable -o stable.proof')
+  const check = defaultVerb(stable, 'check')
+    .description('ask every cell; exit code 5 if the answer is no')
+    .option('--without <node>', 'ask whether cell, chain and pins survive the stop of this node, and take the lease')
+    .option('--allow-pause', 'with --without: accept a pause that the size of the mesh makes unavoidable')
+    .option('--dry-run', 'with --without: take no lease')
+    .option('--wait', 'ask again until the answer is yes, or until --timeout is over')
+    .addOption(new Option('-o, --output <file>', 'write the signed statements to a file').conflicts('without'))
+    .option('--from <height>', 'with -o: start the proof at this epoch, for a verifier who has it', countArgument(1))
+    .action((flags: Flags) => run(io, flags))
+  examples(check, 'kairos stable check --without alpha-2 --dry-run')
+  registerRelease(stable, io)
+  const verify = stable.command('verify <file>').description('verify a file of `kairos stable -o`; no node is needed')
+  trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
+    const { verifyProof } = await import('./verify.ts')
+    const proof = await readBounded(file, 'name a file that `kairos stable -o` wrote', io.signal)
+    const verified = verifyProof(proof, { ...(await trustOf(io, flags)), now: Date.now() })
+    await io.document(verified, () => verifiedText(verified))
+  })
+  examples(verify, 'kairos stable verify stable.proof --genesis genesis.json')
+}
+
+function registerRelease(stable: Command, io: Io): void {
+  const release = stable
+    .command('release <node>')
+    .description('give back the lease of a node that will not be stopped after all')
+    .action(async (peer: string) => {
+      const document = await createClient(io)
+        .ask(releaseStop, { peer })
+        .catch(async (error: unknown) => {
+          const source = await releasedSource(io, error)
+          return (await import('./stop.ts')).releaseLease(source, peer)
+        })
+      const { name, hadLease } = document
+      await io.document(document, () => printable(hadLease ? `the lease of ${name} has ended` : `${name} has no lease`))
+    })
+  examples(release, 'kairos stable release alpha-2')
+}
+
+async function run(io: Io, flags: Flags): Promise<void> {
+  if (flags.without === undefined && (flags.allowPause ?? flags.dryRun) !== undefined)
+    throw new CodedError('E_USAGE', '--allow-pause and --dry-run need --without', {
+      hint: 'name the node to be stopped',
+    })
+  if (flags.output === undefined && flags.from !== undefined)
+    throw new CodedError('E_USAGE', '--from needs -o', { hint: 'name the file to be written' })
+  const { document, proof } = await (flags.wait === true ? waitForYes(io, flags) : ask(io, flags))
+  io.exitCode = document.isStable ? EXIT.ok : EXIT.unhealthy
+  if (proof !== undefined && !(await writeOutput(io, flags.output!, proof))) return
+  const saved = proof === undefined ? '' : `saved to ${printable(flags.output!)}\n`
+  await io.document(document, () => answerText(document) + saved)
+}
+
+async function waitForYes(io: Io, flags: Flags): Promise<Answer> {
+  let told = ''
+  for (;;) {
+    const answer = await ask(io, flags).catch((error: unknown) => {
+      if (io.signal.aborted || !PASSING.test(codeOf(error))) throw error
+      return printable((error as Error).message)
+    })
+    if (typeof answer !== 'string' && answer.document.isStable) return answer
+    const reasons = typeof answer === 'string' ? answer : reasonsOf(answer.document).join('; ')
+    if (reasons !== told) io.note(`waiting: ${(told = reasons)}`)
+    // The jitter keeps two callers that want the same lease from colliding again.
+    await delay(RETRY_MS * (0.5 + Math.random()), undefined, { signal: io.signal })
+  }
+}
+
+async function ask(io: Io, { without, allowPause, dryRun, output, from }: Flags): Promise<Answer> {
+  const client = createClient(io)
+  if (without !== undefined) {
+    const question = { peer: without, allowPause: allowPause === true, dryRun: dryRun === true }
+    const document = await client.ask(askWithout, question).catch((error: unknown) =>
+      withOrderlyEnd(io, async (ending) => {
+        const source = await releasedSource(ending, error)
+        return (await import('./stop.ts')).askToStop(source, question)
+      }),
+    )
+    return { document }
+  }
+  const document = await client.ask(showStable).catch(async (error: unknown) => {
+    const source = await releasedSource(io, error)
+    if (output === undefined) return (await import('./api-source.ts')).unsignedStability(source)
+    throw new CodedError('E_MEMBER_OUTDATED', 'this node runs a release that signs no statements', {
+      hint: 'upgrade it, or ask an upgraded node',
+    })
+  })
+  if (output === undefined || !document.isStable) return { document }
+  const proof: Uint8Array[] = []
+  for await (const chunk of client.bytes(proveStable, { from })) proof.push(chunk)
+  return { document, proof }
+}
+
+/** During an upgrade the new program is installed while the released node still runs. @throws any other error again */
+async function releasedSource(io: Io, error: unknown) {
+  if (codeOf(error) !== 'E_NO_ROUTE') throw error
+  return (await import('./api-source.ts')).apiSource(io)
+}

@@ -1,0 +1,63 @@
+import type { ValidatorsDocument } from '../../mesh/chain/index.ts'
+import { good, warning, type Finding } from '../../base/host/findings.ts'
+
+/** @param others - the names of the other members that may invite */
+export function invitations(mayInvite: boolean, others: readonly string[], hasOtherMembers: boolean): Finding {
+  const check = 'right to invite'
+  if (others.length > 0) return good(check, `${others.join(', ')} can still invite`)
+  const remedy = hasOtherMembers
+    ? 'Let another member invite too: `kairos members grant NAME issue`.'
+    : 'Invite the next full node with that right: `kairos invite --role full --rights issue`.'
+  const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
+  return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)
+}
+
+/** @param voters - how many the cell has, this node included if `isVoter` */
+export function quorum(voters: number, isVoter: boolean): Finding {
+  const check = 'cell quorum'
+  if (!isVoter || voters >= 3)
+    return good(
+      check,
+      'the other voters are a majority, so the cell would go on if they can reach each other without this node',
+    )
+  const remedy = 'Run three full nodes: `kairos invite --role full`.'
+  if (voters === 2)
+    return warning(
+      check,
+      'the cell has two voters, so it would stop until `kairos cell recover` runs on the other',
+      remedy,
+    )
+  return warning(check, 'this is the only voter, so pins and names could only come back from a backup', remedy)
+}
+
+export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators' | 'total'>): Finding {
+  const check = 'chain quorum'
+  const self = operators.flatMap(({ members }) => members).find(({ isSelf }) => isSelf)
+  if (self?.isValidator !== true || 3 * self.power < total) return good(check, 'the chain would go on')
+  const share = self.power === total ? 'is the only validator' : 'has a third or more of the voting power'
+  const [until, remedy] =
+    operators.length === 1
+      ? [
+          'the cell removes it or is restored',
+          'A cell of four full nodes has four validators and survives the loss of one.',
+        ]
+      : ['the others run `kairos chain recover`', 'Run more full nodes in this cell, or add operators to the mesh.']
+  return warning(check, `this node ${share}, so the chain would halt until ${until}`, remedy)
+}
+
+export interface SingleCopies {
+  count: number
+  /** The name or CID of one of them. */
+  example: string | undefined
+  /** Whether there are more pins than were looked at. */
+  isPartial: boolean
+  remedy: string
+}
+
+export function content({ count, example, isPartial, remedy }: SingleCopies): Finding {
+  const check = 'single copies'
+  if (count === 0) return good(check, `no pin${isPartial ? ' among those looked at' : ''} has its only copy here`)
+  const pins = count === 1 ? '1 pin has its' : `${count} pins have their`
+  const such = example === undefined ? '' : `, such as ${example}`
+  return warning(check, `${isPartial ? 'at least ' : ''}${pins} only copy on this machine${such}`, remedy)
+}

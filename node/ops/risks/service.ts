@@ -1,0 +1,64 @@
+import { setImmediate } from 'node:timers/promises'
+import { isGranted, pins, seats, type Tree } from '../../../consensus/cell-state/index.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { asRisk, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import * as loss from './losses.ts'
+
+/** One check reads at most this many pins, and lets other work run after each batch. */
+const MAX_PINS = 20_000
+const BATCH = 512
+
+export function create(node: NodeContext): RunningFeature {
+  return { checks: async () => (await findings(node)).map(asRisk) }
+}
+
+async function findings(node: NodeContext): Promise<Finding[]> {
+  const { cell, cellState, membership, mesh, content } = node
+  const self = membership.self.peerId
+  if (cell === undefined || cellState === undefined) {
+    const { pinned } = (await content.local.stat()).pins
+    const remedy = 'Pin the content in a cell too: run `kairos pin add CID` on a full node.'
+    return [loss.content({ count: pinned, example: undefined, isPartial: false, remedy })]
+  }
+  const { voters } = cell.status
+  // Other checks report a node that has not joined its cell or has no chain yet.
+  if (voters.length === 0) return []
+  const validators = await mesh.validators().catch(() => undefined)
+  return [
+    invitations(node, cellState.tree),
+    loss.quorum(voters.length, voters.includes(self)),
+    ...(validators === undefined ? [] : [loss.chain(validators)]),
+    loss.content(await singleCopies(cellState.tree, self)),
+  ]
+}
+
+function invitations({ membership }: NodeContext, tree: Tree): Finding {
+  const { self } = membership
+  const mayInvite = (peerId: string): boolean =>
+    isGranted(tree, peerId) ||
+    (peerId === self.peerId ? self : membership.member(peerId))?.rights.includes('issue') === true
+  const others = seats(tree).flatMap(({ peerId }) => (peerId === self.peerId ? [] : [peerId]))
+  const names = others.filter(mayInvite).map((peerId) => membership.member(peerId)?.name || peerId)
+  return loss.invitations(mayInvite(self.peerId), names, others.length > 0)
+}
+
+async function singleCopies(tree: Tree, self: string): Promise<loss.SingleCopies> {
+  const standing = new Set(seats(tree).map(({ peerId }) => peerId))
+  const remedy =
+    standing.size > 1
+      ? 'Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup with `--content`.'
+      : 'Add a full node, or keep a backup with the content: `kairos backup --secrets --content -o FILE`.'
+  const found: loss.SingleCopies = { count: 0, example: undefined, isPartial: false, remedy }
+  let looked = 0
+  for (const { cid, name, allocations, metadata } of pins(tree)) {
+    if (++looked > MAX_PINS) return { ...found, isPartial: true }
+    if (looked % BATCH === 0) await setImmediate()
+    const holders = allocations.filter((peerId) => standing.has(peerId))
+    // The cell pins epochs by itself; they are no content that a user would miss.
+    if (holders.length !== 1 || holders[0] !== self || metadata['kind'] === 'epochs') continue
+    found.count += 1
+    found.example ??= name || cid
+  }
+  return found
+}

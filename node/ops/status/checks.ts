@@ -1,0 +1,141 @@
+import { access, constants } from 'node:fs/promises'
+import { countsSites } from '../../../consensus/chain/sites.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { expectsPeers } from './expects-peers.ts'
+import { TWIN_REMEDY, twinTexts } from './twin-text.ts'
+
+/** Of the block quota: above it the next `add` may be refused. */
+const QUOTA_WARNING = 0.9
+
+type Check = (parts: Parts) => Finding | Promise<Finding>
+
+const CHECKS: readonly Check[] = [listening, connected, keys, store, quota, signal, reporting]
+
+/** Known bad states of what every node has; each feature checks its own. */
+export function checkNode(parts: Parts): Promise<Finding[]> {
+  return Promise.all(CHECKS.map((check) => check(parts)))
+}
+
+function finding(check: string, ok: boolean, message: string, remedy: string): Finding {
+  return ok ? good(check, message) : bad(check, message, remedy)
+}
+
+function counted(count: number, one: string, many: string): string {
+  return `${count} ${count === 1 ? one : many}`
+}
+
+function listening({ network, config }: Parts): Finding {
+  const addresses = network.libp2p.getMultiaddrs()
+  const wanted = config.network.listen.length > 0
+  return finding(
+    'listening',
+    !wanted || addresses.length > 0,
+    addresses.length > 0
+      ? `the node has ${counted(addresses.length, 'address', 'addresses')}`
+      : 'the node is not listening on any address',
+    'set network.listen to an address of this machine with a free port',
+  )
+}
+
+async function connected(parts: Parts): Promise<Finding> {
+  const { network, refusals } = parts
+  const count = network.libp2p.getPeers().length
+  const last = refusals.ofThisNode().at(-1)
+  const refusal = last === undefined ? '' : `; the last one said ${last.code}: ${last.message}`
+  const alone = !expectsPeers(parts)
+  return finding(
+    'peers',
+    count > 0 || alone,
+    count > 0
+      ? `${counted(count, 'peer', 'peers')} connected`
+      : alone
+        ? 'a mesh of one'
+        : `no peer is connected${refusal}`,
+    'check that a member is running and that network.bootstrap has its address; kairos peers connect ADDR shows why a connection fails',
+  )
+}
+
+function keys(parts: Parts): Finding {
+  const twins = twinTexts(parts)
+  return twins.length === 0
+    ? good('keys', 'no key is used by two machines')
+    : bad('keys', twins.join('; '), TWIN_REMEDY)
+}
+
+async function store({ paths }: Parts): Promise<Finding> {
+  const writable = await access(paths.data, constants.W_OK).then(
+    () => true,
+    () => false,
+  )
+  return finding(
+    'store',
+    writable,
+    `${paths.data} is ${writable ? '' : 'not '}writable`,
+    'set storage.path to a directory that this user may write',
+  )
+}
+
+async function quota({ content }: Parts): Promise<Finding> {
+  const { usedBytes, quotaBytes } = await content.usage()
+  const shareOf = (bytes: number): number => (bytes === 0 ? 0 : bytes / quotaBytes)
+  const used = `${Math.round(shareOf(usedBytes) * 100)} % of the block quota is used`
+  if (shareOf(usedBytes) < QUOTA_WARNING) return good('quota', used)
+  // Writers remove unpinned blocks, and epochs that have a budget, when they need the room.
+  const { uses } = await content.repo.stat()
+  const held = uses === undefined ? usedBytes : uses.pinBytes + (uses.epochBudgetBytes === null ? uses.epochBytes : 0)
+  return finding(
+    'quota',
+    shareOf(held) < QUOTA_WARNING,
+    `${used}, and pins hold ${Math.round(shareOf(held) * 100)} %`,
+    'raise content.quota_bytes, or unpin something; kairos repo stat shows what takes the space',
+  )
+}
+
+function signal({ coherence }: Parts): Finding {
+  const { state, error, badSamples } = coherence.signal
+  const { reason } = coherence.dropped
+  if (state === 'running' && reason !== undefined)
+    return warning('signal', reason, "set the sensor's clock, or run `kairos config set signal.times count`")
+  if (coherence.isStalled)
+    return warning('signal', 'stalled: the source is open, but sends no samples', 'check the sensor and its connection')
+  const texts = {
+    none: 'config.yaml names no signal source',
+    running: 'the signal runs',
+    ended: 'the signal has ended',
+    failed: error?.message ?? '',
+  }
+  const bad = badSamples > 0 ? `, ${badSamples} samples could not be read` : ''
+  return finding(
+    'signal',
+    state !== 'failed',
+    `${texts[state]}${bad}`,
+    `${error?.hint ?? 'mend the source that signal.path or stdin names'}; then start the node again`,
+  )
+}
+
+/** Only the signal `default` makes a node report, so operators that do not have it are not missed. */
+export function reporting({ pool, membership, mesh, coherence, network }: Parts): Finding {
+  const { operators, policy } = mesh.state
+  const { weightReporting } = pool.global()
+  const message = `${Math.round(weightReporting * 100)} % of the weight reports`
+  if (membership.genesis.operators.length < 2 || weightReporting >= 2 / 3) return good('reports', message)
+  const heard = new Set(pool.rows().flatMap(({ role, cell }) => (role === 'full' ? [cell] : [])))
+  if (coherence.signal.state !== 'none' && membership.self.role === 'full') heard.add(membership.self.cell)
+  const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
+  if (measuring.length === 0) return good('reports', 'no operator has the signal default, so none reports')
+  const weightOf = (some: typeof operators): number => some.reduce((sum, { weight }) => sum + weight, 0)
+  // If the chain names no sites, an operator that is away may have a signal. One that is connected would have reported.
+  const members = [membership.self, ...network.libp2p.getPeers().map((peer) => membership.member(peer))]
+  const isAway = (cell: string): boolean => !members.some((one) => one?.role === 'full' && one.cell === cell)
+  const expected = operators.filter((one) => measuring.includes(one) || (!countsSites(policy) && isAway(one.cell)))
+  if (3 * weightOf(expected) < 2 * weightOf(operators)) {
+    const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
+    return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${others.join(', ')}`)
+  }
+  return bad(
+    'reports',
+    message,
+    'a decision needs at least 67 %: find the stale nodes with kairos coherence, and start them',
+  )
+}

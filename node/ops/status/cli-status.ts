@@ -1,0 +1,62 @@
+import type { StatusDocument } from './schemas.ts'
+import { STATUS } from './endpoint.ts'
+import type { showStatus } from './routes.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { summaryText } from '../../mesh/cell/index.ts'
+import { chainText } from '../../mesh/chain/index.ts'
+import { coherenceText, globalText } from '../../sensing/coherence/index.ts'
+import { linksText, reachText } from '../../mesh/network/index.ts'
+import { pinSummaryText } from '../../files/pins/index.ts'
+import { examples, limitArgument, type Register } from '../../base/cli/program.ts'
+import { humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { watch } from '../../base/cli/watch.ts'
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('status')
+    .description('show the status of this node and the mesh; exit code 5 if the node is not ready')
+    .option('--watch', 'refresh until Ctrl-C')
+    .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
+    .action(async (flags: { watch?: true; every: number }) => {
+      const client = createClient(io)
+      await watch(io, flags, async () => {
+        const status = await client.ask<typeof showStatus>(STATUS)
+        io.exitCode = status.ready ? EXIT.ok : EXIT.unhealthy
+        return { document: status, text: (width) => describe(status, width) }
+      })
+    })
+  examples(command, 'kairos status', 'kairos status --json')
+}
+
+function describe(status: StatusDocument, width: number | undefined): string {
+  const { peers, operators, coherence } = status
+  return list(
+    [
+      ['node', `${status.name}, ${status.role} of cell ${status.cell}, version ${status.version}`],
+      ['mesh', status.meshId],
+      ['ready', status.ready ? `yes, for ${humanDuration(status.uptimeSeconds)}` : `no: ${status.reasons.join('; ')}`],
+      ['peers', `${peers.connected} connected, ${peers.known} known`],
+      ...reachRows(status),
+      ...status.cells.map((cell): [string, string] => ['cell', summaryText(cell)]),
+      ...(status.pins === null ? [] : [['pins', pinSummaryText(status.pins)] as [string, string]]),
+      ['chain', chainText(status.chain)],
+      ['operators', `${operators.total}, of which ${operators.toleratedFaults} may be Byzantine`],
+      ['coherence', coherence === null ? 'none: no signal, or not in this role' : coherenceText(coherence)],
+      ['mesh coherence', globalText(status.global)],
+      ...(status.lines ?? []).map(({ label, text }): [string, string] => [printable(label), printable(text)]),
+      ['memory', humanSize(status.memory.rssBytes)],
+      ...status.warnings.map((warning): [string, string] => ['warning', warning]),
+    ],
+    width,
+  )
+}
+
+/** A node of an older release does not tell how it is reached. */
+function reachRows({ network }: Partial<StatusDocument>): [string, string][] {
+  if (network === undefined) return []
+  return [
+    ['reachability', reachText(network)],
+    ['links', linksText(network)],
+  ]
+}

@@ -1,0 +1,61 @@
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { corruptLog, refuseSuperseded } from '../../../mesh/cell/index.ts'
+import { damagedChain, readMemory, damagedWal } from '../../../mesh/chain/index.ts'
+import type { Paths } from '../../../base/config/paths.ts'
+import { INDEX_DIRECTORY } from '../../../files/content/index.ts'
+import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import { checkFiles } from '../../../base/storage/check-files.ts'
+import { journalRemedy, mainDatabaseRemedy, storageError } from '../../../base/storage/storage-error.ts'
+
+/** Of each database, the newest tables up to this size are compared with their checksums. */
+const CHECKED_BYTES = 64 * 1_048_576
+const REBUILT = 'start the node; it rebuilds this store when it meets the damage'
+
+/** Turns what is damaged into the error with which the node refuses to start. */
+type Refusal = (what: string) => CodedError
+
+/** Checks the files of a stopped node's stores. It opens no database and changes nothing. */
+export async function checkStores({ data, blocks, memory }: Paths): Promise<Finding[]> {
+  const [cell, mesh] = [resolve(data, '../cell'), resolve(data, '../mesh')]
+  const databases: [directory: string, refusal?: Refusal][] = [
+    [data, corrupt(mainDatabaseRemedy(data))],
+    [memory, corrupt(journalRemedy(memory))],
+    [join(cell, 'log'), corruptLog],
+    [join(cell, 'state')],
+    [join(cell, 'blocks')],
+    [join(mesh, 'chain'), damagedChain],
+    [join(mesh, 'wal'), damagedWal],
+    [join(blocks, INDEX_DIRECTORY)],
+  ]
+  const present = databases.filter(([directory]) => existsSync(directory))
+  const looks = [
+    ...present.map(([directory, refusal]) => checkDatabase(directory, refusal)),
+    readMemory(mesh).then(() => undefined),
+    refuseSuperseded(cell).then(() => undefined),
+  ]
+  const findings = (await Promise.all(looks.map((look) => look.catch(refused)))).filter((one) => one !== undefined)
+  if (findings.length > 0) return findings
+  return [good('stores', present.length === 0 ? 'there are none yet' : 'no damage was found in their files')]
+}
+
+/** @param refusal - undefined for a database that the node rebuilds */
+async function checkDatabase(directory: string, refusal: Refusal | undefined): Promise<Finding | undefined> {
+  try {
+    await checkFiles(directory, { checkedBytes: CHECKED_BYTES, isReadOnly: true })
+    return undefined
+  } catch (error) {
+    if (codeOf(error) !== 'E_STORAGE_CORRUPT') throw storageError(error, directory)
+    if (refusal !== undefined) throw refusal(messageOf(error))
+    return warning('stores', messageOf(error), REBUILT)
+  }
+}
+
+function corrupt(hint: string): Refusal {
+  return (what) => new CodedError('E_STORAGE_CORRUPT', what, { hint })
+}
+
+function refused(error: CodedError): Finding {
+  return bad('stores', `${codeOf(error)}: ${messageOf(error)}`, error.hint ?? 'check the file that the message names')
+}

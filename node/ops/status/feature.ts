@@ -1,0 +1,28 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { QUERIES } from './queries.ts'
+
+/** How a node is: health, metrics, events, and what `doctor` finds. */
+export const status = defineFeature({
+  name: 'status',
+  verbs: {
+    status: () => import('./cli-status.ts'),
+    id: () => import('./cli-id.ts'),
+    version: () => import('./cli-version.ts'),
+    doctor: () => import('./cli-doctor.ts'),
+  },
+  otherNames: {
+    health: 'doctor',
+    diag: 'doctor',
+    check: 'doctor',
+    alarm: 'doctor',
+    'alarm list': 'doctor',
+    endpoint: 'status',
+    'endpoint health': 'status',
+    'endpoint status': 'status',
+  },
+  routes: () => import('./routes.ts'),
+  events: ['node'],
+  eventRights: { node: { action: 'status.read' } },
+  queries: QUERIES,
+  service: () => import('./handlers.ts'),
+})

@@ -1,0 +1,54 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { eventStream, json, text } from '../../base/http/answer.ts'
+import { formatEvents } from '../../base/http/events.ts'
+import { serve } from '../../base/http/serve.ts'
+import { checkNode } from './checks.ts'
+import { observeNode } from './metrics.ts'
+import * as route from './routes.ts'
+
+/** What a node answers about itself. */
+export function create(node: NodeContext): RunningFeature {
+  const { operations, metrics } = node
+  observeNode(metrics, operations)
+  return {
+    answers: {
+      async *status() {
+        yield await operations.status()
+      },
+    },
+    handlers: [
+      serve(route.showAlive, () => ({ alive: true })),
+      serve(route.showReady, () => {
+        const readiness = operations.readiness()
+        return json(readiness, readiness.ready ? 200 : 503)
+      }),
+      serve(route.showMetrics, async () => text(await metrics.scrape(), metrics.registry.contentType)),
+      serve(route.showId, () => operations.id()),
+      serve(route.showVersion, () => operations.version()),
+      serve(route.showStatus, () => operations.status()),
+      serve(route.runDoctor, async () => ({ findings: await operations.doctor() })),
+      serve(route.watchEvents, (call) => {
+        const cursor = call.params.cursor ?? lastEventId(call.header)
+        async function* watch(cursor: number | undefined, signal: AbortSignal) {
+          for await (const event of operations.events(cursor, signal))
+            if (node.events.isVisible(call.caller, event)) yield event
+        }
+        return eventStream(call, formatEvents(watch, cursor, call.signal))
+      }),
+    ],
+    checks: async () => [...(await checkNode(node)), ...checkSocket(node.api.socketProblem())],
+  }
+}
+
+function checkSocket(problem: string | undefined): Finding[] {
+  const remedy = 'set api.socket to a short path on a local file system, or to "off"'
+  return problem === undefined ? [] : [warning('socket', `the API has no Unix socket: ${problem}`, remedy)]
+}
+
+/** A browser sends back the id of the last event that it has seen; anything else means from now on. */
+function lastEventId(header: (name: string) => string | undefined): number | undefined {
+  const id = header('last-event-id') ?? ''
+  return /^\d{1,15}$/.test(id) ? Number(id) : undefined
+}

@@ -1,0 +1,85 @@
+import { z } from 'zod'
+import { finding } from '../../base/host/findings.ts'
+import { defineRoute, EVENTS_TYPE } from '../../base/http/route.ts'
+import { nothing } from '../../base/http/shapes.ts'
+import { nodeDocument, readinessDocument, statusDocument, versionDocument } from './schemas.ts'
+import { STATUS } from './endpoint.ts'
+
+export const showAlive = defineRoute({
+  method: 'GET',
+  path: '/healthz',
+  policy: 'none',
+  summary: 'Liveness check: succeeds if the process responds.',
+  params: nothing,
+  answers: { document: z.object({ alive: z.boolean() }) },
+})
+
+export const showReady = defineRoute({
+  method: 'GET',
+  path: '/readyz',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Readiness check: returns 503 with the reasons if the node is not ready.',
+  params: nothing,
+  answers: { document: readinessDocument },
+})
+
+export const showMetrics = defineRoute({
+  method: 'GET',
+  path: '/metrics',
+  policy: 'read',
+  action: 'metrics.read',
+  summary: 'Metrics in the Prometheus text format.',
+  params: nothing,
+  answers: { bytes: ['text/plain'] },
+})
+
+export const showId = defineRoute({
+  method: 'GET',
+  path: '/api/v1/id',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Returns the identity of this node.',
+  params: nothing,
+  answers: { document: nodeDocument },
+})
+
+export const showVersion = defineRoute({
+  method: 'GET',
+  path: '/api/v1/version',
+  policy: 'read',
+  isOpenToTokens: true,
+  summary: 'What it runs.',
+  params: nothing,
+  answers: { document: versionDocument },
+})
+
+export const showStatus = defineRoute({
+  ...STATUS,
+  policy: 'read',
+  action: 'status.read',
+  summary: 'Returns the status of this node and the mesh.',
+  params: nothing,
+  answers: { document: statusDocument },
+})
+
+export const runDoctor = defineRoute({
+  method: 'GET',
+  path: '/api/v1/doctor',
+  policy: 'read',
+  summary: 'Checks of the running node, each with its remedy.',
+  params: nothing,
+  answers: { document: z.object({ findings: z.array(finding) }) },
+})
+
+export const watchEvents = defineRoute({
+  method: 'GET',
+  path: '/api/v1/events',
+  policy: 'read',
+  action: 'event.read',
+  resources: () => [],
+  summary: 'Streams server-sent events, resuming after the Last-Event-ID header or the `cursor` parameter.',
+  params: z.strictObject({ cursor: z.number().int().min(0).exactOptional() }),
+  answers: { bytes: [EVENTS_TYPE] },
+  live: { resume: ({ cursor }) => ({ cursor }) },
+})

@@ -1,0 +1,92 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
+import { cellReasons, cellSummaries } from '../../mesh/cell/index.ts'
+import { recordReasons } from '../../mesh/chain/index.ts'
+import type { CoherenceValue } from '../../sensing/coherence/index.ts'
+import type { Parts } from '../../base/host/node-context.ts'
+import type { Refusal } from '../../mesh/network/index.ts'
+import { expectsPeers } from './expects-peers.ts'
+import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.ts'
+import { twinTexts } from './twin-text.ts'
+
+/** A mesh needs this many operators to tolerate a Byzantine one. */
+const OPERATORS_FOR_ONE_FAULT = 4
+
+type Features = readonly RunningFeature<unknown>[]
+
+export function identityOf({ membership, network }: Parts): NodeDocument {
+  const { peerId, name, role, cell } = membership.self
+  const rights = membership.rights
+  return {
+    peerId,
+    name,
+    role,
+    cell,
+    rights,
+    meshId: membership.meshId,
+    addresses: network.libp2p.getMultiaddrs().map(String),
+    protocolVersion: PROTOCOL_VERSION,
+  }
+}
+
+export async function statusOf(parts: Parts, features: Features, uptimeSeconds: number): Promise<StatusDocument> {
+  const { network, pool } = parts
+  const { ready, reasons } = readinessOf(parts, features)
+  const lines = features.flatMap((feature) => feature.status?.() ?? [])
+  const chain = parts.mesh.summary()
+  const { sync, emissary, master } = parts.coherence.document()
+  return {
+    ...identityOf(parts),
+    version: version().version,
+    uptimeSeconds,
+    ready,
+    reasons,
+    peers: network.peerCounts(),
+    network: network.reachSummary(),
+    operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
+    coherence: sync === null ? (emissary ?? master) : valueOf(sync),
+    global: pool.global(),
+    cells: cellSummaries(parts),
+    pins: (await parts.pins?.summary()) ?? null,
+    chain,
+    memory: { rssBytes: process.memoryUsage.rss() },
+    warnings: [
+      ...twinTexts(parts),
+      ...warningsOf(parts, chain.operators),
+      ...features.flatMap((feature) => feature.warnings?.() ?? []),
+    ],
+    ...(lines.length > 0 && { lines }),
+  }
+}
+
+/** The value alone, without what only the sync layer has. */
+function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: CoherenceValue): CoherenceValue {
+  return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
+}
+
+function warningsOf({ refusals }: Parts, operators: number): string[] {
+  const warnings = refusals.ofThisNode().map(refused)
+  if (operators < OPERATORS_FOR_ONE_FAULT) {
+    warnings.push(
+      `a mesh of ${operators} operator${operators === 1 ? '' : 's'} tolerates no Byzantine operator; four tolerate one`,
+    )
+  }
+  return warnings
+}
+
+function refused({ peerId, code, message }: Refusal): string {
+  return `${peerId ?? 'a peer'} refused this node: ${message} (${code})`
+}
+
+/** A node is ready when it is connected, its cell and chain are current, and no feature objects. */
+export function readinessOf(parts: Parts, features: Features): ReadinessDocument {
+  const { network, refusals } = parts
+  const reasons = [...cellReasons(parts), ...recordReasons(parts)]
+  if (network.libp2p.status !== 'started') reasons.push('the network is not up')
+  const alone = network.libp2p.getPeers().length === 0
+  const refusal = refusals.ofThisNode().at(-1)
+  if (alone && expectsPeers(parts))
+    reasons.push(`no peer is connected${refusal === undefined ? '' : `: ${refused(refusal)}`}`)
+  reasons.push(...features.flatMap((feature) => feature.notReady?.() ?? []))
+  return { ready: reasons.length === 0, reasons }
+}

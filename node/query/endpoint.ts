@@ -1,4 +1,0 @@
-import type { Endpoint } from '../http/route.ts'
-
-/** The address of `queryMesh`. Other features cannot import the route, because its schema needs the table of features. */
-export const QUERY = { method: 'GET', path: '/api/v1/query', accepts: [] } satisfies Endpoint

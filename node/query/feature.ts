@@ -1,9 +1,0 @@
-import { defineFeature } from '../host/feature.ts'
-
-/** Asking other members over the mesh, and answering them. */
-export const query = defineFeature({
-  name: 'query',
-  verbs: { query: () => import('./cli.ts') },
-  routes: () => import('./routes.ts'),
-  service: () => import('./service.ts'),
-})

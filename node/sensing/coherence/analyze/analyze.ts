@@ -1,0 +1,197 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { magnitudeSquared } from '../complex.ts'
+import { MIN_EFFECTIVE_SAMPLES } from '../constants.ts'
+import type { SignalConfig } from '../ingest/config.ts'
+import type { IngestDeps, IngestEvent } from '../ingest/events.ts'
+import { createIngest, signalOmega } from '../ingest/index.ts'
+import { FILE_AHEAD } from '../ingest/sources.ts'
+import { until } from '../ingest/transforms.ts'
+import { falseAlarm } from '../statistics.ts'
+import type { TransducerState } from '../transducer.ts'
+import { createTransducer, step } from '../transducer.ts'
+import { readEdfHeader } from './edf.ts'
+import { edfTable } from './edf-table.ts'
+import { evenRate, headOf, isEven, readHead, type Head } from './even.ts'
+import type { AnalyzeOptions } from './options.ts'
+import { isOne, need, signalOf, transducerOf } from './options.ts'
+import type { SeriesPoint, Trace } from './trace.ts'
+import { createTrace, finish, MAX_INTERVALS, MAX_POINTS, note } from './trace.ts'
+
+export type { AnalyzeOptions } from './options.ts'
+export type { SeriesPoint } from './trace.ts'
+
+/** The document of `coherence analyze --json`. */
+export interface AnalysisResult {
+  /** how the recording is written */
+  readonly input: string
+  /** readings taken, bad ones included */
+  readonly samples: number
+  /** phasors integrated: Goertzel blocks, or as many as samples when the input is phases */
+  readonly blocks: number
+  /** rad/s */
+  readonly omega: number
+  /** seconds; null for a boxcar */
+  readonly tau: number | null
+  readonly nEff: number
+  /** bound on the probability that noise alone shows |T|² ≥ threshold with this N_eff */
+  readonly falseAlarm: number
+  /** T after the last sample */
+  readonly t: readonly [number, number]
+  readonly magnitudeSquared: number
+  readonly threshold: number
+  readonly collapsed: boolean
+  /** seconds, of the sample (of a block: its first reading) that first closed the latch; null for never */
+  readonly firstCollapse: number | null
+  /** [from, to] in seconds: the sample that closed the latch, the one that opened it or the last */
+  readonly intervals: readonly (readonly [number, number])[]
+  readonly series: readonly SeriesPoint[]
+  readonly warnings: readonly string[]
+}
+
+/**
+ * Runs the operator over a recording (docs/coherence.md §1–6). A window under 18 effective samples is not refused here
+ * but analysed with a warning, and never reported as collapsed.
+ *
+ * @throws CodedError E_USAGE, E_SIGNAL_CONFIG, E_TRANSDUCER_CONFIG, E_WINDOW_UNDER_CYCLE for options that
+ *   cannot work; E_INPUT_… for bad input, with its line; E_INPUT_EMPTY when no sample of T came of it
+ */
+export async function analyze(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
+  const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
+  if (edf === undefined) return analyzeTable(options, deps)
+  const { column, phaseColumn, referenceColumn } = options
+  need(
+    isOne(column, phaseColumn),
+    `say which signal to read with --column: ${edf.channels.map(({ label }) => label).join(', ')}`,
+  )
+  const wanted = [column ?? phaseColumn!, ...(referenceColumn === undefined ? [] : [referenceColumn])]
+  const table = edfTable(edf, wanted, column !== undefined, options)
+  const [name, reference] = table.names
+  const columns = { [column === undefined ? 'phaseColumn' : 'column']: name, referenceColumn: reference }
+  return table.described(
+    await analyzeTable({ ...options, ...table.options, ...columns }, { ...deps, stdin: table.stdin }),
+  )
+}
+
+async function analyzeTable(options: AnalyzeOptions, deps: IngestDeps): Promise<AnalysisResult> {
+  const signal = signalOf(options)
+  transducerOf(options, signal, signalOmega(signal))
+  if (signal.time_column === undefined) return run(options, signal, deps)
+  const { source, path = '' } = signal
+  const live = until(deps.stdin ?? process.stdin, deps.signal)
+  const head = source === 'stdin' ? await readHead(live) : await headOf(path)
+  const stdin = source === 'stdin' ? replayed(head, live) : undefined
+  // The rest of a stream may be unevenly spaced, and a stream cannot be read again.
+  const rate = source === 'stdin' && !head.isAll ? undefined : await evenRate(head, options)
+  const rest = { ...deps, ...(stdin === undefined ? {} : { stdin }) }
+  if (rate === undefined) return run(options, signal, rest)
+  const onElapsed = (elapsed: number) => {
+    if (elapsed < Infinity && !isEven(elapsed, 1 / rate)) throw new UnevenTimes()
+  }
+  try {
+    return await run(options, { ...signal, rate_hz: rate }, { ...rest, onElapsed })
+  } catch (error) {
+    if (error instanceof UnevenTimes) return run(options, signal, rest)
+    throw error
+  }
+}
+
+/** Thrown when a recording's times start evenly spaced and become uneven later. */
+class UnevenTimes extends Error {}
+
+async function* replayed({ chunks }: Head, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield* chunks
+  for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value
+}
+
+async function run(options: AnalyzeOptions, signal: SignalConfig, deps: IngestDeps): Promise<AnalysisResult> {
+  const omega = signalOmega(signal)
+  let state = createTransducer(transducerOf(options, signal, omega))
+  const trace = createTrace(options.every)
+  const heard: Heard = { input: '', samples: 0, bad: 0, silent: 0, warnings: [] }
+  const onEvent = (event: IngestEvent) => {
+    hear(heard, event)
+    deps.onEvent?.(event)
+  }
+  for await (const batch of createIngest(signal, { ahead: FILE_AHEAD, ...deps, onEvent })) {
+    for (const sample of batch) {
+      if (!sample.valid) heard.silent += 1
+      state = step(state, sample)
+      note(trace, state)
+    }
+  }
+  deps.signal.throwIfAborted()
+  finish(trace, state)
+  if (state.count === 0) throw emptyInput(options, heard.samples)
+  return resultOf({ state, trace, omega, heard, isRaw: options.block !== undefined })
+}
+
+function hear(heard: Heard, event: IngestEvent): void {
+  if (event.type === 'input') heard.input = event.text
+  if (event.type === 'end') heard.samples = event.readings
+  if (event.type === 'bad-sample') heard.bad += 1
+  if (event.type === 'warning') heard.warnings.push(event.text)
+}
+
+function emptyInput(options: AnalyzeOptions, samples: number): CodedError {
+  const found =
+    samples === 0 ? 'no samples after the header' : `${samples} samples, less than one block of ${options.block}`
+  return new CodedError('E_INPUT_EMPTY', `${options.file} holds ${found}`, { hint: 'check the file and --block' })
+}
+
+/** What the ingest reported in addition to the samples. */
+interface Heard {
+  input: string
+  samples: number
+  bad: number
+  /** samples without a phase */
+  silent: number
+  readonly warnings: string[]
+}
+
+interface Run {
+  readonly state: TransducerState
+  readonly trace: Trace
+  readonly omega: number
+  readonly heard: Heard
+  readonly isRaw: boolean
+}
+
+function resultOf(run: Run): AnalysisResult {
+  const { state, trace, heard, omega } = run
+  const { threshold } = state.params.latch
+  return {
+    input: heard.input,
+    samples: heard.samples,
+    blocks: state.count,
+    omega,
+    tau: state.params.tau ?? null,
+    nEff: state.nEff,
+    falseAlarm: falseAlarm(state.nEff, threshold),
+    t: [state.t.re, state.t.im],
+    magnitudeSquared: magnitudeSquared(state.t),
+    threshold,
+    collapsed: state.collapsed,
+    firstCollapse: trace.firstCollapse ?? null,
+    intervals: trace.intervals,
+    series: trace.series,
+    warnings: warningsOf(run),
+  }
+}
+
+function warningsOf({ state, trace, heard, isRaw }: Run): string[] {
+  const { bad, silent } = heard
+  const warnings = [...heard.warnings]
+  if (state.nEff < MIN_EFFECTIVE_SAMPLES) {
+    warnings.push(
+      `the window holds ${state.nEff.toFixed(1)} effective samples, under ${MIN_EFFECTIVE_SAMPLES}: ` +
+        'noise could look like collapse, so none is reported; lengthen the window or sample faster',
+    )
+  }
+  if (isRaw && silent > 0) {
+    warnings.push(`${silent} of ${state.count} blocks hold no rhythm: their readings are missing, or do not change`)
+  }
+  if (bad > 0) warnings.push(`${bad} bad samples were taken as invalid`)
+  if (state.refused > 0) warnings.push(`${state.refused} samples did not advance in time and were left out`)
+  if (trace.truncated) warnings.push(`only ${MAX_POINTS} points and ${MAX_INTERVALS} intervals are kept`)
+  return warnings
+}

@@ -1,0 +1,173 @@
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { namingFlags } from './flag-words.ts'
+import { analyze, type AnalysisResult, type AnalyzeOptions } from './analyze.ts'
+import { analyzeMatrix, type MatrixOptions } from './matrix.ts'
+import { matrixText } from './matrix-text.ts'
+import { need } from './options.ts'
+import { colours, type Io } from '../../../base/cli/io.ts'
+import { svgPlot, terminalPlot } from './plot.ts'
+import { writeOutput } from '../../../base/cli/output.ts'
+import { countArgument, examples, listArgument } from '../../../base/cli/program.ts'
+import { list, printable, table } from '../../../base/cli/text.ts'
+
+const MAX_INTERVAL_ROWS = 20
+/** Unix time in 1973: seconds since the beginning of a recording are fewer. */
+const LEAST_DATE_S = 1e8
+
+/** The flags as commander gives them; the rest of the analysis is told in their own words. */
+interface Flags extends Omit<AnalyzeOptions, 'file' | 'rateHz' | 'periodS' | 'tauS' | 'tauMaxS'> {
+  readonly rate?: number
+  readonly period?: number
+  readonly tau?: number
+  readonly tauMax?: number
+  readonly svg?: string
+}
+
+type MatrixFlags = Pick<MatrixOptions, 'columns' | 'phaseColumns' | 'matrix'>
+
+/** What has no sense for a matrix: it has no window, no curve and no threshold. */
+const ONE_SIGNAL = {
+  column: '--column',
+  phaseColumn: '--phase-column',
+  referenceColumn: '--reference-column',
+  form: '--form',
+  lag: '--lag',
+  tau: '--tau',
+  tauMax: '--tau-max',
+  window: '--window',
+  threshold: '--threshold',
+  every: '--every',
+  svg: '--svg',
+} as const
+
+/**
+ * Adds `analyze FILE` to the verb `coherence`.
+ *
+ * @param coherence - the verb
+ * @param io - `-` reads its stdin
+ */
+export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
+  const command = coherence
+    .command('analyze')
+    .description('analyse the coherence of a recording, offline')
+    .argument('<file>', 'CSV, NDJSON or EDF, or - for stdin')
+    .option('--column <name>', 'the column of raw samples, by name or number; needs --block')
+    .option('--block <n>', 'samples per Goertzel block, at least one cycle', countArgument(2))
+    .option('--phase-column <name>', 'phases in rad')
+    .option('--reference-column <name>', 'the column with the phase of a second signal, in rad; replaces omega')
+    .option('--rate <hz>', 'samples per second, also as 1/3600', numberArgument)
+    .option('--time-column <name>', 'the column of times: seconds, Unix times or dates; DATE,TIME for two columns')
+    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .option('--where <column=value>', 'read only the rows with this value; repeatable', more)
+    .option('--omega <rad/s>', 'the angular frequency to look for', numberArgument)
+    .option('--period <s>', 'the period to look for, instead of --omega', numberArgument)
+    .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
+    .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
+    .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
+    .option('--tau-max <s>', 'set the time constant by how long a coherent input takes to collapse', numberArgument)
+    .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))
+    .option('--threshold <c>', 'the value of |T|² at which a signal collapses', numberArgument, 0.95)
+    .option('--bandwidth <part>', 'the fraction of the band that a filtered input occupies', numberArgument)
+    .option('--every <n>', 'print one point of the series every N samples', countArgument(1))
+    .addOption(
+      new Option('--on-bad-sample <what>', 'what to do with a line that cannot be read')
+        .choices(['stop', 'invalid'])
+        .default('stop'),
+    )
+    .option('--missing <value>', 'a number or word that marks a missing value, such as -999; repeatable', more)
+    .option('--svg <file>', 'write a picture')
+    .option(
+      '--columns <a,b,…>',
+      'compute the coherence of every pair of these raw columns; needs --block',
+      listArgument,
+    )
+    .option('--phase-columns <a,b,…>', 'compute the coherence of every pair of these phase columns (rad)', listArgument)
+    .option('--matrix', 'use all numeric columns: as raw samples with --block, otherwise as phases')
+    .action(async (file: string, flags: Flags & MatrixFlags) => {
+      if ((flags.columns ?? flags.phaseColumns ?? flags.matrix) !== undefined) {
+        return printMatrix(command, { ...flags, file, rateHz: flags.rate, periodS: flags.period }, io)
+      }
+      const { rate, period, tau, tauMax, svg, ...rest } = flags
+      const options = { ...rest, file, rateHz: rate, periodS: period, tauS: tau, tauMaxS: tauMax }
+      const result = await analyze(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
+      for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
+      if (svg !== undefined) {
+        const picture = Buffer.from(svgPlot(curve(result), { ...result, title: titleOf(result) }))
+        if (!(await writeOutput(io, svg, [picture], { isText: true, replaces: true }))) return
+      }
+      await io.document(result, () => describe(result, io))
+    })
+  const recording = 'bootstrap/recording/seattle-weather-hourly-normals.csv'
+  const daily = `${recording} --column temperature --block 24 --rate 1/3600 --period 86400`
+  examples(
+    command,
+    `kairos coherence analyze ${daily} --tau 864000`,
+    `kairos coherence analyze ${daily} --window 364 --json`,
+    `kairos coherence analyze ${recording} --matrix --block 24 --rate 1/3600 --period 86400`,
+  )
+}
+
+async function printMatrix(command: Command, options: MatrixOptions, io: Io): Promise<void> {
+  for (const [name, flag] of Object.entries(ONE_SIGNAL)) {
+    need(command.getOptionValueSource(name) !== 'cli', `${flag} goes with one signal, not with a matrix of many`)
+  }
+  const result = await analyzeMatrix(options, { signal: io.signal, stdin: io.stdin }).catch(namingFlags)
+  for (const warning of result.warnings) io.note(`warning: ${printable(warning)}`)
+  await io.document(result, () => matrixText(result))
+}
+
+/** commander's argument parser for a flag that may be given again. */
+function more(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text]
+}
+
+/** commander's argument parser for numbers, also as a fraction. */
+function numberArgument(text: string): number {
+  const [, top = '', bottom = '1'] = /^([^/]+)(?:\/([^/]+))?$/.exec(text) ?? []
+  const value = top.trim() === '' ? NaN : Number(top) / Number(bottom)
+  if (!Number.isFinite(value)) throw new InvalidArgumentError('Give a number such as 0.5, 1e-3 or 1/3600.')
+  return value
+}
+
+function curve(result: AnalysisResult): { time: number; value: number }[] {
+  return result.series.map(({ time, magnitudeSquared }) => ({ time, value: magnitudeSquared }))
+}
+
+function titleOf({ threshold, falseAlarm, nEff }: AnalysisResult): string {
+  return `|T|², collapse at ${threshold}; false alarm ≤ ${falseAlarm.toPrecision(2)} (N_eff ${nEff.toFixed(1)})`
+}
+
+function describe(result: AnalysisResult, io: Io): string {
+  const { t, magnitudeSquared, firstCollapse, intervals } = result
+  const facts = list([
+    ['input', result.input],
+    ['samples', `${result.samples}`],
+    ['blocks', `${result.blocks}`],
+    ['omega', `${short(result.omega)} rad/s`],
+    ['tau', result.tau === null ? 'boxcar' : `${short(result.tau)} s`],
+    ['N_eff', result.nEff.toFixed(1)],
+    ['T', `${t[0].toFixed(6)} ${t[1] < 0 ? '-' : '+'} ${Math.abs(t[1]).toFixed(6)}i`],
+    ['|T|²', `${magnitudeSquared.toFixed(6)}, ${result.collapsed ? 'collapsed' : 'not collapsed'}`],
+    ['false alarm', `noise alone reaches ${result.threshold} with probability ≤ ${result.falseAlarm.toPrecision(2)}`],
+    ['first collapse', firstCollapse === null ? 'never' : moment(result, firstCollapse)],
+  ])
+  const rows = intervals
+    .slice(0, MAX_INTERVAL_ROWS)
+    .map(([from, to]) => [moment(result, from), moment(result, to), `${short(to - from)} s`])
+  const more = intervals.length > rows.length ? `… and ${intervals.length - rows.length} more, see --json\n` : ''
+  const spans = rows.length === 0 ? '' : `\n${table(['collapsed from', 'to', 'for'], rows)}${more}`
+  const { stdout } = io
+  const width = Math.min(100, stdout.columns ?? 72)
+  const plot = { title: titleOf(result), threshold: result.threshold, width, colour: colours(io, stdout) }
+  return `${facts}${spans}\n${terminalPlot(curve(result), plot)}`
+}
+
+/** A time of the recording: a date when its times are, else seconds. */
+function moment({ input }: AnalysisResult, time: number): string {
+  const isDate = input.includes(', times as ') && time >= LEAST_DATE_S
+  return isDate ? new Date(time * 1000).toISOString().replace('.000', '') : `${short(time)} s`
+}
+
+function short(value: number): string {
+  return `${Number(value.toPrecision(7))}`
+}

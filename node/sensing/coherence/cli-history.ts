@@ -1,0 +1,97 @@
+import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
+import { countArgument, durationArgument, examples } from '../../base/cli/program.ts'
+import { writeOutput } from '../../base/cli/output.ts'
+import { printable, table } from '../../base/cli/text.ts'
+import { journalHistory, timeArgument, type HistoryRow } from '../journal/index.ts'
+import { showId } from '../../ops/status/index.ts'
+import { coherenceHistory } from './routes.ts'
+import type { CoherencePoint } from './schemas.ts'
+
+interface Flags {
+  since?: number
+  limit: number
+  from?: number
+  to?: number
+  points?: number
+  peer?: string
+  svg?: string
+}
+
+/** Of the last hour each point that this node still knows; of any other time what its journal has. */
+export function registerHistory(coherence: Command, io: Io): void {
+  const command = coherence
+    .command('history')
+    .description('show past coherence, oldest first')
+    .option('--since <duration>', 'start this long ago', durationArgument)
+    .option('--limit <n>', 'most points', countArgument(1), 100)
+    .option('--from <time>', 'read the journal from this time, or from this long ago; one day by default', timeArgument)
+    .option('--to <time>', 'read the journal up to this time', timeArgument)
+    .option('--peer <peer>', 'show another node, from the local copy of its journal')
+    .option('--points <n>', 'the maximum number of intervals (60, or 400 for a picture)', countArgument(1, 10_000))
+    .option('--svg <file>', 'draw the history from the journal', String)
+    .action(async ({ since, limit, ...flags }: Flags) => {
+      const begin = since === undefined ? undefined : Math.max(0, Date.now() - since * 1000)
+      const { svg, ...range } = { ...flags, from: flags.from ?? begin ?? (flags.to ?? Date.now()) - DAY_MS }
+      if (svg !== undefined) return draw(io, svg, range)
+      if (flags.from !== undefined || flags.to !== undefined || flags.peer !== undefined) return showRange(io, range)
+      const document = await createClient(io).ask(coherenceHistory, { since: begin, limit })
+      await io.document(document, () => table(['TIME', '|T|²', '', 'MESH |T|²', ''], document.points.map(pointColumns)))
+    })
+  examples(
+    command,
+    'kairos coherence history --since 10m --limit 20',
+    'kairos coherence history --from 30d --points 60',
+    'kairos coherence history --from 7d --svg week.svg',
+  )
+}
+
+const DAY_MS = 86_400_000
+
+type Range = Pick<Flags, 'to' | 'points' | 'peer'> & { from: number }
+
+async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void> {
+  const header = 'FROM                      VALUES  |T|² MEAN  LEAST  GREATEST  COLLAPSED\n'
+  await io.write(io.flags.json === true ? '' : header)
+  let count = 0
+  for await (const row of createClient(io).rows(journalHistory, { ...range, points })) {
+    await io.row(row, () => rangeText(row))
+    count += 1
+  }
+  if (count === 0)
+    advise(io, 'no coherence was noted in that time; `kairos journal head` tells when the journal begins')
+}
+
+function rangeText({ from, count, mean, min, max, collapsed }: HistoryRow): string {
+  const share = `${Math.round(100 * collapsed)} %`
+  const powers = `${mean.toFixed(3).padStart(9)}  ${min.toFixed(3)}  ${max.toFixed(3).padStart(8)}`
+  return `${from}  ${String(count).padStart(6)}  ${powers}  ${share.padStart(9)}\n`
+}
+
+async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...range }: Range): Promise<void> {
+  const client = createClient(io)
+  const rows: HistoryRow[] = []
+  for await (const row of client.rows(journalHistory, { ...range, to, points })) rows.push(row)
+  if (rows.length === 0)
+    throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was noted in that time, so there is nothing to draw', {
+      hint: '`kairos journal head` tells when the journal begins',
+    })
+  const name = range.peer ?? (await client.ask(showId)).name
+  const { historyPicture } = await import('./history-picture.ts')
+  const picture = Buffer.from(historyPicture(rows, { name, from: range.from, to, points }))
+  if (!(await writeOutput(io, file, [picture], { isText: true, replaces: true }))) return
+  await io.document({ file, points: rows.length }, () => `saved to ${printable(file)}\n`)
+}
+
+function pointColumns({ time, magnitudeSquared, collapsed, global }: CoherencePoint): string[] {
+  const flag = (value: boolean | null) => (value === true ? 'collapsed' : '')
+  return [
+    new Date(time).toISOString(),
+    magnitudeSquared?.toFixed(3) ?? '-',
+    flag(collapsed),
+    global.magnitudeSquared.toFixed(3),
+    flag(global.collapsed),
+  ]
+}

@@ -1,0 +1,84 @@
+import type { Command } from 'commander'
+import { showCoherence } from './routes.ts'
+import type { CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { createClient, type Client } from '../../base/cli/client.ts'
+import { chance, coherenceText, globalText } from './text.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { defaultVerb, examples, limitArgument, longFlag, type Register } from '../../base/cli/program.ts'
+import { narrowTable } from '../../base/cli/narrow.ts'
+import { humanDuration, list } from '../../base/cli/text.ts'
+import { watch } from '../../base/cli/watch.ts'
+import { showSignal, togetherText, type SignalComparison } from '../signals/index.ts'
+import { registerCoherenceAnalyze } from './analyze/cli.ts'
+import { registerHistory } from './cli-history.ts'
+
+export const register: Register = (program, io) => {
+  const coherence = program
+    .command('coherence')
+    .description('show and analyse how closely signals follow their oscillators')
+  examples(coherence, 'kairos coherence', 'kairos coherence history --json')
+  registerLive(coherence, io)
+  registerHistory(coherence, io)
+  registerCoherenceAnalyze(coherence, io)
+}
+
+function registerLive(coherence: Command, io: Io): void {
+  const command = longFlag(defaultVerb(coherence, 'show'), io)
+    .description('show the current T of this node and of the mesh')
+    .option('--watch', 'refresh until Ctrl-C')
+    .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
+    .action(async (flags: { watch?: true; every: number }) => {
+      const client = createClient(io)
+      await watch(io, flags, async () => {
+        const document = await client.ask(showCoherence)
+        const signal = document.reports.length === 0 ? undefined : await defaultSignal(client)
+        const together = signal?.together ?? null
+        return { document: { ...document, together }, text: (width) => describe(document, signal, width) }
+      })
+    })
+  examples(command, 'kairos coherence', 'kairos coherence --json')
+}
+
+/** @returns undefined if no site sends slots, or the node or the token cannot show them */
+async function defaultSignal(client: Client): Promise<SignalComparison | undefined> {
+  return client.ask(showSignal, { name: 'default' }).catch((error: unknown) => {
+    if (codeOf(error) === 'E_TIMEOUT' || codeOf(error) === 'E_INTERRUPTED') throw error
+    return undefined
+  })
+}
+
+function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
+  const { emissary, master, sync, global, reports } = document
+  const own = (value: CoherenceValue | null) =>
+    value === null ? 'none: no signal, or not in this role' : coherenceText(value)
+  const facts = list(
+    [
+      ['emissary', own(emissary)],
+      ['master', own(master)],
+      ['sync', sync === null ? own(null) : `${coherenceText(sync)}, Δ|T| ${sync.deltaMagnitude.toFixed(3)}`],
+      ['mesh', globalText(global)],
+      ['together', signal === undefined ? 'unknown (no site sends slots)' : togetherText(signal)],
+    ],
+    width,
+  )
+  const drop = ['WEIGHT', 'AGE', 'CELL']
+  const rows = reports.map(reportColumns)
+  return rows.length === 0 ? facts : `${facts}\n${narrowTable(REPORT_HEADER, rows, width, { drop })}`
+}
+
+const REPORT_HEADER = ['NODE', 'ROLE', 'CELL', 'WEIGHT', '|T|²', 'ANGLE', '', 'AGE', 'STATE']
+
+function reportColumns(report: ReportRow): string[] {
+  return [
+    report.name,
+    report.role,
+    report.cell,
+    report.weight.toFixed(2),
+    report.magnitudeSquared.toFixed(3),
+    report.magnitudeSquared === 0 ? '-' : `${Math.round((Math.atan2(report.t[1], report.t[0]) * 180) / Math.PI) || 0}°`,
+    `${report.collapsed ? 'collapsed, ' : ''}${chance(report.falseAlarm)}`,
+    humanDuration(report.ageSeconds),
+    report.dissents ? `${report.state}, dissents` : report.state,
+  ]
+}

@@ -1,0 +1,24 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import * as route from './routes.ts'
+
+/** This many points of history keep a row far below its limit of 64 KiB. */
+const MAX_QUERIED_POINTS = 100
+
+export function create({ operations }: NodeContext): RunningFeature {
+  return {
+    answers: {
+      async *coherence({ history }) {
+        // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.
+        const { reports: _reports, ...own } = operations.coherence()
+        const limit = Math.min(MAX_QUERIED_POINTS, Number(history ?? 0))
+        yield limit > 0 ? { ...own, history: operations.coherenceHistory({ limit }) } : own
+      },
+    },
+    handlers: [
+      serve(route.showCoherence, () => operations.coherence()),
+      serve(route.coherenceHistory, ({ params }) => ({ points: operations.coherenceHistory(params) })),
+    ],
+  }
+}

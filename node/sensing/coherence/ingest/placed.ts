@@ -1,0 +1,15 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { MAX_LINE_CHARS } from './lines.ts'
+
+/** The error with the number of its line, and what to do about it. */
+export function placedAt(line: number, error: unknown): unknown {
+  if (!(error instanceof CodedError)) return error
+  return new CodedError(error.code, `line ${line}: ${error.message}`, {
+    hint: error.hint ?? 'correct the line, or set on_bad_sample to invalid to skip it',
+    cause: error,
+  })
+}
+
+export function tooLong(hint?: string): CodedError {
+  return new CodedError('E_INPUT_LINE', `longer than ${MAX_LINE_CHARS} characters`, hint === undefined ? {} : { hint })
+}

@@ -1,0 +1,198 @@
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { excerpt } from './numbers.ts'
+
+/** The columns that together hold the time of a row. */
+export interface TimeColumns {
+  readonly columns: readonly number[]
+  /** Makes one text of their cells, for the reader of times. Without it, the one cell is that text. */
+  readonly join?: (cells: readonly string[]) => string
+}
+
+/** The first rows of a table. */
+export interface Sample {
+  readonly names: readonly string[]
+  readonly rows: readonly (readonly string[])[]
+  /** The columns that were asked for as values. */
+  readonly values: readonly number[]
+  /** The line of the first row. */
+  readonly line: number
+}
+
+const MONTH = '(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*'
+/** This matches more than can be parsed, so that a file with unsupported dates is refused and not read as undated. */
+const DATED = new RegExp(
+  [
+    String.raw`^(?:\p{L}+[., ]+)?\d{1,4}([-/.])\d{1,2}\1\d{2,4}(?![\d.])`,
+    String.raw`^[12]\d{3}(?:[-/]|[- ]?[MQW])\d{1,2}(?!\d)`,
+    String.raw`^(?:\d{1,2}[-/]|Q\d[-/ ]?)[12]\d{3}$`,
+    String.raw`^(?:\p{L}+[., ]+)?\d{1,2}[-/. ]+\p{L}{3,}[-/., ]+[12]\d{3}`,
+    String.raw`^(?:\p{L}+[., ]+)?(?:${MONTH}[-/. ]+\d{1,4}\b|\d{1,4}[-/. ]+${MONTH}\b)`,
+    String.raw`^[12]\d{7}[T:_ -]\d{4}`,
+  ].join('|'),
+  'iu',
+)
+const CLOCK = /^\d{1,2}:\d\d(?::\d\d(?:[.,]\d+)?)?\s*(?:[a-z.]{1,4}|[+-][\d:]+)?$/i
+/** Loggers also write 9:30 as 0930, 093000 or 09.30.00. */
+const BARE_CLOCK = /^(?:[01]\d|2[0-4])(?:[0-5]\d){1,2}$|^(?:[01]?\d|2[0-4])(?:\.[0-5]\d){2}$/
+const DIGIT_DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/
+const DIGIT_MONTH = /^(?:[12]\d{3}\.?\d\d|\d\d\.[12]\d{3})$/
+/** The years 2001 to 2033, in seconds, milliseconds, microseconds or nanoseconds. */
+const UNIX_TIME = /^1\d{9}(?:\d{3}){0,3}(?:\.\d+)?$/
+/** Under these names, any number is a time. */
+const PLAIN_NAME =
+  /^(?:(?:date)?time(?:stamp)?(?:utc|gmt|local)?|date|ts|t|(?:time|t|elapsed(?:time)?)(?:[mu]?s|sec|seconds|min|h))$/
+/** Under these names, a large number is a Unix time or a date. */
+const LIKELY_NAME = /time|date|stamp|epoch|unix|utc|zeit|datum|yymmdd|^ts|^day$|^(?:created|updated|last|recorded)/
+const CLOCK_NAME = /time|zeit|hour|heure|hora|ora$|tijd|tid$|clock|utc|^\d+$/
+/** If several columns hold dates, the first name in this list decides which is the time of the reading. */
+const PREFERRED = [
+  PLAIN_NAME,
+  /^lastchanged$/,
+  /^createdat$/,
+  /^lastupdated$/,
+  /^(?:start|from)/,
+  /^(?:date)?time|^date/,
+]
+const PARTS = [
+  /^(?:year|yr|yy|yyyy)$/,
+  /^(?:month|mo|mm)$/,
+  /^(?:day|dy|dd)$/,
+  /^(?:hour|hr|hh)$/,
+  /^(?:minute|mm|mn|mi)$/,
+  /^(?:second|ss)$/,
+]
+
+/** Whether a cell looks like a date or a month, with or without a time of day. */
+export function isDated(cell: string): boolean {
+  return DATED.test(cell.trim())
+}
+
+/** Whether a column counts days, weeks, months or years, to judge by its name. */
+export function isCalendarName(name: string): boolean {
+  return /^(?:date|day|week|month|quarter|year|yy|yyyy|doy)$/.test(keyOf(name))
+}
+
+/**
+ * Finds the times of a table by what its cells hold, and only then by the names of its columns.
+ *
+ * @returns undefined if the table has no times
+ * @throws CodedError E_INPUT_COLUMN if several columns could hold them
+ */
+export function findTimeColumns(sample: Sample): TimeColumns | undefined {
+  const dated = columnsWhere(sample, isDated)
+  if (dated.length > 0) return completed(sample, chosenOf(sample, dated), true)
+  const named = (name: RegExp) => (column: number) => name.test(keyOf(sample.names[column]!))
+  const clocks = columnsWhere(sample, (cell) => CLOCK.test(cell))
+  const column =
+    columnsWhere(sample, (cell) => Number(cell) >= 1e7).find(named(LIKELY_NAME)) ??
+    columnsWhere(sample, (cell) => /\d/.test(cell)).find(named(PLAIN_NAME)) ??
+    columnsWhere(sample, (cell) => DIGIT_MONTH.test(cell)).find(named(/month|period/)) ??
+    columnsWhere(sample, (cell) => DIGIT_DAY.test(cell)).find((at) => new Set(cellsOf(sample, at)).size > 1) ??
+    clocks.find(named(CLOCK_NAME)) ??
+    clocks[0] ??
+    (beginsWithUnixTimes(sample) ? 0 : undefined)
+  return partsOf(sample) ?? (column === undefined ? undefined : completed(sample, column, true))
+}
+
+/**
+ * Adds the time of day to a column of dates, or the date to a column of times of day.
+ *
+ * @param addsDate - false for a live stream, whose times of day are fitted to their arrivals
+ */
+export function completed(sample: Sample, column: number, addsDate: boolean): TimeColumns {
+  const key = (at: number): string => keyOf(sample.names[at]!)
+  const parts = partsOf(sample)
+  if (parts?.columns.includes(column) === true && addsDate) return parts
+  const isDay = (cell: string): boolean => (isDated(cell) && !/:|\dT\d/.test(cell)) || DIGIT_DAY.test(cell)
+  const [days, clocks] = [columnsWhere(sample, isDay), columnsWhere(sample, (cell) => CLOCK.test(cell))]
+  const nearest = (columns: number[]) => columns.toSorted((a, b) => Math.abs(a - column) - Math.abs(b - column))[0]
+  if (clocks.includes(column) && days.length > 0 && addsDate) return dateAndTime(nearest(days)!, column)
+  if (!days.includes(column)) return { columns: [column] }
+  // In a table with one row a day, a time of day may be a value, such as the sunrise.
+  const repeats = new Set(cellsOf(sample, column)).size < sample.rows.length
+  const clock = nearest(clocks.filter((at) => CLOCK_NAME.test(key(at)))) ?? (repeats ? nearest(clocks) : undefined)
+  const hour = columnsWhere(sample, (cell) => /^\d\d?$/.test(cell)).find((at) => PARTS[3]!.test(key(at)))
+  const time = clock ?? hour
+  if (time !== undefined) return dateAndTime(column, time)
+  return (repeats ? withBareClock(sample, column) : undefined) ?? { columns: [column] }
+}
+
+/** Adds a column of times of day without colons. */
+function withBareClock(sample: Sample, date: number): TimeColumns | undefined {
+  const time = sample.names.findIndex((name) =>
+    /^(?:time|uhrzeit|zeit|hhmm(?:ss)?)(?:utc|gmt|local)?$/.test(keyOf(name)),
+  )
+  const cells = time < 0 || time === date || sample.values.includes(time) ? [] : cellsOf(sample, time)
+  // Seconds since midnight could pass for such times, but they have no leading zero.
+  if (!cells.every((cell) => BARE_CLOCK.test(cell)) || !cells.some((cell) => /^0|\./.test(cell))) return undefined
+  const clock = (cell: string): string => cell.replaceAll('.', ':').replace(/\d\d(?=\d)/g, '$&:')
+  return { columns: [date, time], join: ([day, cell = '']) => `${day} ${clock(cell)}` }
+}
+
+export function dateAndTime(date: number, time: number): TimeColumns {
+  return { columns: [date, time], join: ([day, clock = '']) => `${day} ${clockText(clock)}` }
+}
+
+function clockText(cell: string): string {
+  return /^\d\d?$/.test(cell) ? `${cell}:00` : cell
+}
+
+/** Reads the columns Year, Month, Day, Hour, Minute and Second, as far as the table has them. */
+function partsOf(sample: Sample): TimeColumns | undefined {
+  const filled = columnsWhere(sample, (cell) => cell !== '')
+  // MM is the month, and a second column of that name is the minute.
+  const found: (number | undefined)[] = []
+  for (const part of PARTS) found.push(filled.find((at) => !found.includes(at) && part.test(keyOf(sample.names[at]!))))
+  const clock = columnsWhere(sample, (cell) => CLOCK.test(cell))[0]
+  if (clock !== undefined) found.splice(3, 3, clock)
+  const columns = found.slice(0, [...found, undefined].indexOf(undefined)) as number[]
+  const years = columns.length === 0 ? [] : cellsOf(sample, columns[0]!)
+  if (years.length === 0 || !years.every((year) => /^[12]\d{3}$/.test(year))) return undefined
+  // A year that repeats is only a part of the time.
+  if (columns.length === 1 && new Set(years).size < years.length) return undefined
+  const join = ([year, month = '1', day = '1', hour, ...rest]: readonly string[]): string => {
+    const time = hour === undefined ? '' : clockText([hour, ...rest.map((part) => part.padStart(2, '0'))].join(':'))
+    return `${year}-${month}-${day} ${time}`
+  }
+  return { columns, join }
+}
+
+/** Whether the first column holds Unix times in order, with numbers beside them. */
+function beginsWithUnixTimes(sample: Sample): boolean {
+  const times = cellsOf(sample, 0).map(Number)
+  const directions = new Set(times.slice(1).map((time, k) => Math.sign(time - times[k]!)))
+  const hasValues = sample.rows.some((row) => row.slice(1).some((cell) => /^\s*-?\d/.test(cell)))
+  const isOrdered = directions.has(1) !== directions.has(-1)
+  return hasValues && isOrdered && columnsWhere(sample, (cell) => UNIX_TIME.test(cell)).includes(0)
+}
+
+function chosenOf(sample: Sample, dated: number[]): number {
+  // InfluxDB repeats the bounds of its query in each row.
+  const changing = dated.filter((at) => new Set(cellsOf(sample, at)).size > 1)
+  const named = (columns: number[], name: RegExp) => columns.find((at) => name.test(keyOf(sample.names[at]!)))
+  const candidates = changing.length > 0 ? changing : dated
+  const preferred = PREFERRED.map((name) => named(candidates, name)).find((at) => at !== undefined)
+  if (preferred !== undefined || candidates.length === 1) return preferred ?? candidates[0]!
+  const shown = candidates
+    .slice(0, 4)
+    .map((at) => `${excerpt(sample.names[at]!)} (${excerpt(cellsOf(sample, at)[0]!)})`)
+  throw new CodedError('E_INPUT_COLUMN', `line ${sample.line}: several columns hold dates: ${shown.join(', ')}`, {
+    hint: 'name one with --time-column',
+  })
+}
+
+/** The columns, other than those of the values, in which most of the filled cells pass a test. */
+function columnsWhere(sample: Sample, test: (cell: string) => boolean): number[] {
+  return [...sample.names.keys()].filter((at) => {
+    const cells = cellsOf(sample, at)
+    return !sample.values.includes(at) && 2 * cells.filter(test).length > cells.length
+  })
+}
+
+function cellsOf({ rows }: Sample, column: number): string[] {
+  return rows.map((row) => row[column]?.trim() ?? '').filter((cell) => cell !== '')
+}
+
+function keyOf(name: string): string {
+  return name.toLowerCase().replaceAll(/[^\p{L}\d]/gu, '')
+}

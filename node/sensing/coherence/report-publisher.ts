@@ -1,0 +1,243 @@
+import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { CID } from 'multiformats/cid'
+import { equals } from 'uint8arrays/equals'
+import {
+  isReport,
+  MIN_PERIOD_MS,
+  openReport,
+  phaseTopic,
+  readReport,
+  signReport,
+  type ComplexQ30,
+  type PhaseReport,
+} from '../../../protocols/phase/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
+import type { Config } from '../../base/config/schema.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type { GossipMessage, TopicSpec } from '../../mesh/network/index.ts'
+import type { Service } from '../../base/host/service.ts'
+import type { Log } from '../../base/telemetry/log.ts'
+import { quantise } from './global/quantise.ts'
+import { OwnReports } from './own-reports.ts'
+import type { ReportPool } from './reports.ts'
+import type { CoherenceService } from './service.ts'
+
+/** The minimum time between epochs, whatever the policy says. */
+const LEAST_EPOCH_MS = 25
+/** Reports for up to this many heights after the last final epoch go to the chain, because peers may be one ahead. */
+const EPOCHS_AHEAD = 2
+/** Reports of authors without a known certificate that one carrier may bring. */
+const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
+const MAX_CARRIERS = 1024
+
+export interface ReportPublisherInit {
+  privateKey: Ed25519PrivateKey
+  meshId: string
+  config: { phase: Pick<Config['phase'], 'rate_s'> }
+  coherence: Pick<CoherenceService, 'engine' | 'isLive'>
+  pool: ReportPool
+  /** `put` resolves when the value is durable. */
+  store: {
+    get: (key: string) => Promise<Uint8Array | undefined>
+    put: (key: string, value: Uint8Array) => Promise<void>
+  }
+  publish: (topic: string, bytes: Uint8Array) => Promise<void>
+  /** The machine's time: peers compare the time of a report with their own clocks. */
+  now?: () => number
+  /** Returns the height of the last final epoch that this node knows of. */
+  height: () => number
+  /** Least time between two epochs, ms. */
+  paceMs: () => number
+  /** The ω that this node's reports carry. It is undefined while the mesh uses reports of version 1. */
+  omega?: () => number | undefined
+  /** Whether all peers can read reports of version 2. Until then they are not forwarded, because peers would punish that. */
+  acceptsOmega?: () => boolean
+  /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
+  byEpoch: boolean
+  /** Called for every valid signed report, this node's own included. */
+  onReport: (envelope: Uint8Array, report: PhaseReport) => void
+  /** CIDs of the heads of this node's logs. */
+  heads: () => Uint8Array[]
+  /** Called for an author that is known to be a member. */
+  onMember?: (author: PeerId) => void
+  /** Called for an author that no admission has proven yet. */
+  onStranger: (author: PeerId) => void
+  isMember: (peerId: string) => boolean
+  log: Pick<Log, 'warn'>
+}
+
+/** Publishes this node's signed reports, and receives those of other nodes. */
+export class ReportPublisher implements Service {
+  readonly name = 'phase'
+  /** Tells the network how to validate and handle the topic's messages. */
+  readonly topic: TopicSpec
+  readonly #init: ReportPublisherInit
+  readonly #now: () => number
+  readonly #self: string
+  readonly #mesh: Uint8Array
+  readonly #rateMs: number
+  readonly #own: OwnReports
+  readonly #strangers = new TokenBuckets(MAX_CARRIERS)
+  /** The report that `validate` just opened. Gossip delivers it in the same turn or not at all. */
+  #opened: { data: Uint8Array; report: PhaseReport } | undefined
+  #timer: NodeJS.Timeout | undefined
+  #sending: Promise<void> | undefined
+  /** Whether a report was sent since the last tick of the timer. */
+  #hasSpoken = false
+  /** An epoch became final while a report was on its way. */
+  #hasAdvanced = false
+  #isStopped = false
+
+  constructor(init: ReportPublisherInit) {
+    const { privateKey, config, store, byEpoch, paceMs } = init
+    this.#init = init
+    this.#now = init.now ?? machineTime
+    this.#self = peerIdFromPrivateKey(privateKey).toString()
+    this.#mesh = CID.parse(init.meshId).bytes
+    this.#rateMs = Math.round(config.phase.rate_s * 1000)
+    this.#own = new OwnReports({
+      store,
+      byEpoch,
+      now: this.#now,
+      make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
+      sign: (report) => signReport(privateKey, report),
+      open: (bytes) => ownReport(bytes, this.#mesh, privateKey.publicKey.raw),
+    })
+    this.topic = {
+      topic: phaseTopic(init.meshId),
+      budget: {
+        get ratePerSecond() {
+          return reportsPerSecond(paceMs())
+        },
+        get burst() {
+          return 2 * reportsPerSecond(paceMs())
+        },
+      },
+      validate: (message) => this.#validate(message),
+      deliver: (message) => this.#deliver(message),
+    }
+  }
+
+  async start(): Promise<void> {
+    await this.#own.open()
+    this.#timer = setInterval(() => this.#tick(), this.#rateMs)
+    if (this.#init.byEpoch) this.#speak(true)
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    clearInterval(this.#timer)
+    await this.#sending
+  }
+
+  /** Called when an epoch becomes final and this node is up to date. It sends the report for the next epoch. */
+  advanced(): void {
+    this.#hasAdvanced = this.#sending !== undefined
+    if (this.#init.byEpoch) this.#speak(false)
+  }
+
+  /** Validates the bytes alone. An accepted message may still be a replay, so nothing is stored yet. */
+  #validate({ author, carrier, data }: GossipMessage): Verdict {
+    const key = author.publicKey
+    if (key?.type !== 'Ed25519') return reject('E_REPORT_AUTHOR')
+    const known = this.#init.isMember(author.toString())
+    if (!known && !this.#strangers.take(carrier.toString(), STRANGER_BUDGET, performance.now())) {
+      return ignore('E_REPORT_STRANGER')
+    }
+    const isOpen = (epoch: number): boolean => this.#isOpen(epoch)
+    const report = openReport(data, { mesh: this.#mesh, from: key.raw, nowMs: this.#now(), isOpen })
+    if (!isReport(report)) return report
+    if (report.omega !== undefined && this.#init.acceptsOmega?.() === false) return ignore('E_REPORT_EPOCH')
+    this.#opened = { data, report }
+    return ACCEPT
+  }
+
+  #deliver({ author, data }: GossipMessage): void {
+    if (this.#opened?.data !== data) return
+    const { report } = this.#opened
+    if (this.#init.isMember(author.toString())) {
+      this.#init.pool.put(author.toString(), report)
+      this.#init.onMember?.(author)
+    } else this.#init.onStranger(author)
+    // The chain knows by itself whose reports count.
+    this.#init.onReport(data, report)
+  }
+
+  #isOpen(epoch: number): boolean {
+    const height = this.#init.height()
+    return epoch > height && epoch <= height + EPOCHS_AHEAD
+  }
+
+  /** Resends the report during a long epoch, so that peers see that this node is alive. */
+  #tick(): void {
+    if (this.#init.byEpoch && this.#hasSpoken) this.#hasSpoken = false
+    else this.#speak(true)
+  }
+
+  /**
+   * While the disk or the network stalls, all turns but the last are skipped, because a backlog would look like a
+   * flood.
+   */
+  #speak(isDue: boolean): void {
+    if (this.#isStopped) return
+    this.#sending ??= this.#say(isDue)
+      .catch((error: unknown) => this.#init.log.warn('report not sent', { code: codeOf(error) }))
+      .finally(() => {
+        this.#sending = undefined
+        if (this.#hasAdvanced) this.advanced()
+      })
+  }
+
+  async #say(isDue: boolean): Promise<void> {
+    const { coherence, pool, height, onReport, publish, meshId } = this.#init
+    if (!coherence.isLive) return
+    const { bytes, report, isNew } = await this.#own.of(height() + 1)
+    if (!isNew && !isDue) return
+    this.#hasSpoken = true
+    pool.put(this.#self, report)
+    onReport(bytes, report)
+    await publish(phaseTopic(meshId), bytes)
+  }
+}
+
+/** Allows twice the highest configurable report rate or twice the epoch rate, regardless of this node's own setting. */
+function reportsPerSecond(paceMs: number): number {
+  return 2000 / Math.min(MIN_PERIOD_MS, Math.max(paceMs, LEAST_EPOCH_MS))
+}
+
+/** @returns undefined for a report that was signed by another key or for another mesh */
+function ownReport(bytes: Uint8Array, mesh: Uint8Array, author: Uint8Array): PhaseReport | undefined {
+  const report = readReport(bytes, mesh)
+  return isReport(report) && equals(report.author, author) ? report : undefined
+}
+
+function reportOf(
+  { coherence, privateKey, heads, omega: omegaOf }: ReportPublisherInit,
+  stamp: Pick<PhaseReport, 'mesh' | 'periodMs' | 'seq' | 'epoch' | 'time'>,
+): PhaseReport {
+  const { own } = coherence.engine
+  const { emissary, master, sync } = coherence.engine.document()
+  const omega = omegaOf?.()
+  return {
+    ...stamp,
+    ...(omega !== undefined && { omega }),
+    author: privateKey.publicKey.raw,
+    emissary: q30(emissary?.t ?? [0, 0]),
+    master: master === null ? null : q30(master.t),
+    sync: q30([own.t.re, own.t.im]),
+    nEffMilli: Math.round(own.nEff * 1000),
+    collapsed: { emissary: emissary?.collapsed ?? false, master: master?.collapsed ?? false, sync: own.collapsed },
+    alignment:
+      sync === null
+        ? null
+        : { magnitude: quantise(Math.min(1, sync.deltaMagnitude)), argument: Math.round(sync.deltaArgument * 1e6) },
+    heads: heads(),
+  }
+}
+
+function q30([re, im]: [number, number]): ComplexQ30 {
+  return [quantise(re), quantise(im)]
+}

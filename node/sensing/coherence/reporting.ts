@@ -1,0 +1,106 @@
+import { countsSites, knowsSites } from '../../../consensus/chain/sites.ts'
+import { roundedOmega } from '../../../protocols/phase/index.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+import { ROLES } from '../../base/host/roles.ts'
+import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
+import { createHistory, type History } from './history.ts'
+import { signalOmega } from './ingest/index.ts'
+import { ReportPublisher } from './report-publisher.ts'
+import { ReportPool } from './reports.ts'
+import { createCoherence, type CoherenceService } from './service.ts'
+import { signalConfig } from './settings.ts'
+import { warningsOf } from './warnings.ts'
+
+type Head = () => Uint8Array | undefined
+
+/** What coherence provides to other features. */
+export interface Reporting {
+  /** This node's signal and its coherence. */
+  coherence: CoherenceService
+  /** The latest report of each member. */
+  pool: ReportPool
+  history: History
+  /** Adds the CID of a log's head to this node's reports. `head` is called for each report. */
+  announceHead(head: Head): void
+}
+
+/** Measures this node's signal, exchanges phase reports with the mesh, and passes them to the chain. */
+export async function create(node: EarlyContext): Promise<RunningFeature<Reporting>> {
+  const { config, membership, events, mesh } = node
+  const pool = new ReportPool({
+    operators: () => mesh.state.operators,
+    chain: () => mesh.state,
+    collapseThreshold: membership.genesis.collapseThreshold,
+    member: (peerId) => membership.member(peerId),
+    stalePeriods: config.phase.stale_periods,
+    now: () => performance.now(),
+  })
+  const faults = node.metrics.counter('kairos_coherence_kernel_faults_total', 'Failures of the wasm kernels, by kind', [
+    'kind',
+  ])
+  const coherence = await createCoherence({
+    config,
+    role: membership.self.role,
+    peerId: membership.self.peerId,
+    meshTime: node.meshTime,
+    log: node.log.forComponent('kairos:coherence'),
+    onEvent: (event) => events.publish('signal', { ...event }),
+    onKernelFault: ({ kind }) => faults.inc({ kind }),
+  })
+  const heads: Head[] = []
+  const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
+  const publisher = createPublisher(node, { coherence, pool, heads, authors })
+  const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
+  return {
+    provides: { coherence, pool, history, announceHead: (head) => void heads.push(head) },
+    gossip: [publisher.topic],
+    tasks: [history.task],
+    warnings: () => warningsOf(node, coherence, pool),
+    async start() {
+      await coherence.start()
+      await publisher.start()
+      mesh.onFinal(() => void (mesh.isCurrent && publisher.advanced()))
+      await authors.start()
+    },
+    async stop() {
+      await authors.stop()
+      await publisher.stop()
+      await coherence.stop()
+    },
+  }
+}
+
+function createPublisher(
+  node: EarlyContext,
+  parts: Pick<Reporting, 'coherence' | 'pool'> & { heads: readonly Head[]; authors: AuthorLookup },
+): ReportPublisher {
+  const { membership, network, mesh } = node
+  const omega = roundedOmega(signalOmega(signalConfig(node.config)))
+  return new ReportPublisher({
+    privateKey: node.privateKey,
+    meshId: membership.meshId,
+    config: node.config,
+    coherence: parts.coherence,
+    pool: parts.pool,
+    store: node.store('phase'),
+    now: () => reportTime(node),
+    height: () => mesh.state.height,
+    paceMs: () => mesh.state.policy.epochMs,
+    omega: () => (countsSites(mesh.state.policy) ? omega : undefined),
+    acceptsOmega: () => knowsSites(mesh.state),
+    byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
+    heads: () => parts.heads.flatMap((head) => head() ?? []),
+    onReport: (envelope, report) => mesh.onReport(envelope, report),
+    publish: (topic, bytes) => network.publish(topic, bytes),
+    isMember: (peerId) => membership.member(peerId) !== undefined,
+    onMember: (author) => network.spoke(author),
+    onStranger: (author) => parts.authors.ask(author.toString()),
+    log: node.log.forComponent('kairos:phase'),
+  })
+}
+
+/** Peers ignore a report whose time is a minute off, so mesh time is used only while it is well within that. */
+function reportTime({ meshTime, clock }: EarlyContext): number {
+  return meshTime.boundMs() < 30_000 ? Math.floor(meshTime.now()) : clock.system()
+}

@@ -1,0 +1,227 @@
+import { equals } from 'uint8arrays/equals'
+import { agreementOf, countsSites, rhythmOf, sitesOf } from '../../../consensus/chain/sites.ts'
+import type { MeshState } from '../../../consensus/chain/types.ts'
+import type { Member } from '../../../protocols/admission/index.ts'
+import { isMeanOfHalves, type PhaseReport } from '../../../protocols/phase/index.ts'
+import type { GlobalCoherence, ReportRow } from './schemas.ts'
+import { decide, type Decision } from './global/decision.ts'
+import { dequantise, type QuantisedT } from './global/quantise.ts'
+import { orderedReports, type WeightedReport } from './global/reports.ts'
+import { weightedSum } from './global/weighted-sum.ts'
+import { falseAlarm, syncFalseAlarm } from './statistics.ts'
+
+/** The limit on authors. Beyond it, the least recently heard author is dropped. */
+export const MAX_AUTHORS = 4096
+/** An operator's weight is cut into this many parts before it is split over its nodes: 1/n exact up to n = 16. */
+const WEIGHT_PARTS = 720_720
+/** A node that fell silent is shown as stale for this long, then forgotten. */
+const FORGET_AFTER_MS = 10 * 60_000
+
+type Chain = Pick<MeshState, 'operators' | 'policy'>
+
+export interface ReportPoolInit {
+  /** The chain's state, which names the signal sites and the rhythm; undefined while it is not known. */
+  chain?: () => Chain | undefined
+  /** The operators' weights by cell, from the chain's current state or its genesis. */
+  operators: () => readonly { cell: string; weight: number }[]
+  /** I_c of the mesh. */
+  collapseThreshold: number
+  /** What admission proved of a peer; undefined until we met it. */
+  member: (peerId: string) => Member | undefined
+  /** A report older than this many of its author's periods is stale. */
+  stalePeriods: number
+  /** Monotonic clock, ms. */
+  now: () => number
+}
+
+interface Entry {
+  report: PhaseReport
+  receivedAt: number
+}
+
+interface Weighed {
+  reports: Map<string, WeightedReport>
+  /** The author's share of one unit of an operator's weight, in parts. */
+  parts: number
+  /** the weight of all operators, in parts */
+  whole: number
+  rhythm: number | undefined
+  /** The peer ids of the sites on another rhythm. */
+  apart: string[]
+}
+
+/** Holds the latest report of every author, and computes the mesh's value from them (docs/coherence.md P7, P8, P11). */
+export class ReportPool {
+  readonly #entries = new Map<string, Entry>()
+  readonly #init: ReportPoolInit
+
+  constructor(init: ReportPoolInit) {
+    this.#init = init
+  }
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  /** A repeated report counts as fresh again. @returns false if the author has already sent a later report */
+  put(peerId: string, report: PhaseReport): boolean {
+    const last = this.#entries.get(peerId)
+    if (last !== undefined && last.report.seq > report.seq) return false
+    this.#entries.delete(peerId)
+    this.#entries.set(peerId, {
+      report: last?.report.seq === report.seq ? last.report : report,
+      receivedAt: this.#init.now(),
+    })
+    const oldest = this.#entries.keys().next().value
+    if (this.#entries.size > MAX_AUTHORS && oldest !== undefined) this.#entries.delete(oldest)
+    return true
+  }
+
+  global(): GlobalCoherence {
+    this.#forget()
+    const all = this.#weighed()
+    const { whole, rhythm, apart } = all
+    const nameOf = (peerId: string): string => this.#init.member(peerId)?.name ?? peerId
+    const reports = [...all.reports.values()]
+    const reporting = reports.reduce((sum, { weight }) => sum + weight, 0)
+    const { median, collapsed, agreeingWeight, dissenters } = this.#decision(all)
+    // The silent part of the weight counts as zero: nobody raises T_global by silencing others.
+    const t = weightedSum([...reports, { peer: '', weight: whole - reporting, t: { re: 0, im: 0 } }])
+    const pair = complex(t)
+    return {
+      t: pair,
+      magnitudeSquared: pair[0] ** 2 + pair[1] ** 2,
+      median: complex(median),
+      collapsed,
+      weightReporting: reporting / whole,
+      weightAgreeing: agreeingWeight / whole,
+      falseAlarm: globalFalseAlarm(
+        reports.map(({ peer, weight }) => ({ weight, nEff: (this.#entries.get(peer)?.report.nEffMilli ?? 0) / 1000 })),
+        this.#init.collapseThreshold,
+      ),
+      dissenters: dissenters.map(nameOf),
+      ...(rhythm !== undefined && { rhythm, otherRhythm: apart.map(nameOf).sort() }),
+    }
+  }
+
+  rows(): ReportRow[] {
+    this.#forget()
+    const all = this.#weighed()
+    const dissenters = new Set(this.#decision(all).dissenters)
+    return [...this.#entries].map(([peerId, entry]) => {
+      const member = this.#init.member(peerId)
+      const t = complex(quantised(entry.report))
+      const magnitudeSquared = t[0] ** 2 + t[1] ** 2
+      return {
+        peerId,
+        name: member?.name ?? peerId,
+        role: member?.role ?? 'light',
+        cell: member?.cell ?? '',
+        weight: (all.reports.get(peerId)?.weight ?? 0) / all.parts,
+        t,
+        magnitudeSquared,
+        collapsed: entry.report.collapsed.sync,
+        falseAlarm: (entry.report.master === null ? falseAlarm : syncFalseAlarm)(
+          entry.report.nEffMilli / 1000,
+          magnitudeSquared,
+        ),
+        ageSeconds: this.#ageMs(entry) / 1000,
+        state: this.#isFresh(entry) ? 'fresh' : 'stale',
+        dissents: dissenters.has(peerId),
+        ...(entry.report.omega !== undefined && { omega: entry.report.omega }),
+      }
+    })
+  }
+
+  /** Seconds since the author's last report; null when there was none. */
+  ageSeconds(peerId: string): number | null {
+    const entry = this.#entries.get(peerId)
+    return entry === undefined ? null : this.#ageMs(entry) / 1000
+  }
+
+  /** The peer ids of a cell's full nodes whose reports are fresh and can be weighed. */
+  reporting(cell: string): string[] {
+    return this.#byCell().get(cell) ?? []
+  }
+
+  #byCell(): Map<string, string[]> {
+    const cells = new Map<string, string[]>()
+    for (const [peerId, entry] of this.#entries) {
+      const member = this.#init.member(peerId)
+      if (member?.role !== 'full' || !this.#isFresh(entry) || !isMeanOfHalves(entry.report)) continue
+      cells.set(member.cell, [...(cells.get(member.cell) ?? []), peerId])
+    }
+    return cells
+  }
+
+  /** The chain's state, if the chain uses the arithmetic `sites`. */
+  get #bySites(): Chain | undefined {
+    const chain = this.#init.chain?.()
+    return chain !== undefined && countsSites(chain.policy) ? chain : undefined
+  }
+
+  /** Only full nodes of an operator with weight are weighed, in equal parts of the operator's weight. */
+  #weighed(): Weighed {
+    const [operators, chain, cells] = [this.#init.operators(), this.#bySites, this.#byCell()]
+    const totalWeight = operators.reduce((sum, { weight }) => sum + weight, 0)
+    const parts = Math.min(WEIGHT_PARTS, Math.floor((2 ** 33 - 1) / totalWeight))
+    const sitesByCell = new Map(chain?.operators.map((operator) => [operator.cell, sitesOf(operator)]))
+    const all = operators.flatMap(({ cell, weight }) => {
+      const [peers, sites] = [cells.get(cell) ?? [], sitesByCell.get(cell)]
+      return peers.flatMap((peer) => {
+        const { report } = this.#entries.get(peer)!
+        if (sites?.some((site) => equals(site, report.author)) === false) return []
+        const share = Math.floor((weight * parts) / (sites ?? peers).length)
+        return { peer, weight: share, t: quantised(report), omega: report.omega }
+      })
+    })
+    const rhythm = chain && rhythmOf(chain.policy, all)
+    const counted = all.filter(({ omega }) => chain === undefined || omega === rhythm)
+    const reports = new Map(counted.map((report) => [report.peer, report]))
+    const apart = all.map(({ peer }) => peer).filter((peer) => !reports.has(peer))
+    return { reports, parts, whole: totalWeight * parts, rhythm, apart }
+  }
+
+  #decision({ reports, whole }: Weighed): Decision {
+    const all = [...reports.values()]
+    const policy = this.#bySites?.policy
+    const threshold = policy === undefined ? this.#init.collapseThreshold : dequantise(policy.collapseThreshold)
+    const aroundMedian = decide(all, { threshold, totalWeight: whole })
+    if (policy === undefined) return aroundMedian
+    const points = orderedReports(all).map(({ peer, weight, t }) => ({ peer, weight, ...t }))
+    const { agreeing, agreeingWeight, collapsed } = agreementOf(points, policy.collapseThreshold, whole)
+    const outside = points.filter((point) => !agreeing.includes(point)).map(({ peer }) => peer)
+    return { ...aroundMedian, agreeingWeight, collapsed, dissenters: collapsed ? outside : aroundMedian.dissenters }
+  }
+
+  #forget(): void {
+    for (const [peerId, entry] of this.#entries) if (this.#ageMs(entry) > FORGET_AFTER_MS) this.#entries.delete(peerId)
+  }
+
+  #ageMs(entry: Entry): number {
+    return this.#init.now() - entry.receivedAt
+  }
+
+  #isFresh(entry: Entry): boolean {
+    return this.#ageMs(entry) <= this.#init.stalePeriods * entry.report.periodMs
+  }
+}
+
+function quantised(report: PhaseReport): QuantisedT {
+  return { re: report.sync[0], im: report.sync[1] }
+}
+
+function complex(t: QuantisedT): [re: number, im: number] {
+  return [dequantise(t.re), dequantise(t.im)]
+}
+
+/**
+ * Less than a third of the weight may lie about its N_eff, so the bound uses the N_eff at the lowest third by weight.
+ */
+function globalFalseAlarm(reports: { weight: number; nEff: number }[], threshold: number): number {
+  const windows = reports.toSorted((a, b) => a.nEff - b.nEff)
+  const third = windows.reduce((sum, { weight }) => sum + weight, 0) / 3
+  let passed = 0
+  const bound = windows.find(({ weight }) => (passed += weight) >= third)
+  return bound === undefined ? 1 : syncFalseAlarm(bound.nEff, threshold)
+}

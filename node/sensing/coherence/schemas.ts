@@ -1,0 +1,92 @@
+import { z } from 'zod'
+import { roleSchema } from '../../../protocols/admission/names.ts'
+import { complex, count, errorDocument } from '../../base/http/shapes.ts'
+
+const magnitudeSquared = z.number().describe('|T|², 0 to 1')
+const share = z.number().describe('0 to 1')
+const falseAlarm = z.number().describe('Chance that noise alone reaches this |T| with as many effective samples')
+
+export const coherenceValue = z
+  .object({
+    t: complex,
+    magnitudeSquared,
+    collapsed: z.boolean(),
+    nEff: z.number().describe('Effective samples'),
+    falseAlarm,
+  })
+  .meta({ id: 'CoherenceValue' })
+/** A T value as it is shown to users, always with its false-alarm rate. */
+export type CoherenceValue = z.output<typeof coherenceValue>
+
+export const globalCoherence = z
+  .object({
+    t: complex,
+    magnitudeSquared,
+    median: complex,
+    collapsed: z.boolean(),
+    weightReporting: share.describe('Share of the weight of all operators whose reports are fresh'),
+    weightAgreeing: share.describe('Share of that weight that collapsed in a common direction'),
+    falseAlarm,
+    dissenters: z.array(z.string()).describe('Names of the nodes whose reports count and disagree with the mesh'),
+    rhythm: z.number().exactOptional().describe('The ω whose reports count, in rad/s'),
+    otherRhythm: z.array(z.string()).exactOptional().describe('Names of the nodes that count as zero for their ω'),
+  })
+  .meta({ id: 'GlobalCoherence' })
+export type GlobalCoherence = z.output<typeof globalCoherence>
+
+const signalDocument = z
+  .object({
+    state: z.enum(['none', 'running', 'ended', 'failed']),
+    samples: count,
+    badSamples: count,
+    passes: count.describe('Number of times the recording has started; 0 for other sources'),
+    error: errorDocument.exactOptional(),
+  })
+  .meta({ id: 'SignalDocument' })
+/** The state of this node's own signal. */
+export type SignalDocument = z.output<typeof signalDocument>
+
+const reportRow = z
+  .object({
+    peerId: z.string(),
+    name: z.string(),
+    role: roleSchema,
+    cell: z.string(),
+    weight: z.number(),
+    t: complex,
+    magnitudeSquared,
+    collapsed: z.boolean(),
+    falseAlarm,
+    ageSeconds: z.number(),
+    state: z.enum(['fresh', 'stale']),
+    dissents: z.boolean(),
+    omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
+  })
+  .meta({ id: 'ReportRow' })
+export type ReportRow = z.output<typeof reportRow>
+
+export const coherenceDocument = z
+  .object({
+    time: z.number().describe('Unix milliseconds'),
+    signal: signalDocument,
+    emissary: coherenceValue.nullable().describe('null where the role runs none'),
+    master: coherenceValue.nullable(),
+    sync: coherenceValue
+      .extend({ deltaMagnitude: z.number(), deltaArgument: z.number(), realignments: count })
+      .nullable(),
+    global: globalCoherence,
+    reports: z.array(reportRow),
+  })
+  .meta({ id: 'CoherenceDocument' })
+export type CoherenceDocument = z.output<typeof coherenceDocument>
+
+export const coherencePoint = z
+  .object({
+    time: z.number().describe('Unix milliseconds'),
+    t: complex.nullable(),
+    magnitudeSquared: magnitudeSquared.nullable(),
+    collapsed: z.boolean().nullable(),
+    global: z.object({ t: complex, magnitudeSquared, collapsed: z.boolean() }),
+  })
+  .meta({ id: 'CoherencePoint' })
+export type CoherencePoint = z.output<typeof coherencePoint>

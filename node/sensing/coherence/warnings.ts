@@ -1,0 +1,35 @@
+import { countsSites } from '../../../consensus/chain/sites.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+import { signalOmega } from './ingest/index.ts'
+import type { ReportPool } from './reports.ts'
+import type { CoherenceService } from './service.ts'
+import { signalConfig } from './settings.ts'
+
+/** A relative tolerance, because a period in seconds does not determine the last bits of ω. */
+const OMEGA_TOLERANCE = 1e-9
+
+/** What `kairos status` says about a signal that is missing, damaged or not comparable. */
+export function warningsOf(
+  { config, membership, mesh }: EarlyContext,
+  coherence: CoherenceService,
+  pool: ReportPool,
+): string[] {
+  const warnings: string[] = []
+  const own = signalOmega(signalConfig(config))
+  const shared = membership.genesis.omega
+  const { state, error, badSamples } = coherence.signal
+  if (countsSites(mesh.state.policy)) {
+    const { rhythm, otherRhythm = [] } = pool.global()
+    if (otherRhythm.length > 0)
+      warnings.push(
+        `these nodes do not use the mesh's ω = ${rhythm} rad/s and count as zero: ${otherRhythm.join(', ')}`,
+      )
+  } else if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && mesh.summary().operators > 1) {
+    warnings.push(`this node uses ω = ${own} rad/s and the mesh uses ${shared}, so their phases cannot be compared`)
+  }
+  if (state === 'ended') warnings.push('the signal has ended: this node reports no coherence')
+  if (state === 'running' && !coherence.isLive) warnings.push('the signal is silent: this node reports no coherence')
+  if (error !== undefined) warnings.push(`the signal failed: ${error.message} (${error.hint ?? error.code})`)
+  if (badSamples > 0) warnings.push(`${badSamples} samples could not be read and count as lost`)
+  return warnings
+}

@@ -1,0 +1,11 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+/** Small described pieces of content that people practise with, such as a breathing rhythm with a picture. */
+export const glyphs = defineFeature({
+  name: 'glyphs',
+  verbs: { glyph: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  service: () => import('./service.ts'),
+})

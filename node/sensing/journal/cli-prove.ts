@@ -1,0 +1,75 @@
+import type { Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { exportEpoch } from '../../mesh/chain/index.ts'
+import { createClient, type Client } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples } from '../../base/cli/program.ts'
+import { printable } from '../../base/cli/text.ts'
+import { isStdout, STDOUT, writeOutput } from '../../base/cli/output.ts'
+import { fixedBy, proveEntry, showMemory } from './routes.ts'
+import { timeArgument } from './time-argument.ts'
+
+interface Flags {
+  output?: string
+  epoch?: string
+}
+
+export function registerProve(journal: Command, io: Io): void {
+  const command = journal
+    .command('prove')
+    .argument(
+      '<entry>',
+      'an index from `journal ls`, or a time, which selects the entry that `memory` shows',
+      entryArgument,
+    )
+    .description('export an entry with an inclusion proof that can be verified offline')
+    .option('-o, --output <file>', 'the output file; stdout by default')
+    .option(
+      '--epoch <file>',
+      'also write the epoch that anchors the entry, signed by more than two thirds of the voting power',
+    )
+    .action(async (entry: Entry, { output = STDOUT, epoch }: Flags) => {
+      if (epoch !== undefined && isStdout(epoch) && isStdout(output))
+        throw new CodedError('E_USAGE', 'the proof and the epoch cannot both go to standard output', {
+          hint: 'name a file with -o or --epoch',
+        })
+      const client = createClient(io)
+      const index = 'index' in entry ? entry.index : (await client.ask(showMemory, entry)).index
+      const fixed = epoch === undefined ? undefined : await fixedAt(client, index)
+      const proof = await wholeOf(client.bytes(proveEntry, { index, size: fixed?.size }))
+      if (epoch !== undefined && fixed !== undefined)
+        await writeOutput(io, epoch, client.bytes(exportEpoch, { height: fixed.height }))
+      await writeOutput(io, output, [proof], { isText: true })
+      const files = [output, ...(epoch === undefined ? [] : [epoch])]
+      if (files.some(isStdout)) return
+      await io.document({ index, file: output, epoch: epoch ?? null, height: fixed?.height ?? null }, () =>
+        files.map((file) => `${printable(file)}\n`).join(''),
+      )
+    })
+  examples(
+    command,
+    'kairos journal prove 12 -o entry.tlog-proof',
+    'kairos journal prove 2h -o entry.tlog-proof --epoch entry.kairos',
+  )
+}
+
+async function fixedAt(client: Client, index: number): Promise<{ size: number; height: number }> {
+  const { size, height } = await client.ask(fixedBy, { index })
+  if (size !== null && height !== null) return { size, height }
+  throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that fixes entry ${index}`, {
+    hint: 'wait a few seconds for the next epochs; epochs contain only the reports of full nodes',
+  })
+}
+
+type Entry = { index: number } | { time: number }
+
+function entryArgument(text: string): Entry {
+  const index = /^\d{1,15}$/.test(text) ? Number(text) : undefined
+  return index === undefined ? { time: timeArgument(text) } : { index }
+}
+
+async function wholeOf(chunks: ReturnType<Client['bytes']>): Promise<Uint8Array> {
+  const all: Uint8Array[] = []
+  for await (const chunk of chunks) all.push(chunk)
+  return Buffer.concat(all)
+}

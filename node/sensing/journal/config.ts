@@ -1,0 +1,47 @@
+import { z } from 'zod'
+import { parseVerifierKey } from '../../../consensus/tlog/index.ts'
+
+/** Together with the mesh's witnesses and the node itself, these stay within the limit of signatures on a note. */
+const MAX_WITNESSES = 16
+
+const witness = z.strictObject(
+  {
+    url: z
+      .string()
+      .refine(isPlainUrl, { error: 'a URL such as https://witness.example/w' })
+      .describe('The URL that the witness’s operator gives for checkpoints; `/add-checkpoint` is appended.'),
+    key: z
+      .string()
+      .refine((text) => parseVerifierKey(text)?.kind === 'timed', {
+        error: 'the verifier key of a witness, NAME+ID+KEY',
+      })
+      .describe('Its verifier key.'),
+  },
+  { error: '{url: URL, key: NAME+ID+KEY}' },
+)
+
+export const section = z
+  .strictObject({
+    keep_s: z
+      .number()
+      .min(0)
+      .default(0)
+      .describe(
+        'How long entries are kept; 0 keeps them forever. Hashes and summaries of pruned entries are always kept.',
+      ),
+    witnesses: z
+      .array(witness)
+      .max(MAX_WITNESSES)
+      .default([])
+      .describe('External witnesses that are asked to sign the journal.'),
+  })
+  .prefault({})
+  .describe('The journal.')
+
+export type JournalConfig = z.output<typeof section>
+
+function isPlainUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false
+  const { protocol, username, password, search, hash } = new URL(text)
+  return /^https?:$/.test(protocol) && username + password + search + hash === ''
+}

@@ -1,0 +1,305 @@
+import type { Libp2p, PeerId } from '@libp2p/interface'
+import {
+  checkpointText,
+  formatNote,
+  parseCheckpoint,
+  signatureLine,
+  signText,
+  TILE_WIDTH,
+  wordOf,
+  type Checkpoint,
+} from '../../../consensus/tlog/index.ts'
+import { askJournal, MAX_ENTRIES } from '../../../protocols/journal/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { reject, type Verdict } from '../../../protocols/shared/verdict.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
+import type { Database } from '../../base/storage/database.ts'
+import type { Log } from '../../base/telemetry/log.ts'
+import type { Said } from './entries.ts'
+import { keyOfOrigin, parseOrigin } from './origin.ts'
+import { PRUNE_MS } from './journal.ts'
+import type { WitnessRow } from './schemas.ts'
+import { JournalStore, readyAsIs, readyPruned, type Ready } from './store.ts'
+import type { Source } from './tiles.ts'
+
+const LOOK_MS = 10_000
+/** The polling interval grows with the number of journals, so that following a thousand does not occupy a core. */
+const LOOK_MS_EACH = 200
+const FIRST_LOOK_MS = 1_000
+/** The number of bundles that are checked and written together. They are whole bundles, possibly pruned to hashes. */
+const MAX_BUNDLES = 8
+/** The most steps for one journal in one polling round. */
+const MAX_STEPS = 16
+/** Limits the entries that are copied from one node: a million at once, and another million in half a day. */
+const GROWTH = { burst: 1_048_576, ratePerSecond: 20 }
+/** The minimum interval between two `seen` entries about the same journal. */
+const NOTE_MS = 600_000
+/** The most journals that are followed, counting those that members started afresh. */
+const MAX_JOURNALS = 1_024
+
+export interface CopiesInit {
+  libp2p: Libp2p
+  meshId: string
+  /** This node's origin, under which it signs. */
+  origin: string
+  /** Whether the node cosigns what it has checked. Otherwise it only keeps copies. */
+  isWitness: boolean
+  sign: (message: Uint8Array) => Promise<Uint8Array> | Uint8Array
+  database: Database
+  /** Returns the connected members whose journals are followed. */
+  peers: () => PeerId[]
+  nameOf: (peerId: string) => string
+  say: (said: Said) => void
+  /** Returns the time before which entries are pruned, in Unix ms. */
+  keptFrom: () => number
+  judge: (peer: PeerId, verdict: Verdict) => void
+  log: Log
+  /** The interval between two polling rounds. */
+  lookMs?: number
+  /** The machine's time, Unix milliseconds. */
+  now?: () => number
+}
+
+/** Another node's journal, as far as this node has checked it. */
+interface Followed {
+  readonly peerId: string
+  /** The node's last known name. It is stored because an absent node is unknown after a restart. */
+  name: string
+  readonly store: JournalStore
+  /** The newest consistent checkpoint and a conflicting one. Together they prove that the journal was rewritten. */
+  checkpoint: string
+  conflict: string | undefined
+  checkedAt: number
+  notedAt: number
+}
+
+/** Follows the journals of others, keeps a copy of each, and as a witness signs what it has checked. */
+export class JournalCopies {
+  readonly #init: CopiesInit
+  readonly #followed = new Map<string, Followed>()
+  readonly #growth = new TokenBuckets(MAX_JOURNALS)
+  readonly #stopped = new AbortController()
+  #prunedAt = 0
+  #timer: NodeJS.Timeout | undefined
+  #looking: Promise<void> | undefined
+
+  constructor(init: CopiesInit) {
+    this.#init = init
+  }
+
+  async start(): Promise<void> {
+    // A node's first journal sorts before the journals that it started later.
+    for await (const [key, value] of this.#heads.entries()) {
+      const { peerId, ...kept } = JSON.parse(Buffer.from(value).toString()) as Kept
+      const origin = Buffer.from(key).toString()
+      this.#followed.set(origin, { peerId, ...kept, store: await this.#open(origin), notedAt: 0 })
+    }
+    this.#lookIn(Math.min(FIRST_LOOK_MS, this.#init.lookMs ?? LOOK_MS))
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    clearTimeout(this.#timer)
+    await this.#looking
+  }
+
+  /** Lists the followed journals, rewritten ones first. */
+  rows(): WitnessRow[] {
+    const all = [...this.#followed]
+    const stateOf = (at: number, { peerId, conflict }: Followed): WitnessRow['state'] => {
+      if (conflict === undefined) return 'whole'
+      // The journals are in the order in which this node first saw them.
+      return all.slice(at + 1).some(([, later]) => later.peerId === peerId) ? 'left' : 'rewritten'
+    }
+    const rows = all.map(([origin, followed], at) => ({
+      origin,
+      peerId: followed.peerId,
+      name: this.#nameOf(followed),
+      size: followed.store.size,
+      root: Buffer.from(followed.store.root()).toString('base64'),
+      checked: new Date(followed.checkedAt).toISOString(),
+      state: stateOf(at, followed),
+      conflict: followed.conflict ?? null,
+    }))
+    const isBad = ({ state }: WitnessRow): number => Number(state === 'rewritten')
+    return rows.sort((a, b) => isBad(b) - isBad(a) || (a.name < b.name ? -1 : Number(a.name > b.name)))
+  }
+
+  /** Returns the copy of a node's current journal. */
+  copyOf(peerId: string): Source | undefined {
+    const followed = [...this.#followed.values()].findLast((one) => one.peerId === peerId && one.checkpoint !== '')
+    return followed && { store: followed.store, checkpoint: async () => followed.checkpoint }
+  }
+
+  #nameOf({ peerId, name }: Followed): string {
+    const known = this.#init.nameOf(peerId)
+    return known === peerId ? name || peerId : known
+  }
+
+  get #heads() {
+    return this.#init.database.sublevel('witnessed')
+  }
+
+  #open(origin: string): Promise<JournalStore> {
+    return JournalStore.open(this.#init.database.sublevel(`mirror-${origin.replaceAll('/', '-')}`))
+  }
+
+  #lookIn(ms: number): void {
+    if (this.#stopped.signal.aborted) return
+    this.#timer = setTimeout(() => {
+      const restMs = this.#init.lookMs ?? Math.max(LOOK_MS, this.#followed.size * LOOK_MS_EACH)
+      this.#looking = this.#look().finally(() => this.#lookIn(restMs))
+    }, ms)
+  }
+
+  async #look(): Promise<void> {
+    await this.#prune()
+    for (const peer of this.#init.peers()) {
+      if (this.#stopped.signal.aborted) return
+      await this.#check(peer).catch((error: unknown) => {
+        const [code, reason] = [codeOf(error), messageOf(error)]
+        if (code === 'E_JOURNAL_LIE') this.#init.judge(peer, reject(code))
+        this.#init.log.debug('a journal was not checked', { peer: peer.toString(), code, reason })
+      })
+    }
+  }
+
+  async #prune(): Promise<void> {
+    const keptFrom = this.#init.keptFrom()
+    const now = (this.#init.now ?? machineTime)()
+    if (keptFrom <= 0 || now < this.#prunedAt + PRUNE_MS) return
+    this.#prunedAt = now
+    for (const { store } of this.#followed.values()) await store.prune(keptFrom)
+  }
+
+  async #check(peer: PeerId): Promise<void> {
+    const known = [...this.#followed.values()].findLast((one) => one.peerId === peer.toString())
+    const { head: newest, entries } = await this.#headOf(peer, { from: known?.store.size ?? 0 })
+    const followed = await this.#follow(peer, newest.origin)
+    if (followed.conflict !== undefined) return
+    const { store } = followed
+    for (let step = 1; ; step++) {
+      const next = (Math.floor(store.size / TILE_WIDTH) + MAX_BUNDLES) * TILE_WIDTH
+      const isLong = newest.size > next
+      const head = isLong ? (await this.#headOf(peer, { size: next })).head : newest
+      const added = head.size - store.size
+      if (added > 0 && !this.#growth.take(followed.peerId, GROWTH, performance.now(), added)) return
+      // If the node has started another journal, the entries in its answer belong to the previous one.
+      const come = step === 1 && (known === undefined || known === followed) ? entries : []
+      if (added < 0 || !(await this.#extend(peer, store, head, come))) return this.#contradict(peer, followed, head)
+      // Other journals are waiting, so the rest is fetched in the next round.
+      if (!isLong || step === MAX_STEPS) return this.#take(peer, followed, head)
+    }
+  }
+
+  /** @throws {CodedError} E_JOURNAL_LIE if the checkpoint is not the peer's own, or the peer did not sign it */
+  async #headOf(
+    peer: PeerId,
+    wanted: { size: number } | { from: number },
+  ): Promise<{ head: Checkpoint; entries: readonly Uint8Array[] }> {
+    const { libp2p, meshId } = this.#init
+    const answer = await askJournal(libp2p, peer, { type: 'head', ...wanted }, this.#stopped.signal)
+    const checkpoint = parseCheckpoint(answer.checkpoint)
+    const origin = checkpoint && parseOrigin(checkpoint.origin)
+    const isOwn = origin?.peerId === peer.toString() && origin.meshId === meshId
+    const key = isOwn ? keyOfOrigin(checkpoint!.origin, 'plain') : undefined
+    if (
+      checkpoint === undefined ||
+      key === undefined ||
+      !wordOf(checkpoint.note, key) ||
+      ('size' in wanted && wanted.size !== checkpoint.size)
+    )
+      throw new CodedError('E_JOURNAL_LIE', 'the head is not one that the peer has signed')
+    return { head: checkpoint, entries: answer.entries ?? [] }
+  }
+
+  /**
+   * Fetches the new entries, and stores them if they lead to the head's root.
+   *
+   * @param come - the first new entries, which have already arrived
+   * @returns whether the entries lead to the root
+   */
+  async #extend(peer: PeerId, store: JournalStore, head: Checkpoint, come: readonly Uint8Array[]): Promise<boolean> {
+    const added: Ready[] = []
+    for (const bytes of come.slice(0, head.size - store.size))
+      added.push(readyAsIs(bytes, added.at(-1)?.summary.to ?? store.lastTime))
+    while (store.size + added.length < head.size) {
+      const from = store.size + added.length
+      const count = Math.min(MAX_ENTRIES, head.size - from)
+      const answer = await askJournal(this.#init.libp2p, peer, { type: 'entries', from, count }, this.#stopped.signal)
+      const hashes = answer.hashes ?? []
+      const come = answer.entries.length + hashes.length
+      // Entries are pruned to their hashes only in whole bundles.
+      const isWhole = hashes.length === 0 || (from + hashes.length) % TILE_WIDTH === 0
+      if (come === 0 || come > count || !isWhole)
+        throw new CodedError('E_JOURNAL_LIE', `entry ${from} did not come, though the head has it`)
+      const last = (): number => added.at(-1)?.summary.to ?? store.lastTime
+      for (const hash of hashes) added.push(readyPruned(hash, last()))
+      for (const bytes of answer.entries) added.push(readyAsIs(bytes, last()))
+    }
+    const tail = store.tail()
+    tail.append(added.map(({ leaf }) => leaf))
+    const isInOrder = added.every(({ summary }, at) => summary.from >= (added[at - 1]?.summary.to ?? store.lastTime))
+    if (!isInOrder || Buffer.compare(tail.root(), head.root) !== 0) return false
+    if (added.length > 0) await store.append(added)
+    return true
+  }
+
+  async #take(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
+    const { isWitness, say } = this.#init
+    const { size, root } = head
+    followed.checkpoint = formatNote(head.note)
+    followed.checkedAt = (this.#init.now ?? machineTime)()
+    followed.name = this.#nameOf(followed)
+    await this.#keep(head.origin, followed)
+    if (isWitness) await this.#cosign(peer, followed, head)
+    if (followed.checkedAt - followed.notedAt < NOTE_MS) return
+    followed.notedAt = followed.checkedAt
+    say({ kind: 'seen', origin: head.origin, size, root })
+  }
+
+  async #cosign(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
+    const { origin, sign, libp2p } = this.#init
+    const { size } = head
+    const key = keyOfOrigin(origin, 'timed')!
+    const signature = await signText(checkpointText(head), key, sign, Math.floor(followed.checkedAt / 1000))
+    await askJournal(
+      libp2p,
+      peer,
+      { type: 'cosigned', size, signature: signatureLine(signature) },
+      this.#stopped.signal,
+    )
+  }
+
+  /** The peer may have been restored from an older copy, and may not know what it signed after that. */
+  async #contradict(peer: PeerId, followed: Followed, head: Checkpoint): Promise<void> {
+    const { libp2p, log, say, nameOf } = this.#init
+    followed.conflict = formatNote(head.note)
+    await this.#keep(head.origin, followed)
+    const name = nameOf(followed.peerId)
+    log.error('a journal was rewritten: two heads that its node signed do not fit', { name, peer: peer.toString() })
+    say({ kind: 'event', type: 'journal.conflict', data: { peer: followed.peerId, name, size: followed.store.size } })
+    const { checkpoint } = followed
+    if (checkpoint !== '') await askJournal(libp2p, peer, { type: 'known', checkpoint }, this.#stopped.signal)
+  }
+
+  async #follow(peer: PeerId, origin: string): Promise<Followed> {
+    const known = this.#followed.get(origin)
+    if (known !== undefined) return known
+    if (this.#followed.size >= MAX_JOURNALS)
+      throw new CodedError('E_JOURNAL_FULL', 'as many journals are followed as may be')
+    const store = await this.#open(origin)
+    const kept = { peerId: peer.toString(), name: '', checkpoint: '', conflict: undefined, checkedAt: 0 }
+    const followed = { ...kept, store, notedAt: 0 }
+    this.#followed.set(origin, followed)
+    return followed
+  }
+
+  async #keep(origin: string, { peerId, name, checkpoint, conflict, checkedAt }: Followed): Promise<void> {
+    const kept: Kept = { peerId, name, checkpoint, conflict, checkedAt }
+    await this.#heads.put(origin, Buffer.from(JSON.stringify(kept)))
+  }
+}
+
+type Kept = Pick<Followed, 'peerId' | 'name' | 'checkpoint' | 'conflict' | 'checkedAt'>

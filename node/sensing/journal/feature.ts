@@ -1,0 +1,17 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
+
+/** A node's ordered, tamper-evident log of what happened. */
+export const journal = defineFeature({
+  name: 'journal',
+  verbs: {
+    journal: () => import('./cli-journal.ts'),
+    memory: () => import('./cli-memory.ts'),
+  },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  config: () => import('./config.ts'),
+  queries: QUERIES,
+  service: () => import('./service.ts'),
+})

@@ -1,0 +1,28 @@
+import type { QueryDeclaration } from '../../base/host/query-topic.ts'
+
+export const QUERIES: Record<string, QueryDeclaration> = {
+  journal: {
+    columns: [
+      ['ENTRIES', 10, (journal) => journal.at('size').text()],
+      ['FROM', 25, (journal) => journal.at('from').text()],
+      [
+        'CHECKED BY',
+        0,
+        (journal) =>
+          journal
+            .at('witnesses')
+            .list()
+            .map((witness) => witness.at('name').text())
+            .join(', ') || '-',
+      ],
+    ],
+  },
+  witness: {
+    columns: [
+      ['JOURNAL OF', 12, (journal) => journal.at('name').text()],
+      ['ENTRIES', 10, (journal) => journal.at('size').text()],
+      ['CHECKED', 25, (journal) => journal.at('checked').text()],
+      ['IS', 0, (journal) => journal.at('state').text()],
+    ],
+  },
+}

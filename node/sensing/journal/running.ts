@@ -1,0 +1,324 @@
+import { hash } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { PeerId } from '@libp2p/interface'
+import { checkpointText, formatNote, formatVerifierKey } from '../../../consensus/tlog/index.ts'
+import type { Role } from '../../../protocols/admission/index.ts'
+import { createJournalHandler, type JournalAnswer, type JournalRequest } from '../../../protocols/journal/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { bad, good, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { isOfCell } from '../../mesh/membership/index.ts'
+import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { journalRemedy } from '../../base/storage/storage-error.ts'
+import type { JournalConfig } from './config.ts'
+import { JournalCopies } from './copies.ts'
+import { Cosignatures } from './cosignatures.ts'
+import { readEntry, type Said } from './entries.ts'
+import { Journal } from './journal.ts'
+import { sparingLowPower } from './low-power.ts'
+import { lostHeadIn } from './lost-head.ts'
+import { keyOfOrigin, originOf } from './origin.ts'
+import { OutsideWitnesses } from './outside-witnesses.ts'
+import { prove } from './reader.ts'
+import { openRemote, type RemoteJournal } from './remote.ts'
+import type { JournalHead } from './schemas.ts'
+import { listen } from './sources.ts'
+import { headAnswer } from './head-answer.ts'
+import { JournalStore, readOrHashes } from './store.ts'
+import type { Source } from './tiles.ts'
+
+/** Entries are read once and written in order, so a large cache would only waste memory. */
+const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
+/** The key of the current journal's number, which rises when a journal is abandoned. */
+const GENERATION = 'generation'
+/** The bytes that precede the hash in the CID of a raw SHA-256 block. */
+const CID_PREFIX = Uint8Array.of(0x01, 0x55, 0x12, 0x20)
+const MEMBERS: Role[] = ['full', 'light', 'witness', 'relay']
+/** Whose journals a node keeps copies of. */
+export const COPIES = { full: 'cell', witness: 'mesh', light: 'none', relay: 'none' } as const
+const MAX_WAITING = 10_000
+/** The time limit for all the reads that one query makes from a remote journal. */
+const REMOTE_MS = 30_000
+const STOPPED = { state: 'stopped' }
+
+/** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
+export class RunningJournal {
+  readonly #node: NodeContext
+  readonly #config: JournalConfig
+  readonly #protocol
+  readonly #outside
+  #database!: Database
+  #generation = 0
+  #journal!: Journal
+  #cosignatures!: Cosignatures
+  #copies: JournalCopies | undefined
+  #sources: ReturnType<typeof listen> | undefined
+  #announced: { size: number; cid: Uint8Array } | undefined
+  #sizeAtStart = 0
+  #isStarted = false
+  #leaving: Promise<void> | undefined
+
+  constructor(node: NodeContext, config: JournalConfig) {
+    this.#node = node
+    this.#config = config
+    this.#protocol = createJournalHandler({
+      libp2p: node.network.libp2p,
+      answer: (request, peer) => this.#answer(request, peer),
+      judge: node.judge,
+      log: node.log.forComponent('kairos:journal'),
+    })
+    this.#outside = new OutsideWitnesses({
+      witnesses: config.witnesses,
+      current: () => ({
+        journal: this.#journal,
+        cosignatures: this.#cosignatures,
+        sizeAtStart: this.#sizeAtStart,
+      }),
+      onOtherPast: (origin, witness) =>
+        this.#leave(origin, { kind: 'event', type: 'journal.behind', data: { origin, witness } }),
+      log: node.log.forComponent('kairos:journal'),
+    })
+  }
+
+  get journal(): Journal {
+    return this.#journal
+  }
+
+  async start(): Promise<void> {
+    const { config, paths, fatal, announceHead, clock } = this.#node
+    clock.onReset((toleratedMs) => this.#leaveFuture(clock.now(), toleratedMs))
+    this.#database = await openDatabase(paths.memory, {
+      onFatal: fatal,
+      configKey: 'memory.storage.path',
+      remedy: journalRemedy(paths.memory),
+      level: LEVEL,
+    })
+    this.#isStarted = true
+    const stored = await this.#meta.get(GENERATION)
+    await this.#begin(stored === undefined ? 0 : Number(Buffer.from(stored).toString()))
+    const { store } = this.#journal
+    if (await wasKilled(store)) {
+      const data = { since: new Date(store.lastTime).toISOString() }
+      this.#journal.say({ kind: 'event', type: 'journal.gap', data })
+    }
+    this.#sources = listen(this.#node, (said) => this.#journal.say(said))
+    if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
+    await this.#protocol.start()
+    const copies = COPIES[this.#node.membership.self.role]
+    if (copies !== 'none') await this.#startCopies(copies)
+    this.#outside.start()
+  }
+
+  async stop(): Promise<void> {
+    if (!this.#isStarted) return
+    this.#isStarted = false
+    try {
+      await this.#outside.stop()
+      await this.#copies?.stop()
+      await this.#protocol.stop()
+      await this.#leaving
+      // The API reports its last calls one turn of the event loop after it has answered them.
+      await nextTurn()
+    } finally {
+      this.#sources?.stop()
+      // There is no journal if the start failed.
+      const journal = this.#journal as Journal | undefined
+      journal?.say({ kind: 'event', type: 'node', data: STOPPED })
+      await journal?.close()
+      await this.#database.close()
+    }
+  }
+
+  /** Starts a new journal at the operator's request. */
+  async renew(): Promise<JournalHead> {
+    const { origin } = this.#journal
+    await this.#leave(origin, { kind: 'event', type: 'journal.renewed', data: { origin } }, 'its operator asked for it')
+    return this.head()
+  }
+
+  /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */
+  async #leaveFuture(now: number, toleratedMs: number): Promise<string | undefined> {
+    await this.#journal.settled()
+    if (this.#journal.store.lastTime <= now + toleratedMs) return undefined
+    await this.renew()
+    return 'A new journal has begun, because the old one has entries with future times. Witnesses keep the old one.'
+  }
+
+  async head(): Promise<JournalHead> {
+    await this.#journal.settled()
+    const { origin, store, waiting } = this.#journal
+    const { size, root, note } = await this.#journal.checkpoint()
+    const timeOf = (time: number): string | null => (size === 0 ? null : new Date(time).toISOString())
+    return {
+      origin,
+      size,
+      root: Buffer.from(root).toString('base64'),
+      waiting,
+      from: timeOf(await store.firstTime()),
+      to: timeOf(store.lastTime),
+      witnesses: this.#cosignatures.rows((peerId) => this.#nameOf(peerId)),
+      checkpoint: formatNote(note),
+      key: formatVerifierKey(keyOfOrigin(origin, 'plain')!),
+    }
+  }
+
+  /** Proves an entry against a cosigned head that includes it, or else against the newest head. */
+  async prove(index: number): Promise<string> {
+    const { size, signatures = [] } = this.#cosignatures.headWith(index) ?? {}
+    return prove(this.#journal, index, { size, signatures })
+  }
+
+  /** Returns this node's journal with all entries so far, or its copy of another node's journal. */
+  async source(peerId: string): Promise<Source | undefined> {
+    if (peerId !== this.#node.membership.self.peerId) return this.#copies?.copyOf(peerId)
+    await this.#journal.settled()
+    const { store } = this.#journal
+    return { store, checkpoint: async () => formatNote((await this.#journal.checkpoint()).note) }
+  }
+
+  /** Opens the journal of a connected node of this cell, if there is no local copy. */
+  async remote(peerId: string): Promise<RemoteJournal | undefined> {
+    const { membership, network } = this.#node
+    const peer = network.libp2p.getPeers().find((one) => one.toString() === peerId)
+    if (peer === undefined || this.#copies?.copyOf(peerId) !== undefined || !isOfCell(membership, peer, MEMBERS))
+      return undefined
+    return openRemote(network.libp2p, peer, AbortSignal.timeout(REMOTE_MS))
+  }
+
+  async *witnessed() {
+    yield* this.#copies?.rows() ?? []
+  }
+
+  checks(): Finding[] {
+    const { waiting, store } = this.#journal
+    const slow = 'the disk is too slow: give the node one of its own'
+    const rewritten = this.#copies?.rows().filter(({ state }) => state === 'rewritten') ?? []
+    const names = rewritten.map(({ name }) => name).join(', ')
+    return [
+      waiting < MAX_WAITING
+        ? good('journal', `${store.size} entries`)
+        : bad('journal', `${waiting} entries wait for the disk`, slow),
+      ...this.#outside.checks(),
+      ...(rewritten.length === 0
+        ? []
+        : [
+            bad(
+              'witness',
+              `a journal of ${names} was rewritten: two heads that its node signed do not fit`,
+              'ask its operator: the node was restored from an older copy, or its journal was changed; kairos witness ls --json shows both heads',
+            ),
+          ]),
+    ]
+  }
+
+  get #meta() {
+    return this.#database.sublevel('journals')
+  }
+
+  async #begin(generation: number): Promise<void> {
+    const { membership, privateKey, fatal } = this.#node
+    const store = await JournalStore.open(this.#database.sublevel(`journal-${generation}`))
+    const origin = originOf(membership.meshId, membership.self.peerId, generation)
+    this.#generation = generation
+    this.#sizeAtStart = store.size
+    const keptFrom = this.#keptFrom
+    this.#journal = new Journal({ store, privateKey, origin, now: this.#node.clock.now, keptFrom, onFatal: fatal })
+    const asked = this.#config.witnesses.map(({ key }) => key)
+    const signed = this.#database.sublevel(`cosigned-${generation}`)
+    this.#cosignatures = await Cosignatures.open(signed, this.#journal, asked)
+    this.#announced = undefined
+  }
+
+  readonly #keptFrom = (): number =>
+    this.#config.keep_s === 0 ? 0 : this.#node.clock.now() - this.#config.keep_s * 1000
+
+  async #startCopies(copies: 'cell' | 'mesh'): Promise<void> {
+    const { network, membership, privateKey, judge, log } = this.#node
+    const isFollowed = (peer: PeerId): boolean =>
+      copies === 'cell' ? isOfCell(membership, peer, MEMBERS) : membership.member(peer) !== undefined
+    const isDue = sparingLowPower(network)
+    this.#copies = new JournalCopies({
+      now: this.#node.clock.system,
+      libp2p: network.libp2p,
+      meshId: membership.meshId,
+      origin: originOf(membership.meshId, membership.self.peerId),
+      sign: (message) => privateKey.sign(message),
+      database: this.#database,
+      isWitness: copies === 'mesh',
+      peers: () => network.libp2p.getPeers().filter(isFollowed).filter(isDue),
+      keptFrom: this.#keptFrom,
+      nameOf: (peerId) => this.#nameOf(peerId),
+      say: (said) => this.#journal.say(said),
+      judge,
+      log: log.forComponent('kairos:witness'),
+    })
+    await this.#copies.start()
+  }
+
+  #nameOf(peerId: string): string {
+    return this.#node.membership.member(peerId)?.name || peerId
+  }
+
+  async #answer(request: JournalRequest, peer: PeerId): Promise<JournalAnswer> {
+    const { membership } = this.#node
+    const mayRead = membership.member(peer)?.role === 'witness' || isOfCell(membership, peer, MEMBERS)
+    if (request.type === 'head') return headAnswer(this.#journal, request.size, mayRead ? request.from : undefined)
+    if (request.type === 'entries') {
+      if (!mayRead)
+        throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses and members of the cell read the journal')
+      return { type: 'entries', ...(await readOrHashes(this.#journal.store, request.from, request.count)) }
+    }
+    // The checkpoint carries this node's own signature, so any peer may deliver it.
+    if (request.type === 'known') await this.#compare(request.checkpoint)
+    else if (membership.member(peer)?.role === 'witness') await this.#cosignatures.add(peer.toString(), request)
+    else throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
+    return { type: 'taken' }
+  }
+
+  /** If this node signed a head that it no longer knows, the node was restored from an older copy. */
+  async #compare(text: string): Promise<void> {
+    const lost = await lostHeadIn(text, this.#journal)
+    if (lost === undefined) return
+    const { origin, size, root } = lost
+    await this.#leave(origin, { kind: 'seen', origin, size, root })
+  }
+
+  /** Switches to a new journal that starts with `first`. Several peers may report the same lost head at once. */
+  async #leave(origin: string, first: Said, why = 'this node was put back from an older copy'): Promise<void> {
+    if (origin !== this.#journal.origin || !this.#isStarted) return this.#leaving
+    this.#leaving ??= this.#beginNext(first, why).finally(() => (this.#leaving = undefined))
+    return this.#leaving
+  }
+
+  async #beginNext(first: Said, why: string): Promise<void> {
+    const old = this.#journal
+    await old.settled()
+    const generation = this.#generation + 1
+    await this.#meta.put(GENERATION, Buffer.from(String(generation)))
+    await this.#begin(generation)
+    this.#journal.say(first)
+    this.#sources?.notePhase()
+    await old.close()
+    const log = this.#node.log.forComponent('kairos:journal')
+    log.warn(`${why}: another journal begins`, { origin: this.#journal.origin })
+  }
+
+  /** Returns the CID of the checkpoint's text. A phase report carries it, so the report's epoch fixes the journal. */
+  #headCid(): Uint8Array | undefined {
+    const { origin, store } = this.#journal
+    const { size } = store
+    if (size > 0 && this.#announced?.size !== size) {
+      const text = checkpointText({ origin, size, root: store.root() })
+      this.#announced = { size, cid: Buffer.concat([CID_PREFIX, hash('sha256', text, 'buffer')]) }
+    }
+    return this.#announced?.cid
+  }
+}
+
+/** Whether the previous run ended without recording its stop. */
+async function wasKilled(store: JournalStore): Promise<boolean> {
+  if (store.size === 0) return false
+  const [bytes] = await store.read(store.size - 1)
+  const last = readEntry(bytes!)
+  return !(last.kind === 'event' && last.type === 'node' && JSON.stringify(last.data) === JSON.stringify(STOPPED))
+}

@@ -1,0 +1,127 @@
+import { z } from 'zod'
+import { complex, count, isoTime } from '../../base/http/shapes.ts'
+
+export const journalRow = z
+  .object({
+    index: count.describe('Place in the journal, from 0'),
+    time: isoTime,
+    kind: z.enum(['phase', 'event', 'call', 'seen']),
+    type: z.string().describe('The name of an event or the path of a call; otherwise the same as the kind'),
+    data: z.record(z.string(), z.unknown()).describe('What the entry says'),
+  })
+  .meta({ id: 'JournalRow' })
+export type JournalRow = z.output<typeof journalRow>
+
+export const journalHead = z
+  .object({
+    origin: z.string().describe('Name of the journal: its mesh and its node'),
+    size: count.describe('Entries on the disk'),
+    root: z.string().describe('Root hash of their tree (RFC 6962), base64'),
+    waiting: count.describe('Entries that are not on the disk yet'),
+    from: isoTime.nullable(),
+    to: isoTime.nullable(),
+    witnesses: z
+      .array(z.object({ name: z.string(), size: count, time: isoTime }))
+      .describe('The witnesses that have signed the journal, up to which entry, and when'),
+    checkpoint: z.string().describe('The same, signed (C2SP tlog-checkpoint)'),
+    key: z.string().describe('The key that verifies its signature (C2SP signed-note)'),
+  })
+  .meta({ id: 'JournalHead' })
+export type JournalHead = z.output<typeof journalHead>
+
+/** A node's state at a given time. */
+export const memoryDocument = z
+  .object({
+    index: count,
+    time: isoTime.describe('Refers to the last entry before the requested time'),
+    t: complex.nullable().describe('T of this node; null without a signal'),
+    magnitudeSquared: z.number().nullable(),
+    collapsed: z.boolean(),
+    emissary: complex.nullable(),
+    master: complex.nullable(),
+    mesh: z.object({ t: complex, magnitudeSquared: z.number(), collapsed: z.boolean() }),
+    height: count.describe('Of the last epoch that was final here'),
+    reporting: count.describe('Nodes whose coherence was known then'),
+  })
+  .meta({ id: 'MemoryDocument' })
+export type MemoryDocument = z.output<typeof memoryDocument>
+
+export const historyRow = z
+  .object({
+    from: isoTime,
+    to: isoTime,
+    count: count.describe('Number of values in this interval'),
+    t: complex.describe('Their mean'),
+    mean: z.number().describe('Mean |T|²'),
+    min: z.number().describe('Least |T|²'),
+    max: z.number().describe('Greatest |T|²'),
+    collapsed: z.number().describe('Share of them that were collapsed, 0 to 1'),
+    nEff: z.number().nullable().describe('Mean effective samples; null where an older release summed them up'),
+    falseAlarm: z
+      .number()
+      .nullable()
+      .describe('Chance that noise alone reaches such a |T|, the geometric mean; null likewise'),
+  })
+  .meta({ id: 'HistoryRow' })
+export type HistoryRow = z.output<typeof historyRow>
+
+export const witnessRow = z
+  .object({
+    origin: z.string().describe('Name of the journal'),
+    peerId: z.string(),
+    name: z.string(),
+    size: count.describe('Entries that were checked and are kept here'),
+    root: z.string().describe('Root hash of their tree, base64'),
+    checked: isoTime.describe('When the journal was last verified'),
+    state: z
+      .enum(['whole', 'left', 'rewritten'])
+      .describe('left: the node was restored from an older copy and continues with a new journal'),
+    conflict: z
+      .string()
+      .nullable()
+      .describe('A head that the node signed and that is inconsistent with the previous one'),
+  })
+  .meta({ id: 'WitnessRow' })
+export type WitnessRow = z.output<typeof witnessRow>
+
+export const orderDocument = z
+  .object({
+    first: z.string().describe('NODE#INDEX'),
+    second: z.string(),
+    order: z
+      .enum(['before', 'after', 'same', 'concurrent'])
+      .describe('The order of the first entry relative to the second; concurrent: neither provably came first'),
+    steps: z
+      .array(
+        z.object({
+          peerId: z.string().describe('Whose journal had noted it'),
+          name: z.string(),
+          index: count.describe('Of the entry that says so'),
+          time: isoTime,
+          seenPeerId: z.string().describe('Whose journal it had seen'),
+          seenName: z.string(),
+          size: count.describe('Entries that this one had then'),
+        }),
+      )
+      .describe('The heads that prove it, the oldest first'),
+    epoch: z
+      .object({
+        height: count.describe('Of the first epoch that fixes the earlier entry'),
+        size: count.describe('Entries that the journal of the earlier one had by then'),
+        index: count.describe('Of the entry, not after the later one, whose node had that epoch'),
+        time: isoTime,
+      })
+      .nullable()
+      .describe('Where no head proves it, the epoch between the two'),
+  })
+  .meta({ id: 'OrderDocument' })
+export type OrderDocument = z.output<typeof orderDocument>
+
+export const fixedDocument = z
+  .object({
+    index: count,
+    size: count.nullable().describe('Of the head that has the entry and that a report in the epoch names'),
+    height: count.nullable().describe('Height of the anchoring epoch; null if this node stores none'),
+  })
+  .meta({ id: 'FixedDocument' })
+export type FixedDocument = z.output<typeof fixedDocument>

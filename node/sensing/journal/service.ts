@@ -1,0 +1,67 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { ndjson } from '../../base/http/answer.ts'
+import { serve } from '../../base/http/serve.ts'
+import type { JournalConfig } from './config.ts'
+import { epochOf } from './fixed-by.ts'
+import { HeldJournals } from './held.ts'
+import { orderOf } from './order.ts'
+import { history, listEntries, memoryAt, prove } from './reader.ts'
+import * as route from './routes.ts'
+import { COPIES, RunningJournal } from './running.ts'
+import type { JournalStore } from './store.ts'
+import { tailEntries } from './tail.ts'
+import { readResource } from './tiles.ts'
+
+/** The journal on this node, and the answers to questions about it. */
+export function create(node: NodeContext, config: JournalConfig): RunningFeature {
+  const running = new RunningJournal(node, config)
+  const copies = COPIES[node.membership.self.role]
+  const held = new HeldJournals(node.membership, running)
+  const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
+  const textOf = async function* (text: Promise<string>): AsyncGenerator<Uint8Array> {
+    yield Buffer.from(await text)
+  }
+  return {
+    start: () => running.start(),
+    stop: () => running.stop(),
+    checks: () => running.checks(),
+    answers: {
+      async *journal() {
+        yield await running.head()
+      },
+      witness: () => running.witnessed(),
+    },
+    handlers: [
+      serve(route.listJournal, async (call) => {
+        const { peer, follow, ...listing } = call.params
+        if (!follow) return listEntries(await held.entriesOf(peer), listing, call.signal)
+        // A refusal must precede the response, and the response starts at once, without waiting for the first entry.
+        await storeOf(peer)
+        return ndjson(
+          call,
+          tailEntries(() => storeOf(peer), listing, call.signal),
+          { live: true },
+        )
+      }),
+      serve(route.orderEntries, ({ params: { first, second }, signal }) =>
+        orderOf({ held, epochOf: epochOf.bind(undefined, node.mesh) }, [first, second], signal),
+      ),
+      serve(route.journalStatus, () => running.head()),
+      serve(route.renewJournal, () => running.renew()),
+      serve(route.showMemory, async ({ params: { time, peer } }) => memoryAt(await held.entriesOf(peer), time)),
+      serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range } }) =>
+        history(await held.entriesOf(peer), { ...range, to }),
+      ),
+      serve(route.proveEntry, ({ params: { index, size } }) =>
+        textOf(size === undefined ? running.prove(index) : prove(running.journal, index, { size, signatures: [] })),
+      ),
+      serve(route.fixedBy, ({ params: { index } }) => epochOf(node.mesh, running.journal, index)),
+      serve(route.readTlog, async ({ params: { rest } }) => {
+        const [peer = '', ...path] = rest.split('/')
+        return readResource(await held.of(peer), path.join('/'))
+      }),
+      ...(copies === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
+    ],
+  }
+}

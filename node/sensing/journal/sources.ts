@@ -1,0 +1,106 @@
+import { quantise } from '../coherence/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { callEntry } from './call-entry.ts'
+import { LAYERS, type EntryKind, type Said } from './entries.ts'
+
+/** The interval between two coherence values, which gives 8640 a day. */
+const PHASE_MS = 10_000
+/** The interval while there is no signal, so that an idle node writes little. */
+const SILENT_MS = 60_000
+/** These events occur every second or matter only to live watchers. */
+const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
+
+type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
+
+/**
+ * Records everything that the configuration selects.
+ *
+ * @returns `stop`, and `notePhase`, which records the coherence at once
+ */
+export function listen(node: Sources, say: (said: Said) => void): { stop(): void; notePhase(): void } {
+  const noted = kindsOf(node.config)
+  const log = node.config.logging.witness_logs ? node.log.forComponent('kairos:journal') : undefined
+  const note = (said: Said): void => {
+    if (!noted.has(said.kind)) return
+    say(said)
+    log?.debug('noted', { ...said })
+  }
+  const stopped = new AbortController()
+  const isDue = { emissary: paced(node.config, 'emissary'), master: paced(node.config, 'master') }
+  let notedAt = -Infinity
+  const notePhase = (): void => {
+    notedAt = performance.now()
+    note(phaseOf(node, isDue))
+  }
+  const onTimer = (): void => {
+    const silentMs = performance.now() - notedAt
+    if (node.coherence.isLive || silentMs > SILENT_MS - PHASE_MS / 2) notePhase()
+  }
+  void noteEvents(node, stopped.signal, (type, data) => {
+    // The periodic values could miss the moment of the change.
+    if (type === 'collapse') notePhase()
+    note({ kind: 'event', type, data })
+  })
+  node.onCall((call) => note(callEntry(call)))
+  notePhase()
+  const task = node.scheduler.schedule([{ name: 'journal phase', everyMs: PHASE_MS, delayMs: PHASE_MS, run: onTimer }])
+  const stop = (): void => {
+    void task.stop()
+    stopped.abort()
+  }
+  return { stop, notePhase }
+}
+
+export function kindsOf({ memory, witnessing }: Sources['config']): ReadonlySet<EntryKind> {
+  const layers: readonly string[] = witnessing.enabled ? witnessing.layers : []
+  const kinds = (Object.keys(LAYERS) as EntryKind[]).filter((kind) => layers.includes(LAYERS[kind]))
+  const isKept = (kind: EntryKind): boolean =>
+    kind === 'phase' ? memory.coherence_history : kind !== 'seen' || memory.witness_logs
+  return new Set(kinds.filter(isKept))
+}
+
+type Json = Extract<Said, { kind: 'event' }>['data']
+
+async function noteEvents(
+  { events }: Sources,
+  signal: AbortSignal,
+  note: (type: string, data: Json) => void,
+): Promise<void> {
+  // Watch from the node's first event, because the journal starts after the other parts.
+  for await (const { type, data } of events.watch(0, signal)) if (!UNNOTED.has(type)) note(type, data as Json)
+}
+
+/** Whether the value of a transducer is to be noted with the next entry. */
+function paced({ kairos, ...config }: Sources['config'], transducer: 'emissary' | 'master'): () => boolean {
+  const intervalMs = config[transducer].witness_interval * kairos.tau_scale * 1000
+  let nextAt = -Infinity
+  return () => {
+    const now = performance.now()
+    // Entries come a little early or late.
+    if (now < nextAt - PHASE_MS / 2) return false
+    nextAt = now + intervalMs
+    return true
+  }
+}
+
+function phaseOf({ coherence, pool, mesh }: Sources, isDue: Record<'emissary' | 'master', () => boolean>): Said {
+  const { emissary, master } = coherence.document()
+  const { t, nEff, collapsed } = coherence.engine.own
+  const global = pool.global()
+  return {
+    kind: 'phase',
+    own: coherence.isLive ? q30([t.re, t.im]) : null,
+    emissary: emissary && isDue.emissary() ? q30(emissary.t) : null,
+    master: master && isDue.master() ? q30(master.t) : null,
+    nEff: Math.round(nEff * 1000),
+    collapsed: coherence.isLive && collapsed,
+    height: mesh.state.height,
+    mesh: q30(global.t),
+    meshCollapsed: global.collapsed,
+    reporting: pool.rows().filter(({ state }) => state === 'fresh').length,
+  }
+}
+
+function q30([re, im]: readonly [number, number]): [number, number] {
+  return [quantise(re), quantise(im)]
+}

@@ -1,0 +1,178 @@
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { narrowTable } from '../../base/cli/narrow.ts'
+import {
+  durationArgument,
+  examples,
+  limitArgument,
+  longFlag,
+  pairArgument,
+  type Register,
+} from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { list, printable } from '../../base/cli/text.ts'
+import { watch } from '../../base/cli/watch.ts'
+import { parseDuration, parseRate } from '../../base/config/units.ts'
+import { addSignal, listSignals, removeSignal, showSignal } from './routes.ts'
+import type { SignalComparison, SignalSettings, SignalSite } from './routes.ts'
+import { lagText, rhythmText, togetherText } from './text.ts'
+
+type AddFlags = Omit<SignalSettings, 'name'> & Partial<Record<'rhythm' | 'rate' | 'slot' | 'delay', number>>
+
+export const register: Register = (program, io) => {
+  const signal = program
+    .command('signal')
+    .description('add sensors, and compare their signals between sites')
+    .helpGroup('Coherence')
+  examples(signal, 'kairos signal ls', 'kairos signal add heat --push --level', 'kairos signal heat')
+  registerShow(signal, io)
+  registerAdd(signal, io)
+  routeVerb(signal, io, listSignals, {
+    name: 'ls',
+    description: 'list the signals of the mesh',
+    examples: ['kairos signal ls'],
+    isTable: true,
+    text: ({ signals }, width) => listText(signals, width),
+  })
+  routeVerb(signal, io, removeSignal, {
+    name: 'rm',
+    description: 'remove a signal from this node',
+    examples: ['kairos signal rm heat'],
+    text: ({ name }) => `removed the signal ${name}`,
+  })
+}
+
+function registerShow(signal: Command, io: Io): void {
+  const command = longFlag(signal.command('show', { isDefault: true }), io)
+    .description('show how far the sites of a signal are together, and who lags')
+    .argument('[name]', 'the signal; without it, all signals are listed')
+    .option('--reference <site>', 'the site that lags are measured against; by default this node')
+    .option('--watch', 'refresh until Ctrl-C')
+    .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
+    .action(async (name: string | undefined, flags: { reference?: string; watch?: true; every: number }) => {
+      const client = createClient(io)
+      await watch(io, flags, async () => {
+        if (name === undefined) {
+          const document = await client.ask(listSignals)
+          return { document, text: (width) => listText(document.signals, width) }
+        }
+        const document = await client.ask(showSignal, { name, reference: flags.reference })
+        return { document, text: (width) => comparisonText(document, width) }
+      })
+    })
+  examples(command, 'kairos signal heat', 'kairos signal heat --json')
+}
+
+function registerAdd(signal: Command, io: Io): void {
+  const command = signal
+    .command('add')
+    .description('add a signal to this node, without a restart')
+    .argument('<name>', 'the same name means the same quantity at every site')
+    .option('--mqtt <url>', 'subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
+    .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
+    .option('--rhythm <frequency>', 'the frequency or the period of the rhythm, such as 50Hz or 24h', rhythmArgument)
+    .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')
+    .option('--phases', 'the readings are phases in rad instead of samples of a wave')
+    .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
+    .option(
+      '--slot <duration>',
+      'the length of a slot; by default 1s, or one cycle if that is longer',
+      durationArgument,
+    )
+    .addOption(new Option('--times <clock>', 'where the times come from').choices(['host', 'utc', 'count']))
+    .option('--delay <duration>', 'a known latency, which is taken off each time', durationArgument)
+    .option('--field <name>', 'the field that holds the value; a.b for nested JSON')
+    .option('--time-field <name>', 'the JSON field that holds the time')
+    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
+    .option('--measurement <name>', 'read only the lines of this measurement')
+    .option('--tag <key=value>', 'read only the lines with this tag; repeatable', pairArgument)
+    .action(async (name: string, { rhythm, rate, slot, delay, ...flags }: AddFlags) => {
+      const client = createClient(io)
+      const delayMs = delay === undefined ? undefined : 1000 * delay
+      const added = await client.ask(addSignal, {
+        ...flags,
+        name,
+        rhythmHz: rhythm,
+        rateHz: rate,
+        slotS: slot,
+        delayMs,
+      })
+      const url = added.token === null ? null : `${await client.url()}/api/v2/write?bucket=${name}`
+      const head = `added the signal ${name}, with slots of ${added.slotS} s\n`
+      const access = (): string =>
+        list([
+          ['url', url!],
+          ['token', added.token!],
+        ])
+      await io.document({ ...added, url }, () => {
+        if (io.flags.quiet) return added.token ?? ''
+        return url === null ? head : head + access()
+      })
+      if (url !== null) io.note('Send line protocol with "Authorization: Token TOKEN". The token is shown only once.')
+      else io.note(`\`kairos signal ${name}\` shows whether readings arrive.`)
+    })
+  examples(
+    command,
+    'kairos signal add mains --mqtt mqtt://localhost/hall/volts --rhythm 50Hz --rate 1000',
+    'kairos signal add heat --push --level',
+  )
+}
+
+/** A bare number is refused, because it could be a frequency or a period. */
+function rhythmArgument(text: string): number {
+  const period = parseDuration(text)
+  const hertz = period === undefined ? (Number.isNaN(Number(text)) ? parseRate(text) : undefined) : 1 / period
+  if (hertz === undefined)
+    throw new InvalidArgumentError('Give a frequency such as 50Hz or 6/m, or a period such as 24h.')
+  return hertz
+}
+
+function rateArgument(text: string): number {
+  const rate = Number(text) > 0 ? Number(text) : parseRate(text)
+  if (rate === undefined) throw new InvalidArgumentError('Give readings per second, such as 1000, 2kHz or 1/10s.')
+  return rate
+}
+
+function shapeText({ rhythmHz }: { rhythmHz: number | null }): string {
+  return rhythmHz === null ? 'level' : rhythmText(rhythmHz)
+}
+
+function listText(signals: readonly SignalComparison[], width: number | undefined): string {
+  if (signals.length === 0) return 'There are no signals. `kairos signal add` adds one.'
+  const rows = signals.map((one) => [
+    one.name,
+    shapeText(one),
+    String(one.sites.length),
+    one.together?.toFixed(3) ?? '-',
+    one.sites.flatMap(({ name, state }) => (state === 'stalled' ? [name] : [])).join(', ') || '-',
+    one.input?.source ?? '-',
+  ])
+  return narrowTable(['NAME', 'RHYTHM', 'SITES', 'TOGETHER', 'STALLED', 'INPUT'], rows, width, { drop: ['INPUT'] })
+}
+
+function stateText(site: SignalSite): string {
+  if (site.state === 'different') return `not compared: ${shapeText(site)}, slots of ${site.slotS} s`
+  return site.locked ? 'locked' : site.state
+}
+
+function comparisonText(signal: SignalComparison, width: number | undefined): string {
+  const { kind, reference, sites, input } = signal
+  const isRhythm = kind === 'rhythm'
+  const rows = sites.map((site, at) => [
+    site.name,
+    ...(isRhythm ? [at === 0 ? 'reference' : lagText(site)] : []),
+    site.inStep?.toFixed(3) ?? '-',
+    site.value === null ? '-' : String(Number(site.value.toPrecision(6))),
+    stateText(site),
+  ])
+  const name = printable(reference)
+  const middle = isRhythm ? [`BEHIND ${name}`, 'IN STEP', 'AMPLITUDE'] : [`IN STEP WITH ${name}`, 'MEAN']
+  const table = narrowTable(['SITE', ...middle, 'STATE'], rows, width, { drop: ['AMPLITUDE'] })
+  const head = `together: ${togetherText(signal)}\n${table}`
+  if (input === null) return head
+  const { source, times, readings, dropped, bad, skipped = 0, problem } = input
+  const others = skipped === 0 ? '' : `; ${skipped} messages without the field`
+  const counts = `input: ${source}, times: ${times}; ${readings} readings, ${dropped} dropped, ${bad} bad${others}`
+  return `${head}${printable(counts)}\n${problem === null ? '' : printable(`problem: ${problem}`)}`
+}

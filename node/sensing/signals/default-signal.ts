@@ -1,0 +1,55 @@
+import type { Slot } from '../../../protocols/signals/index.ts'
+import { signalConfig, signalOmega, signalStep, type Sample } from '../coherence/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { keepSlot, type OwnSignal } from './own-signal.ts'
+import { SlotSeries } from './sites.ts'
+import { SlotMaker } from './slots.ts'
+
+/** A slot that is further than this from now belongs to a recording. */
+const LIVE_WITHIN_S = 3600
+const MAX_SLOT_S = 1e8
+
+/** Makes slots of the samples that feed the transducers. @returns undefined if the node has no such signal */
+export function defaultSignal(node: NodeContext, onSlot: (slot: Slot) => void): OwnSignal | undefined {
+  const { coherence, meshTime } = node
+  const config = signalConfig(node.config)
+  // The phases of a keyed signal differ from node to node by design.
+  if (coherence.signal.state === 'none' || node.config.signal.reference === 'keyed') return undefined
+  const omega = Math.abs(signalOmega(config))
+  const step = signalStep(config) ?? 0
+  const cycle = Math.max(1, omega === 0 ? 1 : (2 * Math.PI) / omega)
+  // A slot that is shorter than a block would often be empty, and at different times at each site.
+  const slotS = Math.min(MAX_SLOT_S, cycle * Math.max(1, Math.ceil(step / cycle - 0.01)))
+  const series = new SlotSeries({ omega, slotUs: Math.round(slotS * 1e6) }, true)
+  let isLive = config.source === 'stdin'
+  const signal: OwnSignal = {
+    series,
+    unsent: [],
+    get isStalled() {
+      return coherence.isStalled || coherence.signal.state !== 'running'
+    },
+    get isLive() {
+      return isLive
+    },
+    get input() {
+      const { samples, badSamples, error, state } = coherence.signal
+      const times = isLive ? (config.times ?? (config.time_column === undefined ? 'count' : 'host')) : 'recorded'
+      const { count: dropped, reason = null } = coherence.dropped
+      const problem = error?.message ?? (state === 'ended' ? 'the signal has ended' : reason)
+      return { source: config.source, times, readings: samples, dropped, bad: badSamples, problem } as const
+    },
+  }
+  const maker = new SlotMaker(series, true, (number, measured) => {
+    isLive = config.source === 'stdin' && Math.abs(number * slotS - meshTime.now() / 1000) < LIVE_WITHIN_S + slotS
+    const slot = { number, ...measured, boundMs: isLive && config.times !== 'utc' ? meshTime.boundMs() : 0 }
+    keepSlot(signal, slot)
+    onSlot(slot)
+  })
+  const sign = signalOmega(config) < 0 ? -1 : 1
+  coherence.onSamples((samples: readonly Sample[]) => {
+    if (samples[0] !== undefined) maker.startOverIfAfter(samples[0].time + step / 2)
+    for (const { time, re, im, valid } of samples)
+      if (Math.abs(time) < 1e12) maker.add(time, valid ? sign * Math.atan2(im, re) : NaN, time + step / 2)
+  })
+  return signal
+}

@@ -1,0 +1,54 @@
+import { good, warning, type Finding } from '../../base/host/findings.ts'
+import type { Metrics } from '../../base/telemetry/metrics.ts'
+import type { SignalComparison } from './routes.ts'
+import { DEFAULT_SIGNAL } from './settings.ts'
+
+/** Checks the signals that this node takes part in. */
+export function findingsOf(signals: readonly SignalComparison[], self: string): Finding[] {
+  return signals.flatMap(({ name, input, sites }) => {
+    if (input === null) return []
+    const check = `signal ${name}`
+    const own = sites.find(({ peerId }) => peerId === self)!
+    const named = (state: string): string =>
+      sites.flatMap((site) => (site !== own && site.state === state ? [site.name] : [])).join(', ')
+    const look = `run \`kairos signal ${name}\``
+    // The check `signal` already covers this node's own part of `default`.
+    const isDefault = name === DEFAULT_SIGNAL
+    if (!isDefault && own.state === 'stalled') {
+      const cause = input.problem ?? 'no reading has arrived for three slots'
+      return [warning(check, `stalled: ${cause}`, `check the sensor and its connection (${input.source})`)]
+    }
+    // A device that sends only what has changed may not have sent the field yet.
+    const isEarly = (input.skipped ?? 0) > 0 && input.readings + input.dropped + input.bad === 0
+    if (isEarly) return [good(check, `waiting for the first reading: ${input.problem}`)]
+    if (!isDefault && input.problem !== null) return [warning(check, input.problem, `check what the sensor sends`)]
+    if (named('stalled') !== '') return [warning(check, `stalled at ${named('stalled')}`, `${look} on that node`)]
+    if (named('different') !== '')
+      return [warning(check, `another rhythm or slot at ${named('different')}`, `${look}, and use the same settings`)]
+    return isDefault ? [] : [good(check, own.state === 'waiting' ? 'waiting for the first slot' : 'readings arrive')]
+  })
+}
+
+export function registerMetrics(metrics: Metrics, all: () => SignalComparison[]): void {
+  const bySite = ['signal', 'site'] as const
+  const together = metrics.gauge('kairos_signal_together_ratio', 'How far the sites of a signal move together', [
+    'signal',
+  ])
+  const stalled = metrics.gauge('kairos_signal_stalled_ratio', '1 if a site has had no reading for three slots', bySite)
+  const lag = metrics.gauge('kairos_signal_lag_seconds', 'How far a site is behind the reference site', bySite)
+  const readings = metrics.counter('kairos_signal_readings_total', 'Readings of this node', ['signal', 'outcome'])
+  metrics.beforeScrape(() => {
+    for (const metric of [together, stalled, lag, readings]) metric.reset()
+    for (const { name: signal, together: value, sites, input } of all()) {
+      if (value !== null) together.set({ signal }, value)
+      for (const site of sites) {
+        stalled.set({ signal, site: site.name }, Number(site.state === 'stalled'))
+        if (site.lag !== null) lag.set({ signal, site: site.name }, site.lag.ms / 1000)
+      }
+      if (input === null) continue
+      readings.inc({ signal, outcome: 'accepted' }, input.readings)
+      readings.inc({ signal, outcome: 'dropped' }, input.dropped)
+      readings.inc({ signal, outcome: 'bad' }, input.bad)
+    }
+  })
+}

@@ -1,0 +1,82 @@
+import type { IClientOptions, MqttClient } from 'mqtt'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import { Zone } from '../coherence/index.ts'
+import type { NamedSignal } from './own-signal.ts'
+import { parsePayload } from './payload.ts'
+import { brokerOf } from './settings.ts'
+
+const MAX_MESSAGE_BYTES = 65_536
+/** A packet also holds the topic and properties. */
+const MAX_PACKET_BYTES = MAX_MESSAGE_BYTES + 4096
+/** MQTT 3.1.1 cannot limit the size of a packet, so the connection is closed when one grows beyond this. */
+const MAX_BUFFERED_BYTES = 1_048_576
+const RETRY_MS = 1000
+/** The codes with which brokers of versions 3.1.1 and 5 refuse a version of the protocol. */
+const WRONG_VERSION: readonly unknown[] = [1, 132]
+
+/** Feeds a signal from its broker, and reconnects for as long as that is away. @returns a function that disconnects */
+export async function subscribe(signal: NamedSignal): Promise<() => void> {
+  const { connect } = (await import('mqtt')).default
+  const { url, topic, ...credentials } = brokerOf(signal.settings.mqtt!)
+  const zone = signal.settings.zone === undefined ? undefined : new Zone(signal.settings.zone)
+  let client: MqttClient
+  let timer: NodeJS.Timeout | undefined
+  let protocolVersion: 4 | 5 = 5
+  let isStopped = false
+  signal.connectionProblem = `not yet connected to ${url}`
+
+  function open(): void {
+    // Each attempt has a new client, which leaves nothing of a half-read packet or of the other version behind.
+    const options: IClientOptions = { ...credentials, protocolVersion, reconnectPeriod: 0, connectTimeout: 10_000 }
+    const limits = protocolVersion === 5 ? { properties: { maximumPacketSize: MAX_PACKET_BYTES } } : {}
+    const current = (client = connect(url, { ...options, ...limits, keepalive: 10 }))
+    let reason = 'the connection was closed'
+    let buffered = 0
+    current.stream.on('data', (chunk: Uint8Array) => {
+      if ((buffered += chunk.length) <= MAX_BUFFERED_BYTES) return
+      signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
+      current.stream.destroy()
+    })
+    current.on('packetreceive', () => (buffered = 0))
+    current.on('error', (error) => {
+      const code: unknown = Reflect.get(error, 'code')
+      reason = messageOf(error) || String(code)
+      if (WRONG_VERSION.includes(code)) protocolVersion = protocolVersion === 5 ? 4 : 5
+      current.stream.destroy()
+    })
+    current.on('connect', () =>
+      current.subscribe(topic, (error) => {
+        if (current.connected)
+          signal.connectionProblem = error ? `${url} refuses the topic: ${error.message}` : undefined
+      }),
+    )
+    // A retained message is old, although it arrives as if it were new.
+    current.on('message', (_topic, payload, { retain }) => retain || receive(signal, payload, zone))
+    current.once('close', () => {
+      signal.connectionProblem = `cannot reach the broker ${url}: ${reason}`
+      current.end(true)
+      if (!isStopped) timer = setTimeout(open, RETRY_MS)
+    })
+  }
+
+  open()
+  return () => {
+    isStopped = true
+    clearTimeout(timer)
+    client.end(true)
+  }
+}
+
+function receive(signal: NamedSignal, payload: Buffer, zone: Zone | undefined): void {
+  if (payload.length > MAX_MESSAGE_BYTES) return signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
+  // An empty message only deletes a retained one.
+  if (payload.length === 0) return
+  const { problems, lacksField, ...batch } = parsePayload(payload.toString(), {
+    ...signal.settings,
+    zone,
+    arrivedMs: signal.meshTimeMs,
+  })
+  if (lacksField && batch.values.length === 0) signal.noteSkipped()
+  if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
+  signal.take(batch)
+}

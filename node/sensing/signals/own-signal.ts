@@ -1,0 +1,198 @@
+import { MAX_SLOTS, type Slot } from '../../../protocols/signals/index.ts'
+import { CountedTimes } from '../coherence/index.ts'
+import type { MeshTime } from '../../base/host/mesh-time.ts'
+import type { SignalInput, SignalSettings } from './routes.ts'
+import { brokerOf, shapeOf } from './settings.ts'
+import { SlotSeries } from './sites.ts'
+import { SlotMaker } from './slots.ts'
+
+const STALLED_SLOTS = 3
+/** The operator gets this long to connect the sensor of a signal that was just added. */
+const SET_UP_MS = 300_000
+/** A reading may be stamped this far ahead of mesh time. */
+const MAX_AHEAD_S = 2
+/** A counted reading may seem to arrive this long before its time. */
+const MAX_EARLY_S = 0.25
+/** If the count and the clock disagree for this long, the rate is wrong. */
+const OFF_RATE_S = 5
+/** A bad reading is shown as the signal's problem for this long. */
+const PROBLEM_MS = 60_000
+
+/** A signal that this node measures. */
+export interface OwnSignal {
+  readonly series: SlotSeries
+  /** The slots that have not been sent yet. */
+  readonly unsent: Slot[]
+  readonly isStalled: boolean
+  /** False for a recording, whose slots nobody waits for. */
+  readonly isLive: boolean
+  readonly input: SignalInput
+  /** Called once a second. */
+  tick?(): void
+}
+
+export function keepSlot({ series, unsent }: OwnSignal, slot: Slot): void {
+  series.add(slot)
+  if (unsent.push(slot) > MAX_SLOTS) unsent.shift()
+}
+
+/** Readings that arrived together. */
+export interface Batch {
+  values: number[]
+  /** Unix seconds, or NaN for a reading without a time. The list may be empty if none has one. */
+  times: number[]
+}
+
+export interface NamedSignalInit {
+  meshTime: MeshTime
+  /** Monotonic milliseconds. */
+  now(): number
+  onSlot(slot: Slot): void
+  /** It was just added, and not read from the store. */
+  isNew?: boolean
+}
+
+/** Gives each reading its mesh time (docs/signals.md, "Times"), and makes slots of the readings. */
+export class NamedSignal implements OwnSignal {
+  readonly settings: SignalSettings
+  readonly series: SlotSeries
+  readonly unsent: Slot[] = []
+  readonly isLive = true
+  /** Why the broker cannot be reached. */
+  connectionProblem: string | undefined
+  readonly #init: NamedSignalInit
+  readonly #maker: SlotMaker
+  readonly #counted = new CountedTimes()
+  readonly #counts = { readings: 0, dropped: 0, bad: 0, skipped: 0 }
+  #position = 0
+  #lastLength = 1
+  /** When the count last agreed with the clock, in monotonic seconds. */
+  #onTimeAt: number | undefined
+  #times: SignalInput['times']
+  #lastStamp = -Infinity
+  #heardAt: number
+  /** A message without the field has arrived since the last reading. */
+  #lacksField = false
+  #problem = { text: '', at: -Infinity }
+
+  constructor(settings: SignalSettings, init: NamedSignalInit) {
+    this.settings = settings
+    this.#init = init
+    this.series = new SlotSeries(shapeOf(settings))
+    this.#heardAt = init.now()
+    this.#times = settings.times ?? 'host'
+    this.#maker = new SlotMaker(this.series, settings.phases === true, (number, measured) => {
+      const slot = { number, ...measured, boundMs: this.#times === 'utc' ? 0 : init.meshTime.boundMs() }
+      keepSlot(this, slot)
+      init.onSlot(slot)
+    })
+  }
+
+  get meshTimeMs(): number {
+    return this.#init.meshTime.now()
+  }
+
+  get isStalled(): boolean {
+    const isSetUp = this.#init.isNew !== true || this.#counts.readings > 0 || this.connectionProblem !== undefined
+    const patienceMs = Math.max((STALLED_SLOTS * this.series.slotUs) / 1000, isSetUp ? 0 : SET_UP_MS)
+    return this.#init.now() - this.#heardAt > patienceMs
+  }
+
+  get input(): SignalInput {
+    const broker = this.settings.mqtt === undefined ? undefined : brokerOf(this.settings.mqtt)
+    const recent = this.#init.now() - this.#problem.at < PROBLEM_MS ? this.#problem.text : null
+    // Such messages are normal between readings. Without readings, they suggest that the field is misspelt.
+    const isMissed = this.#lacksField && (this.#counts.readings === 0 || this.isStalled)
+    const missed = isMissed
+      ? `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`
+      : null
+    return {
+      source: broker === undefined ? 'push' : `${broker.url}/${broker.topic}`,
+      times: this.#times,
+      ...this.#counts,
+      problem: this.connectionProblem ?? recent ?? missed,
+    }
+  }
+
+  /** No later reading will complete the last slot of a level that has stalled. */
+  tick(): void {
+    if (this.series.omega === null && this.isStalled) this.#maker.flush()
+  }
+
+  noteSkipped(): void {
+    this.#counts.skipped += 1
+    this.#lacksField = true
+  }
+
+  noteBad(problem: string, count = 1): void {
+    this.#counts.bad += count
+    this.#note(problem)
+  }
+
+  /**
+   * A value that is NaN stands for a reading that was lost. It keeps its place in a counted stream.
+   *
+   * @returns how many readings were accepted, and how many were dropped because of their times
+   */
+  take({ values, times }: Batch): { accepted: number; dropped: number } {
+    const { rateHz, times: mode } = this.settings
+    const isCounted = rateHz !== undefined && (mode === 'count' || times.every(Number.isNaN))
+    const present = values.reduce((sum, value) => sum + (Number.isNaN(value) ? 0 : 1), 0)
+    this.#maker.startOverIfAfter(this.#init.meshTime.now() / 1000 + MAX_AHEAD_S)
+    if (values.length > 0) this.#times = isCounted ? 'count' : (mode ?? 'host')
+    const dropped = values.length === 0 ? 0 : isCounted ? this.#count(values, rateHz) : this.#stamp(values, times)
+    this.#counts.readings += present - dropped
+    this.#counts.dropped += dropped
+    if (present > dropped) this.#heardAt = this.#init.now()
+    if (present > 0) this.#lacksField = false
+    return { accepted: present - dropped, dropped }
+  }
+
+  #count(values: readonly number[], rateHz: number): number {
+    // A single bad value among arrays of samples is a stray message, and takes no place in the count.
+    if (values.length === 1 && Number.isNaN(values[0]) && this.#lastLength > 1) return 0
+    this.#lastLength = values.length
+    const monotonic = this.#init.now() / 1000
+    const toMesh = this.#init.meshTime.now() / 1000 - monotonic - (this.settings.delayMs ?? 0) / 1000
+    const first = this.#position
+    this.#position += values.length
+    const newest = (this.#position - 1) / rateHz
+    this.#counted.arrived(newest, monotonic)
+    const isOnTime = Math.abs(newest + (this.#counted.offsetAt(newest) ?? NaN) - monotonic) <= MAX_EARLY_S
+    if (isOnTime || this.#onTimeAt === undefined) this.#onTimeAt = monotonic
+    if (monotonic - this.#onTimeAt > OFF_RATE_S)
+      this.#note(`the readings do not arrive at the rate of ${rateHz} a second`)
+    for (const [k, value] of values.entries()) {
+      const time = (first + k) / rateHz
+      const placed = time + (this.#counted.offsetAt(time) ?? NaN)
+      // Readings have no time until the stream has settled, and none that is plausible while it runs ahead.
+      if (placed <= monotonic + MAX_EARLY_S && !Number.isNaN(value)) this.#maker.add(placed + toMesh, value)
+    }
+    return 0
+  }
+
+  #stamp(values: readonly number[], times: readonly number[]): number {
+    const { meshTime } = this.#init
+    const now = meshTime.now() / 1000
+    const delay = (this.settings.delayMs ?? 0) / 1000
+    const offset = this.#times === 'utc' ? 0 : meshTime.fromHost(now * 1000) / 1000 - now
+    // If the last stamp now lies in the future, the machine's clock or mesh time has been set back since.
+    if (this.#lastStamp + offset > now + MAX_AHEAD_S) this.#lastStamp = -Infinity
+    let [ahead, behind] = [0, 0]
+    for (const [k, value] of values.entries()) {
+      const stamp = times[k] ?? NaN
+      if (Number.isNaN(value)) continue
+      if (Number.isNaN(stamp)) behind += this.#maker.add(now - delay, value) ? 0 : 1
+      else if (stamp + offset > now + MAX_AHEAD_S) ahead += 1
+      else if (stamp > this.#lastStamp && this.#maker.add(stamp + offset - delay, value)) this.#lastStamp = stamp
+      else behind += 1
+    }
+    if (ahead > 0) this.#note('readings with times in the future were dropped')
+    else if (behind > 0) this.#note('readings with repeated or backward times were dropped')
+    return ahead + behind
+  }
+
+  #note(text: string): void {
+    this.#problem = { text, at: this.#init.now() }
+  }
+}

@@ -1,0 +1,126 @@
+import type { Slot } from '../../../protocols/signals/index.ts'
+import { falseAlarm, inner, latch, latchParams } from '../coherence/index.ts'
+
+/** The time constant of the leaky mean, in slots. */
+const TAU_SLOTS = 20
+/** The windows of neighbouring phasors overlap, so at worst only this share of them is independent. */
+const INDEPENDENT = 2 / 3
+/** Slots that are older than this have lost all but a six-hundredth of their weight. */
+export const WINDOW_SLOTS = 128
+/** A single slot is always in step with another one, so fewer than this many say nothing. */
+const MIN_COMMON_SLOTS = 4
+/** Slots weigh in the lag by their amplitudes, as in a cross spectrum, but a spike at most this many times the median. */
+const MAX_LAG_WEIGHT = 3
+const FREQUENCY_SLOTS = 4
+const LATCH = latchParams()
+
+/** The recent slots of one site. */
+export interface Series {
+  readonly slots: ReadonlyMap<number, Slot>
+  readonly newest: Slot | undefined
+}
+
+export interface Pair {
+  inStep: number
+  locked: boolean
+  nEff: number
+  falseAlarm: number
+  /** How far the second site is behind the first, in rad. */
+  behind: number
+  /** The sum of both clocks' error bounds. */
+  boundMs: number
+}
+
+/** The slots that both sites have, oldest first. Slots from before a clock was in step are left out. */
+function commonSlots(a: Series, b: Series): [Slot, Slot][] {
+  if (a.newest === undefined || b.newest === undefined) return []
+  const end = Math.min(a.newest.number, b.newest.number)
+  const needsBound = a.newest.boundMs + b.newest.boundMs < Infinity
+  const common: [Slot, Slot][] = []
+  for (let back = WINDOW_SLOTS - 1; back >= 0; back--) {
+    const [one, other] = [a.slots.get(end - back), b.slots.get(end - back)]
+    if (one !== undefined && other !== undefined && !(needsBound && one.boundMs + other.boundMs === Infinity))
+      common.push([one, other])
+  }
+  return common
+}
+
+/** Leaky sums of three terms, with the effective number of slots behind them (Kish). */
+class LeakySums {
+  terms: [number, number, number] = [0, 0, 0]
+  weight = 0
+  #squares = 0
+  #number = -Infinity
+
+  add(number: number, [x, y, z]: readonly [number, number, number]): void {
+    const decay = Math.exp((this.#number - number) / TAU_SLOTS)
+    this.#number = number
+    this.terms = [decay * this.terms[0] + x, decay * this.terms[1] + y, decay * this.terms[2] + z]
+    this.weight = decay * this.weight + 1
+    this.#squares = decay * decay * this.#squares + 1
+  }
+
+  get nEff(): number {
+    return (this.weight * this.weight) / this.#squares
+  }
+}
+
+/** T is the leaky mean of conj(u_a)·u_b over equal slots, so a drift that both sites share cancels. */
+export function compareRhythms(a: Series, b: Series): Pair | undefined {
+  const common = commonSlots(a, b)
+  if (common.length < MIN_COMMON_SLOTS) return undefined
+  const sums = new LeakySums()
+  const cross = new LeakySums()
+  const powers = common.map(([u, v]) => Math.abs(u.value * v.value)).filter((power) => power > 0)
+  const usual = powers.toSorted((x, y) => x - y)[powers.length >> 1] ?? 1
+  let inStep = 0
+  let locked = false
+  for (const [u, v] of common) {
+    const boundMs = Math.min(u.boundMs + v.boundMs, 1e15)
+    const { re, im } = inner(u, v)
+    const weight = Math.min(MAX_LAG_WEIGHT, Math.abs(u.value * v.value) / usual)
+    sums.add(u.number, [re, im, boundMs])
+    cross.add(u.number, [weight * re, weight * im, 0])
+    inStep = Math.min(1, (sums.terms[0] ** 2 + sums.terms[1] ** 2) / sums.weight ** 2)
+    locked = latch(LATCH, locked, inStep, INDEPENDENT * sums.nEff)
+  }
+  const { terms, weight } = sums
+  const nEff = INDEPENDENT * sums.nEff
+  const behind = -Math.atan2(cross.terms[1], cross.terms[0])
+  return { inStep, locked, nEff, falseAlarm: falseAlarm(nEff, inStep), behind, boundMs: terms[2] / weight }
+}
+
+/** The correlation of the changes from slot to slot. @returns undefined also if a level does not change */
+export function compareLevels(a: Series, b: Series): Pair | undefined {
+  const common = commonSlots(a, b)
+  if (common.length <= MIN_COMMON_SLOTS) return undefined
+  const sums = new LeakySums()
+  let inStep = NaN
+  let locked = false
+  for (let k = 1; k < common.length; k++) {
+    const [[u, v], [lastU, lastV]] = [common[k]!, common[k - 1]!]
+    const [du, dv] = [u.value - lastU.value, v.value - lastV.value]
+    sums.add(u.number, [du * dv, du * du, dv * dv])
+    inStep = Math.max(-1, Math.min(1, sums.terms[0] / Math.sqrt(sums.terms[1]) / Math.sqrt(sums.terms[2])))
+    locked = latch(LATCH, locked, inStep * Math.abs(inStep), sums.nEff)
+  }
+  if (Number.isNaN(inStep)) return undefined
+  const { nEff } = sums
+  const chance = inStep <= 0 ? 1 : (1 - inStep * inStep) ** ((nEff - 1) / 2)
+  return { inStep, locked, nEff, falseAlarm: chance, behind: 0, boundMs: 0 }
+}
+
+/** Measures the frequency from how far the phasor turns between slots. It is ambiguous by one cycle a slot. */
+export function frequencyOf({ slots, newest }: Series, omega: number, slotS: number): number | null {
+  let [re, im] = [0, 0]
+  for (let back = 0; newest !== undefined && back < FREQUENCY_SLOTS; back++) {
+    const [u, v] = [slots.get(newest.number - back - 1), slots.get(newest.number - back)]
+    if (u === undefined || v === undefined) continue
+    const turn = inner(u, v)
+    re += turn.re
+    im += turn.im
+  }
+  if (re === 0 && im === 0) return null
+  const turns = (Math.atan2(im, re) - omega * slotS) / (2 * Math.PI)
+  return omega / (2 * Math.PI) + (turns - Math.round(turns)) / slotS
+}

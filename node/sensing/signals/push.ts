@@ -1,0 +1,115 @@
+import { promisify } from 'node:util'
+import { gunzip } from 'node:zlib'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { errorBody, kindOf } from '../../base/host/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { json } from '../../base/http/answer.ts'
+import { Reply } from '../../base/http/reply.ts'
+import { MAX_BODY_BYTES } from '../../base/http/request.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { parseLines } from './line-protocol.ts'
+import { SECRET_PREFIX, type Registry } from './registry.ts'
+import { pushReadings, writeV1, writeV2 } from './routes.ts'
+
+type WriteCall = Call<ParamsOf<typeof writeV1> & ParamsOf<typeof writeV2>>
+
+/** The codes of InfluxDB 2 by status. */
+const INFLUX_CODES: Readonly<Record<number, string>> = {
+  400: 'invalid',
+  401: 'unauthorized',
+  403: 'forbidden',
+  404: 'not found',
+  413: 'request too large',
+  415: 'unsupported media type',
+  503: 'unavailable',
+}
+
+export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
+  async function write(call: WriteCall): Promise<Reply> {
+    const name = await authorizedSignal(node, registry, call)
+    const text = await readBody(call)
+    const signal = registry.pushTarget(name)
+    const { bad, problems, ...batch } = parseLines(text, signal.settings, call.params.precision)
+    const { accepted } = signal.take(batch)
+    // Once the field has arrived, a batch with only other fields is no mistake.
+    const isOther = bad > 0 && batch.values.length === 0 && signal.input.readings > 0
+    if (isOther) signal.noteSkipped()
+    if (bad === 0 || isOther) return new Reply(204, {})
+    signal.noteBad(problems[0]!, bad)
+    const more = bad > problems.length ? `; and ${bad - problems.length} more` : ''
+    // Telegraf does not send a batch again if the message contains "partial write".
+    throw new CodedError('E_SIGNAL_INPUT', `partial write, readings kept: ${accepted}; ${problems.join('; ')}${more}`)
+  }
+  return [
+    { ...serve(writeV2, write), formatError },
+    { ...serve(writeV1, write), formatError },
+    serve(pushReadings, ({ params: { name, values, times } }) => {
+      if (times !== undefined && times.length !== values.length)
+        throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
+      return registry.pushTarget(name).take({ values, times: times?.map((ms) => ms / 1000) ?? [] })
+    }),
+  ]
+}
+
+/** @returns the name of the signal that the caller may push to */
+async function authorizedSignal({ api }: NodeContext, registry: Registry, call: WriteCall): Promise<string> {
+  const token = tokenOf(call)
+  const name = call.params.bucket ?? call.params.db
+  const ofSecret = registry.nameOfSecret(token)
+  if (ofSecret !== undefined) {
+    // Clients insist on a bucket, and may have a default one. Only the name of another signal is a mistake.
+    if (name === undefined || name === ofSecret || !registry.own.has(name)) return ofSecret
+    throw new CodedError('E_SIGNAL_SECRET', `this secret can push only to the signal ${ofSecret}`)
+  }
+  if (token === '' || token.startsWith(SECRET_PREFIX))
+    throw new CodedError('E_UNAUTHORIZED', token === '' ? 'the request has no token' : 'no signal has this secret', {
+      hint: 'send "Authorization: Token SECRET" with the secret that `kairos signal add --push` printed',
+    })
+  const caller = await api.authenticate(token)
+  if (name === undefined) throw new CodedError('E_PARAMETER', 'name the signal in the parameter bucket or db')
+  // An empty push lets the dispatcher decide on the caller's rights, as it does for every other call.
+  await api.call(pushReadings, { name, values: [] }, { caller })
+  return name
+}
+
+function tokenOf({ header, params }: WriteCall): string {
+  const [, scheme = '', given] = /^(Token|Bearer|Basic) +(\S+)$/i.exec(header('authorization') ?? '') ?? []
+  if (given === undefined) return params.p ?? ''
+  const text = scheme.toLowerCase() === 'basic' ? Buffer.from(given, 'base64').toString() : given
+  // The form USER:PASSWORD may also follow the scheme Token. The user does not matter.
+  return text.slice(text.indexOf(':') + 1)
+}
+
+async function readBody({ header, upload }: WriteCall): Promise<string> {
+  const tooLarge = (): CodedError =>
+    new CodedError('E_BODY_TOO_LARGE', `the body is over the limit of ${MAX_BODY_BYTES} bytes, packed or unpacked`, {
+      hint: 'send smaller batches',
+    })
+  const encoding = header('content-encoding')?.toLowerCase() ?? 'identity'
+  if (encoding !== 'gzip' && encoding !== 'identity')
+    throw new CodedError('E_CONTENT_TYPE', 'the only content encoding that is accepted is gzip')
+  if (Number(header('content-length') ?? 0) > MAX_BODY_BYTES) throw tooLarge()
+  const chunks: Uint8Array[] = []
+  let length = 0
+  for await (const chunk of upload()) {
+    if ((length += chunk.length) > MAX_BODY_BYTES) throw tooLarge()
+    chunks.push(chunk)
+  }
+  const body = Buffer.concat(chunks)
+  if (encoding === 'identity') return body.toString()
+  try {
+    return (await promisify(gunzip)(body, { maxOutputLength: MAX_BODY_BYTES })).toString()
+  } catch (cause) {
+    if (codeOf(cause) === 'ERR_BUFFER_TOO_LARGE') throw tooLarge()
+    throw new CodedError('E_INVALID_INPUT', 'the body is not valid gzip', { cause })
+  }
+}
+
+/** InfluxDB 2 clients read `code` and `message`, and InfluxDB 1 clients read `error`. */
+function formatError(error: unknown): Reply {
+  const { status } = kindOf(error)
+  const { message: what, hint } = errorBody(error).error
+  const message = hint === undefined ? what : `${what} (${hint})`
+  return json({ code: INFLUX_CODES[status] ?? 'internal error', message, error: message }, status)
+}

@@ -1,0 +1,130 @@
+import { hash, randomBytes } from 'node:crypto'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Sublevel } from '../../base/storage/sublevel.ts'
+import { defaultSignal } from './default-signal.ts'
+import { subscribe } from './mqtt.ts'
+import { NamedSignal, type OwnSignal } from './own-signal.ts'
+import type { SignalSettings } from './routes.ts'
+import { checkSettings, DEFAULT_SIGNAL } from './settings.ts'
+import type { SlotEvent } from './types.ts'
+
+/** Lets people, and programs that look for leaked secrets, tell a signal's secret from a token. */
+export const SECRET_PREFIX = 'ksig_'
+
+interface Stored {
+  settings: SignalSettings
+  /** The SHA-256 hash of the secret. */
+  secretHash?: string
+}
+
+/** The signals of this node. A change is on disk before it is acknowledged. */
+export class Registry {
+  readonly own = new Map<string, OwnSignal>()
+  readonly #node: NodeContext
+  readonly #store: Sublevel
+  readonly #onSlot: (event: SlotEvent) => void
+  readonly #inputs = new Map<string, { secretHash: string | undefined; disconnect: (() => void) | undefined }>()
+  #changes: Promise<unknown> = Promise.resolve()
+
+  constructor(node: NodeContext, onSlot: (event: SlotEvent) => void) {
+    this.#node = node
+    this.#store = node.store('signals')
+    this.#onSlot = onSlot
+  }
+
+  start(): Promise<void> {
+    const configured = defaultSignal(this.#node, (slot) => this.#announce(DEFAULT_SIGNAL, slot))
+    if (configured !== undefined) this.own.set(DEFAULT_SIGNAL, configured)
+    return this.#inTurn(async () => {
+      for await (const [, value] of this.#store.entries())
+        await this.#run(JSON.parse(Buffer.from(value).toString()) as Stored)
+    })
+  }
+
+  stop(): Promise<void> {
+    return this.#inTurn(async () => {
+      for (const { disconnect } of this.#inputs.values()) disconnect?.()
+      this.#inputs.clear()
+    })
+  }
+
+  /** @returns the secret of a signal that accepts pushes */
+  add(settings: SignalSettings): Promise<string | null> {
+    const { name } = settings
+    checkSettings(settings)
+    return this.#inTurn(async () => {
+      if (this.own.has(name))
+        throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
+          hint: `to change it, first run \`kairos signal rm ${name}\``,
+        })
+      if (this.own.size >= MAX_SIGNALS)
+        throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
+          hint: 'remove one with `kairos signal rm`, or add this one to another node',
+        })
+      const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
+      const stored: Stored = { settings, ...(secret !== null && { secretHash: hash('sha256', secret) }) }
+      await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
+      await this.#run(stored, true)
+      return secret
+    })
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#inTurn(async () => {
+      if (name === DEFAULT_SIGNAL)
+        throw new CodedError('E_INVALID_INPUT', 'the signal default comes from the configuration', {
+          hint: 'run `kairos config set signal.source none` and restart the node',
+        })
+      if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
+      await this.#store.del(name)
+      this.#inputs.get(name)?.disconnect?.()
+      this.#inputs.delete(name)
+      this.own.delete(name)
+    })
+  }
+
+  /** @throws {CodedError} E_NO_SIGNAL */
+  pushTarget(name: string): NamedSignal {
+    const signal = this.own.get(name)
+    if (signal instanceof NamedSignal && signal.settings.push === true) return signal
+    throw noSignal(`this node has no signal ${name} that accepts pushes`)
+  }
+
+  /** Comparing hashes takes a time that reveals nothing about a secret. */
+  nameOfSecret(secret: string): string | undefined {
+    const given = hash('sha256', secret)
+    return [...this.#inputs].find(([, { secretHash }]) => secretHash === given)?.[0]
+  }
+
+  async #run({ settings, secretHash }: Stored, isNew = false): Promise<void> {
+    const { name } = settings
+    const signal = new NamedSignal(settings, {
+      meshTime: this.#node.meshTime,
+      now: () => performance.now(),
+      isNew,
+      onSlot: (slot) => this.#announce(name, slot),
+    })
+    const disconnect = settings.mqtt === undefined ? undefined : await subscribe(signal)
+    this.own.set(name, signal)
+    this.#inputs.set(name, { secretHash, disconnect })
+  }
+
+  #announce(signal: string, slot: Slot): void {
+    const series = this.own.get(signal)?.series
+    if (series === undefined) return
+    const { omega, slotUs } = series
+    this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot })
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const done = this.#changes.then(change)
+    this.#changes = done.catch(() => undefined)
+    return done
+  }
+}
+
+export function noSignal(message: string): CodedError {
+  return new CodedError('E_NO_SIGNAL', message, { hint: '`kairos signal ls` lists the signals' })
+}

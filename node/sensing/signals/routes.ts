@@ -1,0 +1,178 @@
+import { z } from 'zod'
+import { SIGNAL_NAME } from '../../../protocols/signals/index.ts'
+import { defineRoute } from '../../base/http/route.ts'
+import { count, lineOfText, nothing } from '../../base/http/shapes.ts'
+
+/** The largest magnitude of a reading. */
+export const MAX_READING = 1e100
+
+const name = z
+  .string()
+  .regex(SIGNAL_NAME, 'use up to 64 lower-case letters, digits, dots, dashes and underscores')
+  .describe('The name of the signal')
+const byName = ({ name }: { name: string }): string[] => [name]
+const text = (description: string) => lineOfText(200).exactOptional().describe(description)
+const flag = (description: string) => z.boolean().exactOptional().describe(description)
+
+const settings = z.strictObject({
+  name,
+  mqtt: z.string().max(2048).exactOptional().describe('Subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC'),
+  push: flag('Accept InfluxDB line protocol, with a secret of the signal’s own'),
+  rhythmHz: z.number().min(1e-8).max(1e5).exactOptional().describe('The frequency of the rhythm'),
+  level: flag('Compare the changes of a level, such as a temperature, instead of a rhythm'),
+  phases: flag('The readings are phases in rad instead of samples of a wave'),
+  rateHz: z.number().min(1e-8).max(1e7).exactOptional().describe('Readings per second, if they have no times'),
+  slotS: z.number().min(1).max(1e8).exactOptional().describe('The length of a slot; by default 1 s or one cycle'),
+  times: z.enum(['host', 'utc', 'count']).exactOptional().describe('Which clock the times of the readings come from'),
+  delayMs: z.number().min(0).max(3_600_000).exactOptional().describe('A known latency, which is taken off each time'),
+  field: text('The field that holds the value; `a.b` for nested JSON'),
+  timeField: text('The JSON field that holds the time'),
+  zone: text('The time zone of times that name none, such as `Europe/Berlin` or `+01:00`'),
+  measurement: text('Read only the lines of this measurement'),
+  tag: z.record(lineOfText(200), lineOfText(200)).exactOptional().describe('Read only the lines with these tags'),
+})
+export type SignalSettings = z.output<typeof settings>
+
+const ownInput = z
+  .object({
+    source: z.string().describe('`push`, the broker’s URL without credentials, or the source in the configuration'),
+    times: z.enum(['host', 'utc', 'count', 'recorded']),
+    readings: count.describe('Readings that were accepted since the node started'),
+    dropped: count.describe('Readings with a repeated, backward or future time'),
+    bad: count.describe('Lines or messages that could not be read'),
+    skipped: count.exactOptional().describe('Messages and pushed batches without the field'),
+    problem: z.string().nullable().describe('What is wrong with the input, or the last bad reading'),
+  })
+  .meta({ id: 'SignalInput' })
+export type SignalInput = z.output<typeof ownInput>
+
+const pair = {
+  inStep: z.number().nullable().describe('|T|² of a rhythm, or the correlation of the changes of a level'),
+  locked: z.boolean().describe('Whether the pair has reached the threshold of collapse'),
+  nEff: z.number().describe('Effective slots'),
+  falseAlarm: z.number().describe('Chance that noise alone is as much in step'),
+}
+
+const site = z
+  .object({
+    peerId: z.string(),
+    name: z.string(),
+    state: z.enum(['running', 'waiting', 'stalled', 'different']).describe('`different`: another rhythm or slot'),
+    rhythmHz: z.number().nullable(),
+    slotS: z.number(),
+    value: z.number().nullable().describe('The amplitude or the mean of the last slot; `default` has neither'),
+    ...pair,
+    lag: z
+      .object({ degrees: z.number(), ms: z.number(), errorDegrees: z.number().describe('From the two clocks') })
+      .nullable()
+      .describe('How far the site is behind the reference, up to whole cycles'),
+    clocksTooCoarse: z.boolean().describe('The clocks are not exact enough to tell the lag'),
+  })
+  .meta({ id: 'SignalSite' })
+export type SignalSite = z.output<typeof site>
+
+const comparison = z
+  .object({
+    name: z.string(),
+    kind: z.enum(['rhythm', 'level']),
+    rhythmHz: z.number().nullable(),
+    frequencyHz: z.number().nullable().describe('The measured frequency at the reference'),
+    slotS: z.number(),
+    together: z.number().nullable().describe('The median of `inStep` over the pairs of sites'),
+    falseAlarm: z.number().nullable().describe('That of the median pair'),
+    compared: count.describe('Sites that count in `together`'),
+    reference: z.string().describe('The name of the site that lags are measured against'),
+    sites: z.array(site).describe('The reference comes first'),
+    input: ownInput.nullable().describe('Null if this node is not a site'),
+  })
+  .meta({ id: 'SignalComparison' })
+export type SignalComparison = z.output<typeof comparison>
+
+export const listSignals = defineRoute({
+  method: 'GET',
+  path: '/api/v1/signals',
+  policy: 'read',
+  action: 'signal.read',
+  resources: () => [],
+  summary: 'Lists the signals of the mesh, each with the comparison of its sites.',
+  params: nothing,
+  answers: { document: z.object({ signals: z.array(comparison) }) },
+})
+
+export const showSignal = defineRoute({
+  method: 'GET',
+  path: '/api/v1/signals/{name}',
+  policy: 'read',
+  action: 'signal.read',
+  resources: byName,
+  summary: 'Compares the sites of one signal.',
+  params: z.strictObject({ name, reference: text('The site that lags are measured against; by default this node') }),
+  answers: { document: comparison },
+})
+
+export const addSignal = defineRoute({
+  method: 'PUT',
+  path: '/api/v1/signals/{name}',
+  policy: 'admin',
+  action: 'signal.write',
+  resources: byName,
+  summary: 'Adds a signal to this node.',
+  params: settings,
+  answers: {
+    document: z.object({
+      name: z.string(),
+      slotS: z.number(),
+      token: z.string().nullable().describe('The secret for pushing. It is shown only once'),
+    }),
+  },
+})
+
+export const removeSignal = defineRoute({
+  method: 'DELETE',
+  path: '/api/v1/signals/{name}',
+  policy: 'admin',
+  action: 'signal.write',
+  resources: byName,
+  summary: 'Removes a signal from this node, and with it its secret.',
+  params: z.strictObject({ name }),
+  answers: { document: z.object({ name: z.string() }) },
+})
+
+export const pushReadings = defineRoute({
+  method: 'POST',
+  path: '/api/v1/signals/{name}/readings',
+  policy: 'admin',
+  action: 'signal.push',
+  resources: byName,
+  isUnnoted: true,
+  summary: 'Adds readings to a signal that accepts pushes.',
+  params: z.strictObject({
+    name,
+    values: z.array(z.number().min(-MAX_READING).max(MAX_READING)),
+    times: z.array(z.number().min(0)).exactOptional().describe('Unix milliseconds, one for each value'),
+  }),
+  answers: { document: z.object({ accepted: count, dropped: count }) },
+})
+
+const precision = z
+  .enum(['ns', 'n', 'us', 'u', 'ms', 's', 'm', 'h', ''])
+  .default('ns')
+  .describe('The unit of the times')
+const target = z.string().max(200).exactOptional().describe('The signal; a signal’s own secret already names it')
+/** The handlers check the credentials themselves, because InfluxDB's clients send them in four different ways. */
+const lineProtocol = { method: 'POST', policy: 'none', accepts: ['text/plain'], answers: {} } as const
+
+export const writeV2 = defineRoute({
+  ...lineProtocol,
+  path: '/api/v2/write',
+  summary: 'Accepts line protocol as InfluxDB 2 does. It needs a signal’s secret, or a token with `signal.push`.',
+  params: z.object({ bucket: target, precision }),
+})
+
+export const writeV1 = defineRoute({
+  ...lineProtocol,
+  path: '/write',
+  summary:
+    'Accepts line protocol as InfluxDB 1 does. The password is a signal’s secret, or a token with `signal.push`.',
+  params: z.object({ db: target, precision, p: z.string().exactOptional().describe('The password') }),
+})

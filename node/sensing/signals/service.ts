@@ -1,0 +1,120 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { mayAccess } from '../../base/http/rights.ts'
+import { serve, type Handler } from '../../base/http/serve.ts'
+import { createAuthorLookup } from '../../mesh/network/index.ts'
+import { rollups } from '../rollups/index.ts'
+import { compareSites, type Site } from './compare.ts'
+import { hearSlots, sendSlots, TICK_MS } from './exchange.ts'
+import { findingsOf, registerMetrics } from './health.ts'
+import { pushHandlers } from './push.ts'
+import { noSignal, Registry } from './registry.ts'
+import { addSignal, listSignals, removeSignal, showSignal, type SignalComparison } from './routes.ts'
+import { DEFAULT_SIGNAL, shapeOf } from './settings.ts'
+import { PeerSites } from './sites.ts'
+import type { Signals, SlotEvent } from './types.ts'
+
+type Listener = (event: SlotEvent) => void
+
+export function create(node: NodeContext): RunningFeature<Signals> {
+  const { membership } = node
+  const log = node.log.forComponent('kairos:signals')
+  const listeners = new Set<Listener>([(event) => rollUp(node, registry, event)])
+  function onSlot(event: SlotEvent): void {
+    for (const listener of listeners) {
+      try {
+        listener(event)
+      } catch (error) {
+        log.error('a listener failed on a slot', { signal: event.signal, error })
+      }
+    }
+  }
+  const registry = new Registry(node, onSlot)
+  const peers = new PeerSites({ nameOf: (id) => membership.member(id)?.name, onSlot, now: () => performance.now() })
+  const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
+  const signals = serviceOf(node, registry, peers, listeners)
+  const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
+  registerMetrics(node.metrics, () => compared(signals.names()))
+  return {
+    provides: signals,
+    async start() {
+      await authors.start()
+      await registry.start()
+    },
+    async stop() {
+      await registry.stop()
+      await authors.stop()
+    },
+    gossip: [hearSlots(node, peers, authors)],
+    tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own) }],
+    handlers: [...handlersOf(signals, registry), ...pushHandlers(node, registry)],
+    checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),
+    warnings: () =>
+      [...registry.own].flatMap(([name, { isStalled }]) =>
+        isStalled && name !== DEFAULT_SIGNAL ? [`the signal ${name} has stalled`] : [],
+      ),
+  }
+}
+
+/** A slot that arrives while the node starts or stops is left out. */
+function rollUp(node: NodeContext, { own }: Registry, { signal, isOwn, slot, slotUs }: SlotEvent): void {
+  if (!isOwn) return
+  // A recording can play years in a minute, and its times say nothing about this node's past.
+  if (signal === DEFAULT_SIGNAL && own.get(signal)?.isLive !== true) return
+  node.load(rollups).then(
+    (service) => service.take(signal, (slot.number * slotUs) / 1000, slot),
+    () => undefined,
+  )
+}
+
+function serviceOf(node: NodeContext, { own }: Registry, peers: PeerSites, listeners: Set<Listener>): Signals {
+  const { self } = node.membership
+  function sitesOf(name: string): Site[] {
+    const signal = own.get(name)
+    const others = peers.sitesOf(name)
+    if (signal === undefined) return others
+    return [
+      { ...signal.series, peerId: self.peerId, name: self.name, isOwn: true, isStalled: signal.isStalled },
+      ...others,
+    ]
+  }
+  return {
+    names: () => [...new Set([...own.keys(), ...peers.names()])].toSorted(),
+    compare(name, reference) {
+      const sites = sitesOf(name)
+      if (sites.length === 0) return undefined
+      return { ...compareSites(name, sites, reference), input: own.get(name)?.input ?? null }
+    },
+    slots(name, peerId = self.peerId) {
+      const site = sitesOf(name).find((one) => one.peerId === peerId)
+      return [...(site?.slots.values() ?? [])].toSorted((a, b) => a.number - b.number)
+    },
+    onSlot(listener) {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    },
+  }
+}
+
+function handlersOf(signals: Signals, registry: Registry): Handler[] {
+  return [
+    serve(listSignals, ({ caller }) => {
+      const names = signals.names().filter((name) => mayAccess(caller, 'signal.read', name))
+      return { signals: names.flatMap((name) => signals.compare(name) ?? []) }
+    }),
+    serve(showSignal, ({ params: { name, reference } }) => {
+      const comparison = signals.compare(name, reference)
+      if (comparison === undefined) throw noSignal(`no node that this one hears has a signal ${name}`)
+      return comparison
+    }),
+    serve(addSignal, async ({ params }) => ({
+      name: params.name,
+      slotS: shapeOf(params).slotUs / 1e6,
+      token: await registry.add(params),
+    })),
+    serve(removeSignal, async ({ params: { name } }) => {
+      await registry.remove(name)
+      return { name }
+    }),
+  ]
+}

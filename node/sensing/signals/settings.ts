@@ -1,0 +1,86 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Zone } from '../coherence/index.ts'
+import type { SignalSettings } from './routes.ts'
+import type { Shape } from './types.ts'
+
+/** The signal of the configuration's section `signal`. */
+export const DEFAULT_SIGNAL = 'default'
+/** `kairos signal NAME` would take these for its subcommands. */
+const RESERVED = ['add', 'ls', 'rm', 'show', 'help']
+/** A fit of a wave and its mean needs this many readings. */
+export const MIN_READINGS = 4
+
+export interface Broker {
+  /** Without credentials and topic. */
+  url: string
+  topic: string
+  username?: string
+  password?: string
+}
+
+export function shapeOf({ rhythmHz, rateHz, slotS }: Pick<SignalSettings, 'rhythmHz' | 'rateHz' | 'slotS'>): Shape {
+  const seconds = slotS ?? Math.max(1, 1 / (rhythmHz ?? rateHz ?? 1))
+  return { omega: rhythmHz === undefined ? null : 2 * Math.PI * rhythmHz, slotUs: Math.round(seconds * 1e6) }
+}
+
+/** @throws {CodedError} E_INVALID_INPUT with the flag to change */
+export function checkSettings(settings: SignalSettings): void {
+  const { name, mqtt, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
+  need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
+  need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
+  need((mqtt !== undefined) !== push, 'a signal needs exactly one input', 'give either --mqtt URL or --push')
+  need((rhythmHz !== undefined) !== level, 'a signal is a rhythm or a level', 'give either --rhythm 50Hz or --level')
+  need(!(phases && level), 'a level has no phases', 'leave out --phases, or give --rhythm')
+  need(times !== 'count' || rateHz !== undefined, 'counted readings need a rate', 'give --rate')
+  need(!push || settings.timeField === undefined, 'line protocol has its own times', 'leave out --time-field')
+  if (settings.zone !== undefined) {
+    need(settings.timeField !== undefined, 'a zone applies to the times in the messages', 'give --time-field')
+    void new Zone(settings.zone)
+  }
+  const selects = settings.measurement !== undefined || settings.tag !== undefined
+  need(push || !selects, 'only line protocol has measurements and tags', 'leave out --measurement and --tag')
+  if (mqtt !== undefined) {
+    brokerOf(mqtt)
+    need(times !== 'utc' || settings.timeField !== undefined, 'the messages have no times', 'give --time-field')
+  }
+  if (rhythmHz === undefined) return
+  need((slotS ?? Infinity) * rhythmHz >= 0.999, 'a slot must hold at least one cycle', 'raise --slot, or leave it out')
+  if (phases || rateHz === undefined) return
+  const isEnough = rateHz > 2 * rhythmHz && (rateHz * shapeOf(settings).slotUs) / 1e6 >= MIN_READINGS - 0.001
+  const hint = `sample more than twice a cycle, and at least ${MIN_READINGS} times a slot (--slot)`
+  need(isEnough, `${rateHz} readings a second cannot show a rhythm of ${rhythmHz} Hz`, hint)
+}
+
+/** The topic is not parsed as a part of the URL, because it may contain `#`. */
+export function brokerOf(address: string): Broker {
+  const [, authority = '', path = ''] = /^(mqtts?:\/\/[^/]+)\/(.+)$/.exec(address) ?? []
+  const url = URL.parse(authority)
+  const hint =
+    'write it as mqtt://HOST/TOPIC or mqtts://USER:PASSWORD@HOST:PORT/TOPIC; in a password or a topic, write @ as %40, ' +
+    'and in a password also / as %2F, ? as %3F and # as %23'
+  // One of these characters in a password would turn a part of it into the host or the topic, which everybody can see.
+  const isAmbiguous = /[?#]/.test(authority) || path.includes('@')
+  need(url !== null && url.hostname !== '' && !isAmbiguous, 'the address of the broker is not valid', hint)
+  const topic = unescaped(path)
+  const levels = topic.split('/')
+  const isFilter = levels.every((one, at) => /^([^#+\0]*|\+)$/.test(one) || (one === '#' && at === levels.length - 1))
+  need(isFilter, 'the topic is not valid', 'a + stands for one whole level, and a # for all levels at the end')
+  return {
+    url: `${url.protocol}//${url.host}`,
+    topic,
+    ...(url.username !== '' && { username: unescaped(url.username) }),
+    ...(url.password !== '' && { password: unescaped(url.password) }),
+  }
+}
+
+function unescaped(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
+}
+
+function need(condition: boolean, message: string, hint: string): asserts condition {
+  if (!condition) throw new CodedError('E_INVALID_INPUT', message, { hint })
+}

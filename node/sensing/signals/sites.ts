@@ -1,0 +1,112 @@
+import { slotsFromBytes, type SignalsMessage, type Slot } from '../../../protocols/signals/index.ts'
+import { isSameShape, type Site } from './compare.ts'
+import { WINDOW_SLOTS } from './pairs.ts'
+import { DEFAULT_SIGNAL } from './settings.ts'
+import type { Shape, SlotEvent } from './types.ts'
+
+/** The signals of all peers together. Beyond this, further ones are not kept. */
+const MAX_SERIES = 2048
+/** Sites that replay one recording may be far apart in it, so a few sites of `default` keep more slots. */
+const LONG_SLOTS = 2048
+const MAX_LONG_SERIES = 32
+/** A peer that has fallen silent is shown as stalled for this long. */
+const FORGET_MS = 86_400_000
+const SILENT_PERIODS = 3
+const GRACE_MS = 2000
+
+/** The recent slots of one signal at one site. */
+export class SlotSeries implements Shape {
+  readonly omega: number | null
+  readonly slotUs: number
+  readonly slots = new Map<number, Slot>()
+  newest: Slot | undefined
+  isStalled = false
+  readonly #kept: number
+
+  constructor({ omega, slotUs }: Shape, isLong = false) {
+    this.omega = omega
+    this.slotUs = slotUs
+    this.#kept = isLong ? LONG_SLOTS : WINDOW_SLOTS
+  }
+
+  add(slot: Slot): void {
+    // A number that went back is the newest too: a recording starts over when its node does.
+    this.newest = slot
+    this.slots.delete(slot.number)
+    if (this.slots.set(slot.number, slot).size > this.#kept) this.slots.delete(this.slots.keys().next().value!)
+  }
+}
+
+interface Peer {
+  heardAt: number
+  periodMs: number
+  signals: Map<string, SlotSeries>
+}
+
+export interface PeerSitesInit {
+  /** The name of a member. Undefined for a peer that is not one, or no longer. */
+  nameOf(peerId: string): string | undefined
+  onSlot(event: SlotEvent): void
+  /** Monotonic milliseconds. */
+  now(): number
+}
+
+/** What the other nodes of the mesh have said about their signals. */
+export class PeerSites {
+  readonly #init: PeerSitesInit
+  readonly #peers = new Map<string, Peer>()
+  #series = 0
+
+  constructor(init: PeerSitesInit) {
+    this.#init = init
+  }
+
+  hear(peerId: string, { periodMs, signals }: SignalsMessage): void {
+    const before = this.#peers.get(peerId)?.signals
+    this.#remove(peerId)
+    const kept = new Map<string, SlotSeries>()
+    const events: SlotEvent[] = []
+    for (const { name, omega, slotUs, stalled, slots } of signals) {
+      if (this.#series + kept.size >= MAX_SERIES) break
+      const old = before?.get(name)
+      const isLong = name === DEFAULT_SIGNAL && this.#peers.size < MAX_LONG_SERIES
+      const series = old && isSameShape(old, { omega, slotUs }) ? old : new SlotSeries({ omega, slotUs }, isLong)
+      kept.set(name, series)
+      series.isStalled = stalled
+      for (const slot of slotsFromBytes(slots)) {
+        series.add(slot)
+        events.push({ signal: name, peerId, isOwn: false, omega, slotUs, slot })
+      }
+    }
+    if (kept.size === 0) return
+    this.#peers.set(peerId, { heardAt: this.#init.now(), periodMs, signals: kept })
+    this.#series += kept.size
+    for (const event of events) this.#init.onSlot(event)
+  }
+
+  names(): string[] {
+    this.#forget()
+    return [...this.#peers.values()].flatMap(({ signals }) => [...signals.keys()])
+  }
+
+  sitesOf(signal: string): Site[] {
+    this.#forget()
+    return [...this.#peers].flatMap(([peerId, { heardAt, periodMs, signals }]) => {
+      const series = signals.get(signal)
+      if (series === undefined) return []
+      const isSilent = this.#init.now() - heardAt > SILENT_PERIODS * periodMs + GRACE_MS
+      const name = this.#init.nameOf(peerId) ?? peerId
+      return [{ ...series, peerId, name, isOwn: false, isStalled: series.isStalled || isSilent }]
+    })
+  }
+
+  #forget(): void {
+    for (const [peerId, { heardAt }] of this.#peers)
+      if (this.#init.now() - heardAt > FORGET_MS || this.#init.nameOf(peerId) === undefined) this.#remove(peerId)
+  }
+
+  #remove(peerId: string): void {
+    this.#series -= this.#peers.get(peerId)?.signals.size ?? 0
+    this.#peers.delete(peerId)
+  }
+}

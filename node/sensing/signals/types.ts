@@ -1,0 +1,29 @@
+import type { Slot } from '../../../protocols/signals/index.ts'
+import type { SignalComparison } from './routes.ts'
+
+/** How a site measures a signal. Only sites with the same shape are compared. */
+export interface Shape {
+  /** The rhythm in rad/s, or null for a level. */
+  readonly omega: number | null
+  readonly slotUs: number
+}
+
+/** A slot that a site has completed. A peer's slots can be lost, repeated or out of order. */
+export interface SlotEvent extends Shape {
+  readonly signal: string
+  readonly peerId: string
+  readonly isOwn: boolean
+  readonly slot: Slot
+}
+
+/** What other features get from `await node.load(signals)`. */
+export interface Signals {
+  /** The names of all signals that this node has or hears of, sorted. */
+  names(): string[]
+  /** How far the sites are together, their lags, and which have stalled. @returns undefined for an unknown name */
+  compare(name: string, reference?: string): SignalComparison | undefined
+  /** The recent slots of one site, oldest first. The default is this node. They are kept in memory only. */
+  slots(name: string, peerId?: string): Slot[]
+  /** Calls `listener` for each new slot of any site. @returns a function that unsubscribes */
+  onSlot(listener: (event: SlotEvent) => void): () => void
+}

@@ -1,9 +1,0 @@
-import { denied, invalid, refused, type ErrorTable } from '../host/error-kinds.ts'
-
-export const ERRORS: ErrorTable = {
-  E_NO_SIGNAL: invalid('There is no signal with this name.', 404),
-  E_SIGNAL_EXISTS: refused('This node already has a signal with this name.'),
-  E_SIGNAL_LIMIT: refused('This node has as many signals as it can have.'),
-  E_SIGNAL_INPUT: invalid('Some readings of a signal cannot be read. The others were kept.'),
-  E_SIGNAL_SECRET: denied('The secret belongs to another signal.'),
-}

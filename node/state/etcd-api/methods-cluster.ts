@@ -1,0 +1,52 @@
+import { MAX_STORE_BYTES } from '../../../consensus/kv/index.ts'
+import { etcdIdOf, type Backend, type UnaryMethods } from './backend.ts'
+import { GrpcError } from './status.ts'
+
+/** Clients such as Kubernetes choose features by this version. */
+const VERSION = '3.6.0'
+
+/** Each method first asks for the status of the store, which also checks that the caller may read keys. */
+export function clusterMethods({ node, keys, header }: Backend): UnaryMethods<'Status' | 'Alarm' | 'MemberList'> {
+  const { self } = node.membership
+  return {
+    async Status(_, caller) {
+      const { revision, bytes, historyBytes, isFull } = await keys.status(caller)
+      const cell = node.cell?.status
+      return {
+        header: header(revision),
+        version: VERSION,
+        storageVersion: VERSION,
+        dbSize: bytes + historyBytes,
+        dbSizeInUse: bytes + historyBytes,
+        dbSizeQuota: MAX_STORE_BYTES,
+        leader: cell?.leader ? etcdIdOf(cell.leader) : '',
+        raftIndex: cell?.commitIndex,
+        raftTerm: cell?.term,
+        raftAppliedIndex: cell?.appliedIndex,
+        isLearner: cell?.role === 'learner',
+        errors: [...(cell?.leader === null ? ['etcdserver: no leader'] : []), ...(isFull ? ['alarm:NOSPACE'] : [])],
+      }
+    },
+    async Alarm({ action = 'get', alarm }, caller) {
+      const { revision, isFull } = await keys.status(caller)
+      if (action !== 'get')
+        throw new GrpcError('Unimplemented', 'kairos: alarms can only be listed; NOSPACE ends when keys are deleted')
+      const alarms = isFull && alarm !== 'corrupt' ? [{ memberId: etcdIdOf(self.peerId), alarm: 'noSpace' }] : []
+      return { header: header(revision), alarms }
+    },
+    async MemberList({ linearizable }, caller, { headers }) {
+      const { revision } = await keys.status(caller)
+      const rows = (await node.cell?.members({ stale: !linearizable })) ?? [{ ...self, counts: 'voter' }]
+      // Members do not know each other's API addresses. Our own is the one by which the client has reached us.
+      const ownUrl = `${headers[':scheme']}://${headers[':authority']}`
+      const members = rows.map(({ peerId, name, counts }) => ({
+        id: etcdIdOf(peerId),
+        name: name || peerId,
+        peerUrls: [`/p2p/${peerId}`],
+        clientUrls: peerId === self.peerId && URL.canParse(ownUrl) ? [ownUrl] : [],
+        isLearner: counts !== 'voter',
+      }))
+      return { header: header(revision), members }
+    },
+  }
+}

@@ -1,0 +1,108 @@
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { bearerOf, type Caller } from '../../base/http/caller.ts'
+import { MAX_STREAMED_BYTES, type Backend, type StreamName, type UnaryMethods, type UnaryName } from './backend.ts'
+import type { Call } from './call.ts'
+import { METHODS, type MethodName } from './messages.ts'
+import { clusterMethods } from './methods-cluster.ts'
+import { kvMethods } from './methods-kv.ts'
+import { keepAlive, leaseMethods } from './methods-lease.ts'
+import { etcdError, grpcErrorOf, GrpcError } from './status.ts'
+import { WatchStream } from './watch-stream.ts'
+
+/** As in etcd, this is 512 KiB more than the largest request that the store takes. */
+const MAX_MESSAGE_BYTES = 2_097_152
+/** An election that is shorter than this many checks does not end the streams that require a leader. */
+const LEADERLESS_CHECKS = 3
+
+const BY_PATH = new Map(
+  Object.entries(METHODS).map(([name, { service }]) => [`/${service}/${name}`, name as MethodName]),
+)
+
+export function methodAt(path: string | undefined): MethodName | undefined {
+  return BY_PATH.get(path ?? '')
+}
+
+/** Authenticates calls and runs their methods. */
+export class Router {
+  readonly #backend: Backend
+  readonly #unary: UnaryMethods<UnaryName>
+  readonly #streams = new Set<Call>()
+  #leaderless = 0
+
+  constructor(backend: Backend) {
+    this.#backend = backend
+    this.#unary = { ...kvMethods(backend), ...leaseMethods(backend), ...clusterMethods(backend) }
+  }
+
+  /** @param onAuthenticated - may throw to refuse the call */
+  async serve(name: MethodName | undefined, call: Call, onAuthenticated: () => void): Promise<void> {
+    if (name === undefined)
+      throw new GrpcError('Unimplemented', `kairos: ${call.headers[':path']} is not served; see docs/etcd.md`)
+    if (name === 'Authenticate') return this.#authenticate(call, onAuthenticated)
+    // No byte of the request is read before its token is known to be valid.
+    const caller = await this.#backend.node.api.authenticate(tokenOf(call))
+    onAuthenticated()
+    this.#backend.node.api.stopping.throwIfAborted()
+    if (requiresLeader(call) && !this.#hasLeader) throw etcdError('E_NO_QUORUM')
+    if (name === 'Watch' || name === 'LeaseKeepAlive') return this.#stream(name, caller, call)
+    const { request, response } = METHODS[name]
+    const message = request.decode(await call.request(MAX_MESSAGE_BYTES))
+    call.answer(response.frame(await this.#unary[name](message as never, caller, call)))
+  }
+
+  /** Call this every second. */
+  checkLeader(): void {
+    this.#leaderless = this.#hasLeader ? 0 : this.#leaderless + 1
+    if (this.#leaderless < LEADERLESS_CHECKS) return
+    for (const call of this.#streams) if (requiresLeader(call)) call.end(etcdError('E_NO_QUORUM'))
+  }
+
+  endStreams(): void {
+    for (const call of this.#streams) call.end(etcdError('E_STOPPING'))
+  }
+
+  /** A light node does not know. Its requests and watches fail when the full node has no leader. */
+  get #hasLeader(): boolean {
+    return this.#backend.node.cellState?.leadership.leader !== 0
+  }
+
+  /** The password is one of the node's tokens, and the client gets it back as its session token. */
+  async #authenticate(call: Call, onAuthenticated: () => void): Promise<void> {
+    const { request, response } = METHODS.Authenticate
+    const { password = '' } = request.decode(await call.request(MAX_STREAMED_BYTES))
+    const caller = await this.#backend.node.api.authenticate(password).catch((error: unknown) => {
+      if (codeOf(error) !== 'E_UNAUTHORIZED') throw error
+      throw new GrpcError('InvalidArgument', 'etcdserver: authentication failed, invalid user ID or password')
+    })
+    onAuthenticated()
+    call.answer(response.frame({ header: this.#backend.header(await this.#backend.revision(caller)), token: password }))
+  }
+
+  async #stream(name: StreamName, caller: Caller, call: Call): Promise<void> {
+    const { ended } = caller
+    ended?.throwIfAborted()
+    const onTokenEnd = (): void => call.end(grpcErrorOf(ended!.reason))
+    ended?.addEventListener('abort', onTokenEnd)
+    this.#streams.add(call)
+    try {
+      await (name === 'Watch'
+        ? new WatchStream(this.#backend, caller, call).run()
+        : keepAlive(this.#backend, caller, call))
+      call.end()
+    } finally {
+      this.#streams.delete(call)
+      ended?.removeEventListener('abort', onTokenEnd)
+    }
+  }
+}
+
+function requiresLeader({ headers }: Call): boolean {
+  return headers['hasleader'] === 'true'
+}
+
+/** etcd takes the token from either of two headers. */
+function tokenOf({ headers: { token, authorization } }: Call): string {
+  const given = token ?? bearerOf(authorization) ?? authorization
+  if (typeof given === 'string' && given !== '') return given
+  throw new GrpcError('InvalidArgument', 'etcdserver: user name is empty')
+}

@@ -1,0 +1,33 @@
+import {
+  denied,
+  failed,
+  invalid,
+  refused,
+  unhealthy,
+  unreachable,
+  type ErrorTable,
+} from '../../base/host/error-kinds.ts'
+
+export const ERRORS: ErrorTable = {
+  E_KV_EMPTY_KEY: invalid('The key is empty.'),
+  E_KV_TOO_LARGE: invalid('A key, a value, a request or its answer is over its size limit.', 413),
+  E_KV_TOO_MANY_OPERATIONS: invalid('The transaction has too many operations, or is nested too deeply.'),
+  E_KV_DUPLICATE_KEY: invalid('The transaction changes a key twice.'),
+  E_KV_VALUE_PROVIDED: invalid('The put has a value, but asks to keep the old one.'),
+  E_KV_LEASE_PROVIDED: invalid('The put has a lease, but asks to keep the old one.'),
+  E_KV_TTL_TOO_LARGE: invalid('The TTL is over 9,000,000,000 seconds.'),
+  E_KV_KEY_NOT_FOUND: refused('The key does not exist.', 404),
+  E_KV_CHANGED: refused('The key does not have the expected value or revision, so nothing was changed.'),
+  E_KV_COMPACTED: refused('The revision has been compacted.'),
+  E_KV_FUTURE_REVISION: refused('The store has not reached this revision.'),
+  E_KV_TOO_MANY_KEYS: refused('The request touches too many keys: a deletion or a lease may have at most 16,384.'),
+  E_KV_FULL: refused('The store is full: it holds at most 500,000 keys, 2 GiB and 100,000 leases.', 507),
+  E_KV_SHARED_FULL: refused('The store already has 10,000 keys under shared/.', 507),
+  E_KV_LEASE_NOT_FOUND: refused('The lease does not exist; it may have expired.', 404),
+  E_KV_LEASE_EXISTS: refused('A lease with this id already exists.'),
+  E_KV_LEASE_FOREIGN: denied('The lease belongs to another subject.'),
+  E_KV_SLOW: failed('The watcher fell more than 4 MiB behind and was cut off.', 503),
+  E_KV_BROKEN: unreachable('The answer of the full node broke off.'),
+  E_KV_UNPROVEN: unhealthy('No member of the other cell could prove the key.'),
+  E_LOCK_LOST: unhealthy('The lock was lost, so its command was ended.'),
+}

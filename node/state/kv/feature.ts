@@ -1,0 +1,24 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import type { KeyService } from './types.ts'
+
+/** Keys and values that a cell agrees on, with etcd's model. */
+export const kv = defineFeature<KeyService>({
+  name: 'kv',
+  roles: ['full', 'light'],
+  verbs: { kv: () => import('./cli.ts'), lock: () => import('./cli-lock.ts') },
+  otherNames: { put: 'kv set KEY VALUE', del: 'kv rm KEY', txn: 'kv txn', lease: 'kv lease ls' },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  queries: {
+    kv: {
+      columns: [
+        ['REVISION', 16, (row) => row.at('revision').text()],
+        ['KEYS', 0, (row) => row.at('keys').text()],
+      ],
+    },
+  },
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/kv/'], maps: ['kv'] },
+})

@@ -1,0 +1,108 @@
+import * as dagCbor from '@ipld/dag-cbor'
+import type { Stream } from '@libp2p/interface'
+import { askKeys } from '../../../protocols/kv/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { checkRange, checkRequest, encodeRequest, isOperation, kvError } from './check.ts'
+import { fullNodesOf, openKeyStream, type PeerNode } from './peers.ts'
+import { MAX_ANSWER_BYTES } from './responses.ts'
+import type { Answers, Call, Store, Watch, WatchRequest, WatchResponse } from './types.ts'
+
+const READS = new Set(['range', 'timeToLive', 'leases', 'status'])
+const BROKEN = new Set(['E_KV_BROKEN', 'E_TIMEOUT', 'E_STREAM_CLOSED', 'E_FRAME_TRUNCATED', 'E_STOPPING'])
+
+/** The keys of the cell on a light node, which asks a full node of the cell. */
+export class RemoteStore implements Store {
+  readonly #node: PeerNode
+  readonly #stopped: AbortSignal
+  /** The full node that failed last is asked last. */
+  #failed = ''
+
+  constructor(node: PeerNode, stopped: AbortSignal) {
+    this.#node = node
+    this.#stopped = stopped
+  }
+
+  async call<C extends Call>(call: C, subject?: string): Promise<Answers[C['type']]> {
+    if (isOperation(call)) checkRequest(call)
+    try {
+      let answer: Answers[C['type']] | undefined
+      for await (const message of this.#ask<Answers[C['type']]>(call, this.#stopped, subject)) answer = message
+      if (answer === undefined) throw kvError('E_KV_BROKEN')
+      return answer
+    } catch (cause) {
+      if (READS.has(call.type) || !BROKEN.has(codeOf(cause))) throw cause
+      const hint = 'look whether it took effect before you try again'
+      throw new CodedError('E_OUTCOME_UNKNOWN', 'the full node did not answer: the request may have been applied', {
+        hint,
+        cause,
+      })
+    }
+  }
+
+  watch(request: WatchRequest, signal: AbortSignal): Watch {
+    checkRange(request)
+    const progress = { isDue: false }
+    const responses = this.#follow(request, progress, AbortSignal.any([signal, this.#stopped]))
+    return { responses, requestProgress: () => void (progress.isDue = true) }
+  }
+
+  /** When the full node fails, the watch continues on another one from the first revision that was not delivered. */
+  async *#follow(
+    request: WatchRequest,
+    progress: { isDue: boolean },
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchResponse> {
+    let startRevision = Math.max(0, request.startRevision ?? 0)
+    let isCreated = false
+    for (let failures = 0; ; failures++) {
+      try {
+        const call = { ...request, type: 'watch', startRevision, progressNotify: true, requireLeader: true }
+        for await (const response of this.#ask<WatchResponse>(call, signal)) {
+          const { created, revision, events, compactRevision, resumeRevision } = response
+          if (compactRevision !== undefined || resumeRevision !== undefined) return yield response
+          if (!created || startRevision === 0) startRevision = Math.max(startRevision, revision + 1)
+          if (!created) failures = 0
+          if (created ? !isCreated : events.length > 0 || progress.isDue || request.progressNotify) yield response
+          if (!created && events.length === 0) progress.isDue = false
+          isCreated = true
+        }
+        throw kvError('E_KV_BROKEN')
+      } catch (error) {
+        signal.throwIfAborted()
+        if (failures >= 3 || !(BROKEN.has(codeOf(error)) || codeOf(error) === 'E_NO_QUORUM')) throw error
+      }
+    }
+  }
+
+  async *#ask<T>(call: object, signal: AbortSignal, subject?: string): AsyncGenerator<T> {
+    const question = { body: encodeRequest(call), ...(subject !== undefined && { subject }) }
+    const asked = { peer: '' }
+    try {
+      const options = { signal, maxBytes: 2 * MAX_ANSWER_BYTES }
+      for await (const message of askKeys((ended) => this.#open(asked, ended), question, options))
+        yield dagCbor.decode<T>(message)
+    } catch (error) {
+      if (BROKEN.has(codeOf(error)) || /^E_(NO_QUORUM|OUTCOME_UNKNOWN)$/.test(codeOf(error))) this.#failed = asked.peer
+      throw error
+    }
+  }
+
+  async #open(asked: { peer: string }, signal: AbortSignal): Promise<Stream> {
+    const { cell } = this.#node.membership.self
+    const peers = fullNodesOf(this.#node, cell)
+    peers.sort((a, b) => Number(a.toString() === this.#failed) - Number(b.toString() === this.#failed))
+    let why = 'none is known'
+    for (const peer of peers) {
+      try {
+        asked.peer = peer.toString()
+        return await openKeyStream(this.#node, peer, signal)
+      } catch (error) {
+        this.#failed = asked.peer
+        why = messageOf(error)
+      }
+    }
+    throw new CodedError('E_PEER_UNREACHABLE', `no full node of the cell ${cell} serves keys: ${why}`, {
+      hint: '`kairos peers` shows who is connected; the full nodes must run this release',
+    })
+  }
+}

@@ -1,0 +1,118 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import * as kv from '../../../consensus/kv/index.ts'
+import { kvError } from './check.ts'
+
+/** A long read pauses after this many keys, so that it does not delay Raft's heartbeats. */
+const KEYS_PER_TURN = 4096
+export const MAX_ANSWER_BYTES = 268_435_456
+/** What an entry of an answer costs beside its key and value. */
+export const ENTRY_BYTES = 100
+
+type Found = readonly [key: string, record: kv.KeyRecord]
+
+/** Builds the answer to one request from the states that its operations left. */
+export class Responder {
+  #bytes = 0
+  #steps = 0
+
+  async respond(step: kv.Step): Promise<kv.OperationResponse> {
+    const { view, type } = step
+    const { revision } = view.meta
+    if (type === 'range') return { type, ...(await this.range(view, step.request)) }
+    if (type === 'txn') {
+      const responses: kv.OperationResponse[] = []
+      for (const inner of step.steps) responses.push(await this.respond(inner))
+      return { type, revision, succeeded: step.succeeded, responses }
+    }
+    const prevKvs = step.wantsPrevious ? await this.#keyValues(view, step.previous) : []
+    if (type === 'deleteRange') return { type, revision, deleted: step.previous.length, prevKvs }
+    return { type, revision, ...(prevKvs[0] && { prevKv: prevKvs[0] }) }
+  }
+
+  async range(view: kv.KeyView, request: kv.RangeRequest): Promise<kv.RangeResponse> {
+    const { revision } = view.meta
+    const span = kv.spanOf(request)
+    const { past, difference } = await this.#undo(view, span, request.revision ?? 0)
+    const count = view.count(span) + difference
+    if (request.countOnly) return { revision, kvs: [], more: false, count }
+    const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity
+    const order = orderOf(view, request)
+    const endsAtLimit = order === undefined || isLimitedBeforeSorting(request)
+    let found: Found[] = []
+    for (const one of past.size === 0 ? view.records(span) : withPast(view.records(span), past)) {
+      if (this.#isPauseDue()) await nextTurn()
+      if (!passes(one[1], request)) continue
+      found.push(one)
+      if (endsAtLimit && found.length > limit) break
+      if (order !== undefined && found.length > 2 * limit + KEYS_PER_TURN) found = found.sort(order).slice(0, limit + 1)
+    }
+    if (order !== undefined) found.sort(order)
+    const kvs = await this.#keyValues(view, found.slice(0, limit), request.keysOnly)
+    return { revision, kvs, more: found.length > limit, count }
+  }
+
+  /** Finds the keys of a span that have changed since a revision, and how many more keys the span had then. */
+  async #undo(view: kv.KeyView, span: kv.Span, revision: number) {
+    const past = new Map<string, kv.KeyRecord | null>()
+    let difference = 0
+    if (revision <= 0) return { past, difference }
+    for (const { key, before, after } of view.changes(revision + 1)) {
+      if (this.#isPauseDue()) await nextTurn()
+      if (!kv.isWithin(span, key)) continue
+      if (!past.has(key)) past.set(key, before)
+      difference += Number(before !== null) - Number(after !== null)
+    }
+    return { past, difference }
+  }
+
+  async #keyValues(view: kv.KeyView, found: readonly Found[], keysOnly = false): Promise<kv.KeyValue[]> {
+    for (const [key, record] of found) this.#bytes += ENTRY_BYTES + key.length + (keysOnly ? 0 : kv.sizeOf(record))
+    if (this.#bytes > MAX_ANSWER_BYTES) {
+      const hint = 'read the keys in pages, with a limit; the changes of this request, if any, were applied'
+      throw kvError('E_KV_TOO_LARGE', 'the answer would be larger than 256 MiB', hint)
+    }
+    const kvs: kv.KeyValue[] = []
+    for (const [key, record] of found) {
+      if (this.#isPauseDue()) await nextTurn()
+      kvs.push(view.keyValue(key, record, keysOnly))
+    }
+    return kvs
+  }
+
+  #isPauseDue(): boolean {
+    return ++this.#steps % KEYS_PER_TURN === 0
+  }
+}
+
+/** Replaces the present records with those of the past, keeping the order of the keys. */
+function* withPast(present: Iterable<Found>, past: ReadonlyMap<string, kv.KeyRecord | null>): Generator<Found> {
+  const old = [...past].filter((one): one is [string, kv.KeyRecord] => one[1] !== null)
+  old.sort(([a], [b]) => (a < b ? 1 : -1))
+  for (const one of present) {
+    while (old.length > 0 && old.at(-1)![0] <= one[0]) yield old.pop()!
+    if (!past.has(one[0])) yield one
+  }
+  yield* old.reverse()
+}
+
+function passes([create, mod]: kv.KeyRecord, request: kv.RangeRequest): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
+  const isBetween = (revision: number, min = 0, max = 0): boolean => revision >= min && (max === 0 || revision <= max)
+  return isBetween(mod, minModRevision, maxModRevision) && isBetween(create, minCreateRevision, maxCreateRevision)
+}
+
+/** With a sort target but the order `none`, etcd sorts only the first keys, unless the request has a filter. */
+function isLimitedBeforeSorting(request: kv.RangeRequest): boolean {
+  const { sortOrder, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
+  return sortOrder === 'none' && !(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision)
+}
+
+/** @returns undefined for the order in which keys are stored. Sorting is stable, so ties stay in that order. */
+function orderOf(view: kv.KeyView, request: kv.RangeRequest): ((a: Found, b: Found) => number) | undefined {
+  const { sortTarget = 'key', sortOrder } = request
+  const sign = sortOrder === 'descend' ? -1 : 1
+  if (sortTarget === 'key') return sign === 1 ? undefined : ([a], [b]) => (a < b ? 1 : -1)
+  if (sortTarget === 'value') return ([, a], [, b]) => sign * view.compareValues(a, b)
+  const field = ({ create: 0, mod: 1, version: 2 } as const)[sortTarget]
+  return ([, a], [, b]) => sign * (a[field] - b[field])
+}

@@ -1,0 +1,62 @@
+import { KV_PROTOCOL } from '../../../protocols/kv/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { checkValues } from '../schemas/index.ts'
+import { guard } from './guard.ts'
+import { createHandlers } from './handlers.ts'
+import { LocalStore } from './local-store.ts'
+import { RemoteStore } from './remote-store.ts'
+import { checkRoom } from './room.ts'
+import { servePeers, usesKeys } from './serve-peers.ts'
+import type { KeyService } from './types.ts'
+
+export function create(node: NodeContext): RunningFeature<KeyService> {
+  const stopping = new AbortController()
+  const local =
+    node.cellState && new LocalStore(node.cellState, node.clock.now, (puts) => checkValues(node, 'kv', puts))
+  const calls = node.metrics.counter('kairos_kv_requests_total', 'Requests for keys, by type', ['type'])
+  const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }))
+  const common = { provides: keys, handlers: createHandlers(node, keys) }
+  const abort = (): void => stopping.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+  if (local === undefined) return { ...common, answers: { async *kv() {} }, stop: async () => abort() }
+  measure(node, local)
+  return {
+    ...common,
+    async start() {
+      local.start()
+      await servePeers(node, local, stopping.signal)
+    },
+    async stop() {
+      local.stop()
+      abort()
+      await node.network.libp2p.unhandle(KV_PROTOCOL)
+    },
+    tasks: [
+      { name: 'expire leases and keys', everyMs: 200, run: (signal) => local.maintain(signal) },
+      { name: 'report progress to watchers', everyMs: 5_000, run: () => local.notifyWatchers() },
+    ],
+    answers: {
+      async *kv(_params, { peer }) {
+        if (peer === undefined || usesKeys(node, peer)) yield local.status()
+      },
+    },
+    checks: () => [checkRoom(local.status())],
+  }
+}
+
+function measure({ metrics }: NodeContext, store: LocalStore): void {
+  const gauges = [
+    ['revision', metrics.gauge('kairos_kv_revision_entries', 'Current revision of the keys')],
+    ['keys', metrics.gauge('kairos_kv_stored_entries', 'Keys in the store')],
+    ['bytes', metrics.gauge('kairos_kv_stored_bytes', 'Size of the keys and values')],
+    ['historyBytes', metrics.gauge('kairos_kv_history_bytes', 'Size of the history of the keys')],
+    ['leases', metrics.gauge('kairos_kv_lease_entries', 'Leases in the store')],
+  ] as const
+  const watches = metrics.gauge('kairos_kv_watch_entries', 'Watches of keys on this node')
+  metrics.beforeScrape(() => {
+    const status = store.status()
+    for (const [name, gauge] of gauges) gauge.set(status[name])
+    watches.set(store.hub.size)
+  })
+}

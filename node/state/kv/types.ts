@@ -1,0 +1,111 @@
+import type * as kv from '../../../consensus/kv/index.ts'
+import type { Caller } from '../../base/http/caller.ts'
+
+export interface WatchRequest extends kv.KeyRange {
+  /** The first revision to report. The default is the next one. */
+  readonly startRevision?: number | undefined
+  readonly noPut?: boolean | undefined
+  readonly noDelete?: boolean | undefined
+  readonly prevKv?: boolean | undefined
+  /** Sends a response without events every five seconds. */
+  readonly progressNotify?: boolean | undefined
+  /** Ends the watch with E_NO_QUORUM when the node has known no leader for five seconds. */
+  readonly requireLeader?: boolean | undefined
+}
+
+export interface WatchEvent {
+  readonly type: 'put' | 'delete'
+  /** A deletion has only the key and `modRevision`. */
+  readonly kv: kv.KeyValue
+  readonly prevKv?: kv.KeyValue
+}
+
+/** The events of one revision are never split between responses. */
+export interface WatchResponse {
+  /** In the first response this is the store's revision. In later ones, all events up to it have been sent. */
+  readonly revision: number
+  readonly events: readonly WatchEvent[]
+  /** Marks the first response. */
+  readonly created?: true
+  /** Marks the last response of a watch that needs compacted history. A new watch can start at this revision. */
+  readonly compactRevision?: number
+  /** Marks the last response of a watch that was read too slowly. A new watch from this revision misses nothing. */
+  readonly resumeRevision?: number
+}
+
+export interface Watch {
+  /** Throws E_ABORTED, or the signal's reason, when the signal aborts. */
+  readonly responses: AsyncIterable<WatchResponse>
+  /** Asks for a response without events, which follows all earlier events. */
+  requestProgress(): void
+}
+
+export interface LeaseState {
+  readonly revision: number
+  readonly id: kv.LeaseId
+  /** The remaining seconds. */
+  readonly ttl: number
+  readonly grantedTtl: number
+  readonly keys: readonly Uint8Array[]
+}
+
+export interface StoreStatus {
+  readonly revision: number
+  /** 0 before the first compaction. */
+  readonly compactRevision: number
+  readonly keys: number
+  readonly bytes: number
+  readonly historyBytes: number
+  readonly leases: number
+  readonly isFull: boolean
+}
+
+/** What a store can be asked, apart from watching. */
+export type Call =
+  | Exclude<kv.Request, { type: 'sweep' }>
+  | { readonly type: 'timeToLive'; readonly id: kv.LeaseId; readonly keys: boolean }
+  | { readonly type: 'leases' }
+  | { readonly type: 'status' }
+
+export interface Answers {
+  range: kv.RangeResponse
+  put: kv.PutResponse
+  deleteRange: kv.DeleteRangeResponse
+  txn: kv.TxnResponse
+  compact: { readonly revision: number }
+  grant: LeaseState
+  renew: LeaseState
+  revoke: { readonly revision: number }
+  timeToLive: LeaseState
+  leases: { readonly revision: number; readonly leases: readonly kv.LeaseId[] }
+  status: StoreStatus
+}
+
+/** The keys of the cell without any check of rights: on a full node its own copy, on a light node a full node's. */
+export interface Store {
+  /** @param subject - limits the call to the leases of this subject */
+  call<C extends Call>(call: C, subject?: string): Promise<Answers[C['type']]>
+  watch(request: WatchRequest, signal: AbortSignal): Watch
+}
+
+/**
+ * The keys of the cell, in the shape of etcd's API. Every method checks the caller's rights and the cell's policy.
+ * Errors are `CodedError`s with the codes of `errors.ts`, E_FORBIDDEN, E_READ_ONLY, or those of `CellState.submit`.
+ * A missing lease is always E_KV_LEASE_NOT_FOUND, also where etcd answers with a TTL of 0 or -1.
+ */
+export interface KeyService {
+  range(caller: Caller, request: kv.RangeRequest): Promise<Answers['range']>
+  put(caller: Caller, request: kv.PutRequest): Promise<Answers['put']>
+  deleteRange(caller: Caller, request: kv.DeleteRangeRequest): Promise<Answers['deleteRange']>
+  txn(caller: Caller, request: kv.TxnRequest): Promise<Answers['txn']>
+  compact(caller: Caller, revision: number): Promise<Answers['compact']>
+  watch(caller: Caller, request: WatchRequest, signal: AbortSignal): Watch
+  /** @param id - chosen at random if it is omitted or empty */
+  leaseGrant(caller: Caller, ttl: number, id?: kv.LeaseId): Promise<LeaseState>
+  leaseRevoke(caller: Caller, id: kv.LeaseId): Promise<Answers['revoke']>
+  leaseKeepAlive(caller: Caller, id: kv.LeaseId): Promise<LeaseState>
+  leaseTimeToLive(caller: Caller, id: kv.LeaseId, keys?: boolean): Promise<LeaseState>
+  leases(caller: Caller): Promise<Answers['leases']>
+  /** Reads the local copy, so it works without a quorum. */
+  status(caller: Caller): Promise<StoreStatus>
+}

@@ -1,0 +1,31 @@
+import { examples, type Register } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { humanSize, table } from '../../base/cli/text.ts'
+import { createSpace, listSpaces, type SpaceDocument } from './routes.ts'
+
+export const register: Register = (program, io) => {
+  const space = program.command('space').helpGroup('State').description('manage the spaces that hold registers')
+  examples(space, 'kairos space create crew', 'kairos space ls')
+  routeVerb(space, io, createSpace, {
+    name: 'create',
+    arguments: ['name'],
+    flags: { writers: { value: 'cells' } },
+    description: 'create a space that some cells may write and the whole mesh may read',
+    examples: ['kairos space create crew --writers alpha,beta'],
+    text: ({ name, writers }) => `the space ${name} can be written by ${writers.join(', ')}`,
+  })
+  routeVerb(space, io, listSpaces, {
+    name: 'ls',
+    isDefault: true,
+    description: 'list the spaces; nodes that show the same digest hold the same values',
+    examples: ['kairos space ls'],
+    text: ({ spaces }) =>
+      spaces.length === 0
+        ? 'this node holds no spaces'
+        : table(['NAME', 'WRITERS', 'KEYS', 'SIZE', 'DIGEST'], spaces.map(cellsOf)),
+  })
+}
+
+function cellsOf({ name, writers, keys, bytes, digest }: SpaceDocument): string[] {
+  return [name, writers.join(','), `${keys}`, humanSize(bytes), digest.slice(0, 12) || '-']
+}

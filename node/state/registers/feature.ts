@@ -1,0 +1,22 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+
+export const registersTopic = (meshId: string): string => `/kairos/registers/1/${meshId}`
+/** The store has this key once the node holds a space. */
+export const USED_KEY = 'used'
+
+/** Values that several cells write, also offline. Concurrent writes stay visible until somebody resolves them. */
+export const registers = defineFeature({
+  name: 'registers',
+  roles: ['full', 'light'],
+  verbs: { space: () => import('./cli-space.ts'), reg: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  gossip: (meshId) => [registersTopic(meshId)],
+  service: () => import('./service.ts'),
+  onDemand: {
+    paths: ['/api/v1/registers', '/api/v1/spaces'],
+    hasDormantGossip: true,
+    isNeeded: (node) => node.store('registers').has(USED_KEY),
+  },
+})

@@ -1,0 +1,45 @@
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { MetricName } from '../../base/telemetry/metrics.ts'
+import { checksOf } from './checks.ts'
+import { createHandlers } from './handlers.ts'
+import { Replication } from './replication.ts'
+import { Spaces, type Space } from './spaces.ts'
+import { Views } from './views.ts'
+import { Writer } from './writer.ts'
+
+const COMPARE_EVERY_MS = 10_000
+
+export function create(node: NodeContext): RunningFeature {
+  const { metrics } = node
+  const views = new Views(node.membership)
+  const spaces = new Spaces(node.store('registers'), (space, keys) => views.changed(space, keys))
+  const replication = new Replication(node, spaces)
+  const writes = metrics.counter('kairos_register_writes_total', 'Register entries that this node has written')
+  const writer = new Writer(node, spaces, (entry) => {
+    writes.inc()
+    replication.announce(entry)
+  })
+  const measure = (name: MetricName, help: string, of: (space: Space) => number): void => {
+    const gauge = metrics.gauge(name, help)
+    metrics.beforeScrape(() => gauge.set(spaces.all().reduce((sum, space) => sum + of(space), 0)))
+  }
+  measure('kairos_register_key_entries', 'Keys in all spaces of registers', ({ replica }) => replica.keyCount)
+  measure('kairos_register_stored_bytes', 'Size of all register entries', ({ replica }) => replica.bytes)
+  measure(
+    'kairos_register_waiting_entries',
+    'Entries that wait for earlier ones',
+    ({ replica }) => replica.waitingCount,
+  )
+  return {
+    async start() {
+      await spaces.load()
+      await replication.start()
+    },
+    stop: () => replication.stop(),
+    handlers: createHandlers({ node, spaces, views, writer, replication }),
+    gossip: [replication.gossip],
+    tasks: [{ name: 'compare registers', everyMs: COMPARE_EVERY_MS, run: () => replication.compare() }],
+    checks: () => checksOf(spaces.all(), views, replication),
+  }
+}

@@ -1,0 +1,97 @@
+import { Ajv2020, type ErrorObject } from 'ajv/dist/2020.js'
+import { RE2JS } from 're2js'
+import { canonicalJson } from '../../../protocols/shared/canonical-json.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { invalidSchema } from './expand.ts'
+import type { Schema } from './types.ts'
+
+const MAX_PATTERN_CHARS = 1024
+/** The limit for all patterns of a schema together, in instructions of RE2. */
+const MAX_INSTRUCTIONS = 20_000
+const MAX_PROBLEM_CHARS = 300
+const OPTIONS = { strict: false, validateFormats: false, ownProperties: true, logger: false } as const
+
+export interface Validator {
+  /** An upper bound for the steps that one byte of a value can cost. */
+  weight: number
+  /** @returns why the value does not match, or undefined */
+  problem(value: unknown): string | undefined
+}
+
+let metaValidator: Ajv2020 | undefined
+
+/** Checks the values of the keywords. @throws {CodedError} E_SCHEMA_INVALID */
+export function checkKeywords(schema: Schema): void {
+  metaValidator ??= new Ajv2020(OPTIONS)
+  if (metaValidator.validateSchema(schema) === true) return
+  const [first] = metaValidator.errors ?? []
+  throw invalidSchema(`#${first?.instancePath} ${first?.message}`)
+}
+
+/** Patterns run in linear time on RE2. @throws {CodedError} E_SCHEMA_INVALID */
+export function compile(schema: Schema): Validator {
+  const programs = new Map<string, RE2JS>()
+  let instructions = 0
+  let weight = JSON.stringify(schema).length
+  const regExp = (pattern: string) => {
+    const known = programs.get(pattern)
+    const program = known ?? compilePattern(pattern)
+    programs.set(pattern, program)
+    weight += program.programSize()
+    if (known === undefined) instructions += program.programSize()
+    if (instructions > MAX_INSTRUCTIONS) throw invalidSchema('its patterns are too large')
+    // Ajv tells patterns apart by `toString`.
+    return { test: (text: string) => program.matcher(text).find(), toString: () => pattern }
+  }
+  const code = { regExp: Object.assign(regExp, { code: 're2js' }), optimize: false }
+  const ajv = new Ajv2020({ ...OPTIONS, meta: false, validateSchema: false, multipleOfPrecision: 9, code })
+  // Ajv compares every pair of items.
+  ajv.removeKeyword('uniqueItems').addKeyword({
+    keyword: 'uniqueItems',
+    type: 'array',
+    errors: false,
+    error: { message: 'must not have duplicate items' },
+    validate: (isUnique: boolean, items: unknown[]) =>
+      !isUnique || new Set(items.map((item) => canonicalJson(item))).size === items.length,
+  })
+  try {
+    const validate = ajv.compile(schema)
+    return { weight, problem: (value) => (validate(value) ? undefined : describe(validate.errors!.at(-1)!)) }
+  } catch (error) {
+    throw error instanceof CodedError ? error : invalidSchema(messageOf(error))
+  }
+}
+
+function compilePattern(pattern: string): RE2JS {
+  if (pattern.length > MAX_PATTERN_CHARS)
+    throw invalidSchema(`a pattern is longer than ${MAX_PATTERN_CHARS} characters`)
+  try {
+    return RE2JS.compile(RE2JS.translateRegExp(pattern))
+  } catch (error) {
+    throw invalidSchema(`the pattern ${pattern} is not valid in RE2 (${messageOf(error)})`)
+  }
+}
+
+function describe({ instancePath, message, params }: ErrorObject): string {
+  const detail: unknown = params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['allowedValues']
+  const text = `${instancePath || 'the value'} ${message}${detail === undefined ? '' : `: ${JSON.stringify(detail)}`}`
+  return text.slice(0, MAX_PROBLEM_CHARS).toWellFormed()
+}
+
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** @returns why a text is not JSON that the validator accepts, or undefined */
+export function problemOfText(validator: Validator, text: string | Uint8Array): string | undefined {
+  let value: unknown
+  try {
+    value = JSON.parse(typeof text === 'string' ? text : UTF8.decode(text))
+  } catch {
+    return 'the value is not JSON'
+  }
+  try {
+    return validator.problem(value)
+  } catch (error) {
+    if (error instanceof RangeError) return 'the value is nested too deeply'
+    throw error
+  }
+}

@@ -1,0 +1,17 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import type { Tokens } from './types.ts'
+
+/** Capability tokens for programs, and the operator's policy, which limits all tokens. */
+export const tokens = defineFeature<Tokens>({
+  name: 'tokens',
+  roles: ['full'],
+  verbs: { token: () => import('./cli-token.ts'), policy: () => import('./cli-policy.ts') },
+  otherNames: { 'user add': 'token create NAME --allow ACTION', 'user list': 'token ls' },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  events: ['token', 'policy'],
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },
+})

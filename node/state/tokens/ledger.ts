@@ -1,0 +1,164 @@
+import { randomBytes } from 'node:crypto'
+import { execute, requestOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Grant } from './blocks.ts'
+import {
+  endOf,
+  keys,
+  MAX_TOKENS,
+  records,
+  tokenForget,
+  tokenIssue,
+  tokenRenew,
+  tokenRevoke,
+  tokenStolen,
+} from './commands.ts'
+import { rightText, type Right } from './rights.ts'
+import type { IssuedToken, TokenRow } from './routes.ts'
+import { keyHash, recordName } from './standing.ts'
+import { mintToken } from './token.ts'
+
+const FORGET_BATCH = 256
+/** Each renewal is an agreed command. The burst lets many copies of a program share one token. */
+const RENEWAL_BURST = 32
+const RENEWALS_PER_LIFETIME = 32
+const MAX_RENEWALS_PER_SECOND = 4
+
+type Terms = Pick<Grant, 'id' | 'subject' | 'rights' | 'expires'>
+
+/** The cell's record of its tokens. */
+export class Ledger {
+  readonly #node: Pick<NodeContext, 'clock' | 'membership' | 'events'>
+  readonly #cell: CellState
+  readonly #renewals = new TokenBuckets(MAX_TOKENS)
+
+  constructor(node: Pick<NodeContext, 'clock' | 'membership' | 'events'>, cell: CellState) {
+    this.#node = node
+    this.#cell = cell
+  }
+
+  async issue(subject: string, rights: Right[], seconds: number, renewSeconds?: number): Promise<IssuedToken> {
+    if (renewSeconds !== undefined && renewSeconds <= seconds)
+      throw new CodedError('E_INVALID_INPUT', 'the time for renewal must be longer than the lifetime of the token', {
+        hint: 'for example, use --for 1h --renew-for 30d',
+      })
+    const lifetimeMs = Math.ceil(seconds * 1000)
+    const renewUntil = renewSeconds === undefined ? null : this.#after(renewSeconds * 1000)
+    const terms = { id: randomBytes(8).toString('hex'), subject, rights, expires: this.#after(lifetimeMs) }
+    const { token, key } = this.#mint(terms)
+    const fields = { name: recordName(terms), key, rights: rights.map(rightText), lifetimeMs, renewUntil }
+    await this.#cell.submit(requestOf(tokenIssue, fields))
+    this.#node.events.publish('token', { change: 'issued', subject, id: terms.id })
+    return { ...documentOf(terms, renewUntil), token }
+  }
+
+  /** @throws {CodedError} E_TOKEN_NOT_RENEWABLE, E_TOKEN_BUSY */
+  async renew(grant: Grant): Promise<IssuedToken> {
+    const name = recordName(grant)
+    const { lifetimeMs = 0, renewUntil = null } = records.get(this.#cell.tree, name) ?? {}
+    const obstacle = obstacleToRenewal(grant, renewUntil)
+    if (obstacle !== undefined)
+      throw new CodedError('E_TOKEN_NOT_RENEWABLE', obstacle, {
+        hint: 'ask the operator for a new token: `kairos token create NAME --renew-for 30d`',
+      })
+    const ratePerSecond = Math.min(MAX_RENEWALS_PER_SECOND, (1000 * RENEWALS_PER_LIFETIME) / lifetimeMs)
+    if (!this.#renewals.take(name, { ratePerSecond, burst: RENEWAL_BURST }, performance.now()))
+      throw new CodedError(
+        'E_TOKEN_BUSY',
+        `a token can be renewed at most ${RENEWALS_PER_LIFETIME} times in its lifetime`,
+        {
+          hint: 'keep using the present token, and renew it when half of its lifetime has passed',
+        },
+      )
+    const terms = { ...grant, expires: Math.min(this.#after(lifetimeMs), renewUntil!) }
+    const { token, key } = this.#mint(terms)
+    await this.#cell.submit(requestOf(tokenRenew, { name, key }))
+    this.#node.events.publish('token', { change: 'renewed', subject: grant.subject, id: grant.id })
+    return { ...documentOf(terms, renewUntil), token }
+  }
+
+  describe(grant: Grant): Omit<IssuedToken, 'token'> & { isRenewable: boolean } {
+    const renewUntil = records.get(this.#cell.tree, recordName(grant))?.renewUntil ?? null
+    return { ...documentOf(grant, renewUntil), isRenewable: obstacleToRenewal(grant, renewUntil) === undefined }
+  }
+
+  /** @param name - a subject, or the id of a token @throws {CodedError} E_TOKEN_UNKNOWN */
+  async revoke(name: string): Promise<{ subject: string; revoked: number }> {
+    await this.#cell.read()
+    const names = [...records.keys(this.#cell.tree)]
+    const isSubject = names.some((known) => known.startsWith(`${name}/`))
+    const start = isSubject ? `${name}/` : names.find((known) => known.endsWith(`/${name}`))
+    if (start === undefined)
+      throw new CodedError('E_TOKEN_UNKNOWN', `the cell has no token with the subject or id ${name}`, {
+        hint: '`kairos token ls` lists the tokens; those that have expired are forgotten',
+      })
+    const revoked = await execute(this.#cell, tokenRevoke, { start })
+    const subject = start.split('/')[0]!
+    this.#node.events.publish('token', { change: 'revoked', subject, id: isSubject ? null : name })
+    return { subject, revoked }
+  }
+
+  async endIssuedBy(peerId: string): Promise<void> {
+    await this.#cell.read()
+    // Without tokens nothing is proposed, so that this also works in a cell that is not yet upgraded.
+    if (records.use(this.#cell.tree).keys > 0) await this.#cell.submit(requestOf(tokenStolen, { peerId }))
+  }
+
+  /** As this node has applied them. */
+  rows(): TokenRow[] {
+    const { tree } = this.#cell
+    const now = this.#node.clock.now()
+    const { membership } = this.#node
+    return [...records.entries(tree)].map(([name, record]) => {
+      const [subject = '', id = ''] = name.split('/')
+      const expires = lastExpiry(keys.get(tree, name) ?? [])
+      const issuer = record.by === membership.self.peerId ? membership.self : membership.member(record.by)
+      return {
+        ...documentOf({ id, subject, rights: [], expires }, record.renewUntil),
+        rights: record.rights,
+        state: endOf(tree, record) ?? (now < expires ? 'valid' : 'expired'),
+        created: new Date(record.time).toISOString(),
+        issuer: issuer?.name ?? record.by,
+      }
+    })
+  }
+
+  async forgetExpired(retained: readonly (() => Iterable<string>)[]): Promise<void> {
+    if (!this.#cell.isLeader) return
+    const now = this.#node.clock.now()
+    const kept = new Set(retained.flatMap((names) => [...names()]))
+    const expired = [...keys.entries(this.#cell.tree)]
+      .filter(([name, all]) => lastExpiry(all) <= now && !kept.has(name))
+      .map(([name]) => name)
+    while (expired.length > 0)
+      await this.#cell.submit(requestOf(tokenForget, { names: expired.splice(0, FORGET_BATCH) }))
+  }
+
+  #mint(terms: Terms): { token: string; key: [hash: string, expires: number, by: string] } {
+    const { token, key } = mintToken(terms)
+    return { token, key: [keyHash(key), terms.expires, this.#node.membership.self.peerId] }
+  }
+
+  /** A Biscuit holds times in whole seconds. */
+  #after(ms: number): number {
+    return Math.ceil((this.#node.clock.now() + ms) / 1000) * 1000
+  }
+}
+
+function obstacleToRenewal({ isNarrowed, expires }: Grant, renewUntil: number | null): string | undefined {
+  if (isNarrowed) return 'a narrowed token cannot be renewed; renew the original and narrow that'
+  if (renewUntil === null) return 'the token was created without --renew-for'
+  return expires < renewUntil ? undefined : `the token cannot be renewed beyond ${new Date(renewUntil).toISOString()}`
+}
+
+function lastExpiry(all: readonly (readonly [string, number, string])[]): number {
+  return Math.max(0, ...all.map(([, expires]) => expires))
+}
+
+function documentOf({ id, subject, rights, expires }: Terms, renewUntil: number | null): Omit<IssuedToken, 'token'> {
+  const until = renewUntil === null ? null : new Date(renewUntil).toISOString()
+  return { id, subject, rights: rights.map(rightText), expires: new Date(expires).toISOString(), renewUntil: until }
+}

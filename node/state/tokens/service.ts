@@ -1,0 +1,89 @@
+import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { ACTIONS } from '../../features.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { names } from '../../files/names/index.ts'
+import { actionsOf, checkAction, type Actions } from './actions.ts'
+import { limitedCaller } from './caller.ts'
+import { MAX_TOKENS, records } from './commands.ts'
+import { policyHandlers, tokenHandlers } from './handlers.ts'
+import { Ledger } from './ledger.ts'
+import { authorizeNames } from './named-paths.ts'
+import { agreedPolicy, type Policy } from './policy.ts'
+import { parseRights } from './rights.ts'
+import type { TokenRow } from './routes.ts'
+import { tokensAt, withdrawalOf } from './standing.ts'
+import type { Tokens } from './types.ts'
+import { Verifier } from './verifier.ts'
+
+const POLICY_KEYS = featureMapKeys('policy')
+
+export function create(node: NodeContext): RunningFeature<Tokens> {
+  const cell = node.cellState!
+  let agreed: { policy: Policy | undefined } | undefined
+  const policy = () => (agreed ??= { policy: agreedPolicy(cell.tree) }).policy
+  let known: Actions | undefined
+  const actions = async () => (known ??= actionsOf(await node.api.routes(), ACTIONS))
+  const ledger = new Ledger(node, cell)
+  const verifier = new Verifier(cell, node.clock.now, policy)
+  const onChange = (keys?: readonly string[]): void => {
+    if (keys?.some((key) => key.startsWith(POLICY_KEYS)) ?? true) agreed = undefined
+    verifier.onChange(keys)
+  }
+  const unsubscribe = cell.subscribe(onChange, onChange)
+  const retained: (() => Iterable<string>)[] = []
+  const provides: Tokens = {
+    authenticate: (token) => verifier.authenticate(token),
+    callerOf: (holder) => limitedCaller({ ...holder, policy }),
+    async checkedRights(texts) {
+      const rights = parseRights(texts)
+      for (const right of rights) checkAction(await actions(), right)
+      return rights
+    },
+    withdrawalOf: (name, signer) => withdrawalOf(cell.tree, name, signer),
+    tokensAt: (subject, index) => tokensAt(cell.tree, subject, index),
+    retain: (tokenNames) => void retained.push(tokenNames),
+    endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
+    seal: async (purpose, secret) => node.use(names).secrets().sealSecret(purpose, secret),
+    unseal: async (purpose, box) => node.use(names).secrets().unsealSecret(purpose, box),
+  }
+  node.api.authorize(authorizeNames(node.membership.self.cell))
+  const recorded = node.metrics.gauge('kairos_tokens_recorded_entries', 'Tokens that the cell has recorded')
+  const rules = node.metrics.gauge('kairos_tokens_policy_entries', 'Rules of the policy of the cell')
+  node.metrics.beforeScrape(() => {
+    recorded.set(records.use(cell.tree).keys)
+    rules.set(policy()?.rules.length ?? 0)
+  })
+  const parts = { cell, events: node.events, ledger, verifier, actions, policy, checkedRights: provides.checkedRights }
+  return {
+    provides,
+    stop: async () => void unsubscribe(),
+    handlers: [...tokenHandlers(parts), ...policyHandlers(parts)],
+    tasks: [
+      { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
+      { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired(retained) },
+    ],
+    checks: () => [...checkTokens(ledger.rows()), ...checkPolicy(policy())],
+  }
+}
+
+function checkTokens(rows: readonly TokenRow[]): Finding[] {
+  if (rows.length > MAX_TOKENS * 0.9) {
+    const remedy = 'issue tokens with shorter lifetimes, or let programs narrow one token instead'
+    return [warning('tokens', `the cell records ${rows.length} of at most ${MAX_TOKENS} tokens`, remedy)]
+  }
+  const valid = rows.filter(({ state }) => state === 'valid').map(({ subject }) => subject)
+  const voided = new Set(rows.filter(({ state }) => state === 'void').map(({ subject }) => subject))
+  const waiting = [...voided.difference(new Set(valid))]
+  if (waiting.length === 0) return rows.length === 0 ? [] : [good('tokens', `${valid.length} valid`)]
+  const message = `a recovery or restore voided the tokens of ${waiting.slice(0, 10).join(', ')}`
+  return [warning('tokens', message, 'issue new ones with `kairos token create`, or revoke the old ones')]
+}
+
+function checkPolicy(policy: Policy | undefined): Finding[] {
+  if (policy === undefined) return []
+  if (policy.fault === undefined) return [good('policy', `rules in force: ${policy.rules.length}`)]
+  const message = `this node cannot read the policy and refuses all tokens: ${policy.fault}`
+  return [bad('policy', message, 'upgrade this node, or replace the policy with `kairos policy set`')]
+}

@@ -1,0 +1,146 @@
+import { setMaxListeners } from 'node:events'
+import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import type { Grant } from './blocks.ts'
+import { limitedCaller } from './caller.ts'
+import type { Policy } from './policy.ts'
+import { endError, recordName, signerOf, standingOf, type Standing } from './standing.ts'
+import { readToken } from './token.ts'
+
+const MAX_CACHED = 4096
+const BY_TOKEN = ['tokens', 'token-keys'].map(featureMapKeys)
+const STOLEN = featureMapKeys('token-stolen')
+
+/** A token whose signatures have been verified. */
+interface Verified {
+  grant: Grant
+  caller: Caller
+  standing: Standing
+  /** The verifier's version at which `standing` was read. */
+  version: number
+  ending?: AbortController
+}
+
+/** Turns tokens into callers, and ends those callers when their tokens end. */
+export class Verifier {
+  readonly #cell: Pick<CellState, 'tree' | 'read'>
+  readonly #now: () => number
+  readonly #policy: () => Policy | undefined
+  readonly #cache = new Map<string, Verified>()
+  readonly #byCaller = new WeakMap<Caller, Verified>()
+  /** Tokens whose `ended` signal is in use. They are held weakly, because a holder can derive any number of tokens. */
+  readonly #watched = new Set<WeakRef<Verified>>()
+  readonly #bySignal = new WeakMap<AbortSignal, Verified>()
+  /** Grows whenever the cell's record of tokens changes. */
+  #version = 0
+
+  constructor(cell: Pick<CellState, 'tree' | 'read'>, now: () => number, policy: () => Policy | undefined) {
+    this.#cell = cell
+    this.#now = now
+    this.#policy = policy
+  }
+
+  /** @throws {CodedError} E_UNAUTHORIZED, E_NO_QUORUM */
+  authenticate(token: string): Caller | Promise<Caller> {
+    const cached = this.#cache.get(token)
+    if (cached === undefined) return this.#verify(token)
+    return this.#callerOf(cached)
+  }
+
+  /** @returns undefined for a caller without a token */
+  grantOf(caller: Caller): Grant | undefined {
+    return this.#byCaller.get(caller)?.grant
+  }
+
+  /** @param changed - keys of the agreed state; undefined if any of them may have changed */
+  onChange(changed?: readonly string[]): void {
+    const names = new Set<string>()
+    for (const key of changed ?? [])
+      for (const start of BY_TOKEN) if (key.startsWith(start)) names.add(key.slice(start.length))
+    const isAny = changed === undefined || changed.some((key) => key.startsWith(STOLEN))
+    if (!isAny && names.size === 0) return
+    this.#version++
+    this.#endWhere((grant) => isAny || names.has(recordName(grant)))
+  }
+
+  endExpired(): void {
+    const now = this.#now()
+    this.#endWhere(({ expires }) => now >= expires)
+  }
+
+  #endWhere(isConcerned: (grant: Grant) => boolean): void {
+    for (const reference of this.#watched) {
+      const verified = reference.deref()
+      if (verified === undefined || (isConcerned(verified.grant) && this.#end(verified) !== undefined))
+        this.#watched.delete(reference)
+    }
+  }
+
+  async #verify(token: string): Promise<Caller> {
+    let verified = this.#verifiedOf(grantIn(token))
+    const isUnrecorded = verified.standing === 'unknown' || verified.standing === 'replaced'
+    if (isUnrecorded && this.#now() < verified.grant.expires) {
+      // Another member may have issued the token a moment ago.
+      await this.#cell.read()
+      verified = this.#verifiedOf(verified.grant)
+    }
+    const caller = this.#callerOf(verified)
+    if (this.#cache.size >= MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
+    this.#cache.set(token, verified)
+    return caller
+  }
+
+  #verifiedOf(grant: Grant): Verified {
+    const caller = limitedCaller({
+      ...grant,
+      name: `token:${grant.subject}`,
+      tokenName: recordName(grant),
+      tokenSigner: signerOf(this.#cell.tree, grant),
+      policy: this.#policy,
+      end: () => this.#end(verified),
+      ended: () => this.#signalOf(verified),
+    })
+    const verified: Verified = { grant, caller, standing: standingOf(this.#cell.tree, grant), version: this.#version }
+    this.#byCaller.set(caller, verified)
+    return verified
+  }
+
+  #callerOf(verified: Verified): Caller {
+    const error = this.#end(verified)
+    if (error !== undefined) throw error
+    return verified.caller
+  }
+
+  /** Returns the reason why the token is not valid now, and aborts its signal with that reason. */
+  #end(verified: Verified): CodedError | undefined {
+    if (verified.version !== this.#version) {
+      verified.standing = standingOf(this.#cell.tree, verified.grant)
+      verified.version = this.#version
+    }
+    const error = endError(verified.standing, verified.grant, this.#now())
+    if (error !== undefined) verified.ending?.abort(error)
+    return error
+  }
+
+  #signalOf(verified: Verified): AbortSignal {
+    if (verified.ending === undefined) {
+      verified.ending = new AbortController()
+      // Every open stream of the token listens.
+      setMaxListeners(0, verified.ending.signal)
+      this.#bySignal.set(verified.ending.signal, verified)
+      if (this.#end(verified) === undefined) this.#watched.add(new WeakRef(verified))
+    }
+    return verified.ending.signal
+  }
+}
+
+function grantIn(token: string): Grant {
+  try {
+    return readToken(token)
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    throw new CodedError('E_UNAUTHORIZED', error.message, { hint: error.hint! })
+  }
+}

@@ -1,0 +1,129 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { RateLimit } from '../../../protocols/shared/rate-limit.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
+import { frameCodec, MAX_MESSAGE_BYTES, shardOf, sizeOf, type WireMessage } from '../../../protocols/topics/index.ts'
+import type { GossipMessage, Network, TopicSpec } from '../../mesh/network/index.ts'
+import type { Message, Publication } from './types.ts'
+
+/** The budgets are in bytes, and protocols/topics/spec.md explains them. A signature costs as much as this many bytes. */
+const FRAME_COST = 1024
+const SEND_BYTES_PER_SECOND = 262_144
+const FROM_ONE_AUTHOR = { ratePerSecond: 327_680, burst: 1_048_576 }
+const FROM_ALL_AUTHORS = { ratePerSecond: 2_097_152, burst: 4_194_304 }
+/** In frames. An author that keeps its budget of bytes stays below it. */
+const FRAMES_OF_ONE_AUTHOR = { ratePerSecond: 320, burst: 1024 }
+const MAX_WAITING_BYTES = 2_097_152
+/** The heads of a message's array, subject and data in dag-cbor. */
+const HEAD_BYTES = 9
+
+interface Frame {
+  topic: string
+  bytes: Uint8Array
+}
+
+/** Carries messages between this node and the others, within the budgets. */
+export class TopicMesh {
+  readonly #network: Pick<Network, 'publish' | 'pubsub'>
+  readonly #topics: readonly string[]
+  readonly #sent = new RateLimit(SEND_BYTES_PER_SECOND)
+  readonly #received = new TokenBuckets(10_000)
+  readonly #stopped = new AbortController()
+  #sending: Promise<unknown> = Promise.resolve()
+  #waitingBytes = 0
+
+  constructor(network: Pick<Network, 'publish' | 'pubsub'>, topics: readonly string[]) {
+    this.#network = network
+    this.#topics = topics
+  }
+
+  get waitingBytes(): number {
+    return this.#waitingBytes
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  /** Subscribes to the gossip topics on which subjects of this pattern can arrive. */
+  join(pattern: string): void {
+    for (const topic of /^[*>]/.test(pattern) ? this.#topics : [this.#topics[shardOf(pattern)]!])
+      this.#network.pubsub.subscribe(topic)
+  }
+
+  specs(deliver: (messages: Message[]) => void): TopicSpec[] {
+    return this.#topics.map((topic, shard) => ({
+      topic,
+      budget: FRAMES_OF_ONE_AUTHOR,
+      validate: (message) => this.#validate(message, shard),
+      deliver({ data: frame, author }) {
+        const from = author.toString()
+        deliver(frameCodec.decode(frame).map(([subject, data]) => ({ subject, data, from })))
+      },
+    }))
+  }
+
+  /**
+   * Queues the messages that another node may want. @returns a promise that resolves when they have been sent
+   * @throws {CodedError} E_TOPIC_BUDGET at once, if the queue is full
+   */
+  send(messages: readonly Publication[]): Promise<void> {
+    const frames = this.#framesOf(messages)
+    if (frames.length === 0) return Promise.resolve()
+    const cost = frames.reduce((sum, { bytes }) => sum + bytes.length + FRAME_COST, 0)
+    if (this.#waitingBytes + cost > MAX_WAITING_BYTES)
+      throw new CodedError('E_TOPIC_BUDGET', 'this node may send 256 KiB/s to the mesh, and 2 MiB would be waiting', {
+        hint: 'publish more slowly, or with --local if the subscribers are on this node',
+      })
+    this.#waitingBytes += cost
+    const sent = this.#sending.then(() => this.#sendInTime(frames)).finally(() => (this.#waitingBytes -= cost))
+    this.#sending = sent.catch(() => undefined)
+    return sent
+  }
+
+  async #sendInTime(frames: readonly Frame[]): Promise<void> {
+    const { signal } = this.#stopped
+    for (const { topic, bytes } of frames) {
+      const waitMs = this.#sent.take('', bytes.length + FRAME_COST, performance.now())
+      if (waitMs > 0) await delay(waitMs, undefined, { signal }).catch(() => undefined)
+      if (signal.aborted) throw new CodedError('E_STOPPING', 'the node stopped before it had sent all messages')
+      await this.#network.publish(topic, bytes)
+    }
+  }
+
+  #framesOf(messages: readonly Publication[]): Frame[] {
+    const frames: Frame[] = []
+    for (const [shard, group] of Map.groupBy(messages, ({ subject }) => shardOf(subject))) {
+      const topic = this.#topics[shard]!
+      if (this.#network.pubsub.getSubscribers(topic).length === 0) continue
+      const batches: WireMessage[][] = []
+      let room = 0
+      for (const { subject, data } of group) {
+        const size = subject.length + sizeOf(data) + HEAD_BYTES
+        if (size > room) {
+          batches.push([])
+          room = MAX_MESSAGE_BYTES
+        }
+        batches.at(-1)!.push([subject, data])
+        room -= size
+      }
+      frames.push(...batches.map((batch) => ({ topic, bytes: frameCodec.encode(batch) })))
+    }
+    return frames
+  }
+
+  #validate({ data, author }: GossipMessage, shard: number): Verdict {
+    const [cost, now] = [data.length + FRAME_COST, performance.now()]
+    const isWithin =
+      this.#received.take(author.toString(), FROM_ONE_AUTHOR, now, cost) &&
+      this.#received.take('', FROM_ALL_AUTHORS, now, cost)
+    if (!isWithin) return ignore('E_GOSSIP_BUDGET')
+    try {
+      const isInPlace = frameCodec.decode(data).every(([subject]) => shardOf(subject) === shard)
+      return isInPlace ? ACCEPT : reject('E_GOSSIP_TOPIC')
+    } catch (error) {
+      return reject(codeOf(error))
+    }
+  }
+}

@@ -1,0 +1,44 @@
+import { expect } from 'chai'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ROOT } from '../../helpers/kairos.ts'
+import { Stage } from '../../helpers/processes.ts'
+import { runAsTyped } from '../../helpers/shell-pages.ts'
+
+const TUTORIALS = join(ROOT, 'docs/tutorials')
+
+describe('the tutorials', () => {
+  let stage: Stage
+  beforeEach(async () => {
+    stage = await Stage.open()
+  })
+  afterEach(() => stage.close())
+
+  for (const file of readdirSync(TUTORIALS)) {
+    it(`${file} runs as written, prints what it shows, and stops what it started`, async () => {
+      const { script, shown } = partsOf(readFileSync(join(TUTORIALS, file), 'utf8'))
+      const { code, stdout, stderr } = await runAsTyped(stage, script)
+      expect(code, `${stdout}\n${stderr}`).to.equal(0)
+      expect(shown, 'the output that the page shows').not.to.have.length(0)
+      for (const line of shown) expect(stdout, stdout).to.match(patternOf(line))
+    })
+  }
+})
+
+/** A `sh` block is typed, a `js` block is saved under the name in its first line, and a `text` block is output. */
+function partsOf(page: string): { script: string; shown: string[] } {
+  const commands: string[] = []
+  const shown: string[] = []
+  for (const [, language, text = ''] of page.matchAll(/^```(\w*)\n(.*?)\n```$/gms)) {
+    if (language === 'sh') commands.push(text)
+    else if (language === 'js') commands.push(`cat >${/^\/\/ (\S+)/.exec(text)![1]} <<'END'\n${text}\nEND`)
+    else shown.push(...text.split('\n'))
+  }
+  return { script: commands.join('\n'), shown }
+}
+
+/** `…` matches any text, and the width of a column may differ. */
+function patternOf(line: string): RegExp {
+  const literal = line.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')
+  return new RegExp(`^${literal.replaceAll('…', '.*').replace(/ +/g, ' +')}$`, 'm')
+}

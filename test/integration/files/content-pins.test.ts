@@ -1,0 +1,18 @@
+import { expect } from 'chai'
+import { PinKills } from '../../helpers/pin-kills.ts'
+
+/** Every second time all that no pin holds is swept. More in `test:long`. */
+const KILLS = 2
+
+describe('pins of a process that is killed', () => {
+  let kills: PinKills
+  beforeEach(async () => {
+    kills = await PinKills.open()
+  })
+  afterEach(() => kills.close())
+
+  it(`(kill -9, ${KILLS} times) are all there that were acknowledged, whole, and gc takes all else`, async () => {
+    for (let kill = 0; kill < KILLS; kill++) await kills.cycle(kill % 2 === 1)
+    expect(kills.acknowledged).to.be.greaterThan(0)
+  })
+})

@@ -1,0 +1,79 @@
+import { rm } from 'node:fs/promises'
+import { expect } from 'chai'
+import type { CellDocument, ValidatorsDocument } from '../../../node/operations.ts'
+import { RealCell } from '../../helpers/cell.ts'
+import { Operators } from '../../helpers/operators.ts'
+import { document, eventually } from '../../helpers/processes.ts'
+
+describe('a cell whose founder is lost', () => {
+  let cell: RealCell
+  before(async () => void (cell = await RealCell.of(3)))
+  after(() => cell.close())
+
+  it('invites again after its majority has granted a member the right, and never grants found', async () => {
+    await cell.end('a')
+    await rm(cell.stage.path('a'), { recursive: true })
+    await cell.leader()
+    await cell.stage.did('b', ['members', 'rm', 'a'])
+    expect((await cell.stage.kairos('b', ['invite'])).stderr).to.include('members grant b issue')
+    expect((await cell.stage.kairos('c', ['members', 'grant', 'b', 'found'])).code).to.equal(128)
+    await cell.stage.did('c', ['members', 'grant', 'b', 'issue'])
+    const rows = await cell.members('b')
+    expect(Object.fromEntries(rows.map(({ name, mayInvite }) => [name, mayInvite]))).to.eql({ b: true, c: false })
+    for (const more of [
+      ['--rights', 'found'],
+      ['--cell', 'other'],
+    ])
+      expect((await cell.stage.kairos('b', ['invite', ...more])).stderr).to.include('E_TICKET_RIGHTS')
+    await cell.join('d', 'b')
+    await cell.voters(3)
+    await cell.acquainted()
+  })
+})
+
+describe('grants and generations in a mesh of two operators', () => {
+  let mesh: Operators
+  const did = (node: string, ...args: string[]) => mesh.stage.did(node, args)
+  const cellOf = (node: string) => document<CellDocument>(mesh.stage.path(node), 'cell')
+  const addressOf = async (node: string) => (await mesh.stage.json<{ addresses: string[] }>(node, ['id'])).addresses[0]!
+
+  before(async () => {
+    mesh = await Operators.open()
+    await mesh.found(['alpha', 'beta'], 300)
+    await Promise.all(['alpha', 'beta'].map((name) => mesh.run(name)))
+    for (const name of ['two', 'three']) {
+      await mesh.join(name, 'alpha', 'full')
+      await mesh.run(name)
+    }
+    await eventually('the chain names all three members', async () => {
+      const { operators } = await mesh.stage.json<ValidatorsDocument>('beta', ['validators'])
+      return operators.find(({ cell }) => cell === 'alpha')?.members.length === 3
+    })
+  })
+  after(() => mesh.close())
+
+  it('another cell accepts a light node that a grantee has admitted', async () => {
+    await did('two', 'members', 'grant', 'two', 'issue')
+    await mesh.join('lamp', 'two', 'light')
+    await mesh.run('lamp')
+    await did('lamp', 'peers', 'connect', await addressOf('beta'))
+    expect(await did('beta', 'query', 'status', '--peer', 'lamp')).to.include('light')
+    await mesh.end('lamp')
+  })
+
+  it('a stolen node that recovers on its own stops nobody, and whom it admits is refused', async () => {
+    await mesh.end('three')
+    await did('three', 'cell', 'recover', '--yes')
+    await mesh.run('three')
+    await eventually('the cell has heard of it', async () =>
+      (await mesh.stage.kairos('two', ['doctor'])).stdout.includes('three runs a later generation'),
+    )
+    await mesh.join('friend', 'three', 'light')
+    await mesh.run('friend')
+    for (const name of ['beta', 'two']) {
+      const { stderr } = await mesh.stage.kairos('friend', ['peers', 'connect', await addressOf(name)])
+      expect(stderr, name).to.include('E_CERT_NOT_FROM_GENESIS')
+    }
+    expect(await cellOf('alpha')).to.include({ generation: 0 })
+  })
+})

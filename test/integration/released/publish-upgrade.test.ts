@@ -1,0 +1,56 @@
+import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
+import { Checkout } from '../../helpers/checkout.ts'
+import { carOf, directory, writeTree } from '../../helpers/gateway.ts'
+import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+
+describe('publishing in a cell with a member of release 754b92c', () => {
+  let checkout, stage, oldNode
+  const run = (node, args, input) => stage.kairos(node, args, { input, ...(node === 'old' && { bin: checkout.bin }) })
+  const did = async (node, args, input) => {
+    const { code, stdout, stderr } = await run(node, args, input)
+    expect(code, stderr).to.equal(0)
+    return stdout.trim()
+  }
+  const addFolder = async (node, text) => did(node, ['add', '-rQ', await writeTree(stage.path(text), { a: text })])
+
+  before(async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    checkout = await Checkout.of('754b92c')
+    if (checkout === undefined) return this.skip()
+    stage = await Stage.open()
+    await did('old', ['init', '--name', 'old', '--profile', 'test'])
+    oldNode = await stage.runApart('old', [], { bin: checkout.bin })
+    await did('new', [
+      'join',
+      await did('old', ['invite', '--role', 'full', '-q']),
+      '--name',
+      'new',
+      '--profile',
+      'test',
+    ])
+    await stage.run('new')
+    await eventually('two votes', async () => /new.* voter +voter/.test((await run('new', ['members', 'ls'])).stdout))
+  })
+  after(async () => {
+    await stage?.close()
+    await checkout?.remove()
+  })
+
+  it('accepts what either member has added and refuses a foreign block, before and after the upgrade', async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    await did('new', ['pin', 'add', await addFolder('old', 'first'), '--public'])
+    await did('old', ['pin', 'add', await addFolder('new', 'second'), '--public'])
+    const secret = { cid: CID.parse(await did('old', ['add', '-Q', '-'], 'private')) }
+    const [foreign, disguised] = [await directory({ secret }), await directory({ other: secret })]
+    await did('old', ['add', '--car', '-'], carOf([foreign]))
+    await did('new', ['add', '-'], disguised.bytes)
+    const refusal = async ({ cid }) => (await run('new', ['pin', 'add', `${cid}`, '--public'])).stderr
+    expect(await refusal(disguised)).to.include('no member of the cell that answered')
+    const kept = await addFolder('old', 'third')
+    await oldNode.stop()
+    await stage.run('old')
+    await eventually('it is published', async () => (await run('new', ['pin', 'add', kept, '--public'])).code === 0)
+    expect(await refusal(foreign)).to.include('according to old')
+  })
+})

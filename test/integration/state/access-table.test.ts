@@ -1,0 +1,93 @@
+import { expect } from 'chai'
+import { readFile } from 'node:fs/promises'
+import type { Route } from '../../../node/base/http/route.ts'
+import { narrowToken } from '../../../node/state/tokens/token.ts'
+import { nameOf, PUBLIC_ROUTES, sampleOf } from '../../helpers/access-samples.ts'
+import { TRANSPORTS, type Place } from '../../helpers/access-table.ts'
+import { RealCell } from '../../helpers/cell.ts'
+import { ROUTES } from '../../helpers/routes.ts'
+
+const GUARDED = ROUTES.filter(({ policy }) => policy !== 'none')
+const ACTIONS = [...new Set(GUARDED.flatMap(({ action }) => action ?? []))]
+const [DENIED, FORBIDDEN] = ['E_UNAUTHORIZED', 'E_FORBIDDEN']
+
+describe('every route, over every transport, with every kind of token', () => {
+  let cell: RealCell
+  let place: Place
+  const deferred: (() => unknown)[] = []
+  /** Tokens by the action that they were made for. */
+  const kinds = new Map<string, Record<string, string>>()
+
+  before(async () => {
+    cell = await RealCell.of(1)
+    const read = async (file: string) => (await readFile(cell.stage.path('a', file), 'utf8')).trim()
+    const [url, owner] = [await read('api'), await read('api.token')]
+    place = { url, owner, socketPath: cell.stage.path('a', 'api.sock'), defer: (close) => void deferred.push(close) }
+    const post = async (path: string, body: object) => {
+      const headers = { authorization: `Bearer ${owner}`, 'content-type': 'application/json' }
+      const response = await fetch(`${url}/api/v1/tokens/${path}`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify(body),
+      })
+      expect(response.status).to.equal(200)
+      return (await response.json()).token
+    }
+    for (const action of ACTIONS) {
+      // A token that may run jobs may read its own, which jobs.test.ts checks.
+      const implying = action === 'job.read' ? [action, 'job.run'] : [action]
+      const others = ACTIONS.filter((other) => !implying.includes(other)).slice(0, 31)
+      const [valid, wrong, revoked] = await Promise.all([
+        post('create', { subject: 'valid', allow: [action, ...others] }),
+        post('create', { subject: 'wrong', allow: others }),
+        post('create', { subject: 'revoked', allow: [action] }),
+      ])
+      const expired = narrowToken(valid, { expires: 1000 })
+      const narrowed = narrowToken(valid, { only: others.map((other) => ({ action: other, prefix: '' })) })
+      const elsewhere = narrowToken(valid, { only: [{ action, prefix: '~elsewhere/' }] })
+      kinds.set(action, { valid, wrong, revoked, expired, narrowed, elsewhere })
+    }
+    await post('revoke', { name: 'revoked' })
+  })
+  afterEach(() => Promise.all(deferred.splice(0).map((close) => close())))
+  after(() => cell.close())
+
+  /** Rows of the kind of token, the token and the outcome. `allowed` is any outcome but a refusal of the token. */
+  function rowsOf(route: Route, params: object): [kind: string, token: string | undefined, outcome: string][] {
+    const { action, isOpenToTokens, resources, method, live } = route
+    const tokens = kinds.get(action ?? ACTIONS[0]!)!
+    const outcomes: Record<string, string> = { none: DENIED, expired: DENIED, revoked: DENIED }
+    if (!isOpenToTokens) Object.assign(outcomes, { wrong: FORBIDDEN, narrowed: FORBIDDEN })
+    const own = resources?.(route.params.parse(params)).filter((need) => typeof need === 'string' || 'prefix' in need)
+    if (!isOpenToTokens && own?.length !== 0) outcomes.elsewhere = FORBIDDEN
+    if (action === undefined && !isOpenToTokens) outcomes.valid = FORBIDDEN
+    // Calls that would change the node, or never end, are tried with a valid token by the tests of their features.
+    else if (method === 'GET' && (live === undefined || live.when !== undefined)) outcomes.valid = 'allowed'
+    return Object.entries(outcomes).map(([kind, outcome]) => [kind, tokens[kind], outcome])
+  }
+
+  it('has a row for every route', () => {
+    const unsampled = GUARDED.filter((route) => sampleOf(route) === undefined)
+    expect(unsampled.map(nameOf), 'add these to SAMPLES in test/helpers/access-samples.ts').to.deep.equal([])
+    const unlisted = ROUTES.filter(({ policy, path }) => policy === 'none' && PUBLIC_ROUTES[path] === undefined)
+    expect(unlisted.map(nameOf), 'add these to PUBLIC_ROUTES in test/helpers/access-samples.ts').to.deep.equal([])
+  })
+
+  for (const [name, open] of Object.entries(TRANSPORTS))
+    it(`is decided by the token over ${name}`, async () => {
+      const transport = await open(place)
+      const offered = GUARDED.filter((route) => transport.offers(route))
+      expect(offered.length).to.be.above(GUARDED.length / 2)
+      const faults: string[] = []
+      for (const route of offered) {
+        const params = sampleOf(route)
+        if (params === undefined) continue
+        for (const [kind, token, expected] of rowsOf(route, params)) {
+          const outcome = await transport.call(route, params, token)
+          const isRight = expected === 'allowed' ? outcome !== DENIED && outcome !== FORBIDDEN : outcome === expected
+          if (!isRight) faults.push(`${nameOf(route)} with the token "${kind}": ${outcome}, not ${expected}`)
+        }
+      }
+      expect(faults).to.deep.equal([])
+    })
+})

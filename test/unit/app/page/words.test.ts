@@ -1,0 +1,23 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { expect } from 'chai'
+import { de } from '../../../../node/app/page/browser/words/de.ts'
+
+const FOLDER = fileURLToPath(new URL('../../../../node/app/page/browser/', import.meta.url))
+
+describe('the texts of the page', () => {
+  const texts = Object.entries(de)
+
+  it('have the same values in each language', () => {
+    const valuesIn = (text: string) => [...text.matchAll(/\{\d\}/g)].map(([value]) => value).toSorted()
+    for (const [english, german] of texts) expect(valuesIn(german), english).to.deep.equal(valuesIn(english))
+  })
+
+  it('are said somewhere', () => {
+    const files = readdirSync(FOLDER, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'))
+    const code = files.filter((name) => !name.startsWith('words')).map((name) => readFileSync(FOLDER + name, 'utf8'))
+    const said = code.join('\n')
+    const unsaid = texts.map(([english]) => english).filter((english) => !said.includes(`'${english}'`))
+    expect(unsaid).to.deep.equal([])
+  })
+})

@@ -1,0 +1,77 @@
+import { expect } from 'chai'
+import { connect } from '../../../../node/app/library/client-node.ts'
+import { eventually } from '../../../helpers/processes.ts'
+import { startScene, TOKEN } from './scene.ts'
+
+const failureOf = (promise) => promise.then(expect.fail, (error) => error)
+
+describe('kairos-mesh/client', () => {
+  let scene, mesh
+  const until = (what, look) => eventually(what, () => look(scene.state))
+  beforeEach(async () => {
+    scene = await startScene()
+    mesh = await connect({ path: scene.path, token: TOKEN })
+  })
+  afterEach(async () => {
+    mesh.close()
+    await scene.stop()
+  })
+
+  it('calls methods by their names, also over a WebSocket, and throws errors with their codes', async () => {
+    const remote = await connect({ url: scene.url, token: `${TOKEN}\n` }) // as it is read from a file
+    expect(await remote.kv.put({ keys: ['a'] })).to.deep.equal({ revision: 1 })
+    expect(await remote.count({ to: 1000 })).to.have.length(1000)
+    expect(await failureOf(remote.echo())).to.include({ code: 'E_PARAMETER' })
+    expect(await failureOf(remote.call('nothing'))).to.include({ code: 'E_NO_ROUTE' })
+    expect(await failureOf(remote.echo({ text: 'ü'.repeat(1_100_000) }))).to.include({ code: 'E_BODY_TOO_LARGE' })
+    remote.close()
+    expect(await failureOf(remote.echo({ text: '' }))).to.include({ code: 'E_ABORTED' })
+    expect(await failureOf(connect({ url: scene.url, token: 'wrong' }))).to.include({ code: 'E_UNAUTHORIZED' })
+  })
+
+  it('resumes a watch without losing or repeating a change, even before the first one', async () => {
+    const changes = mesh.kv.watch()[Symbol.asyncIterator]()
+    await until('it watches', ({ watchers }) => watchers === 1)
+    await mesh.echo({ text: '' })
+    const keys = []
+    for (const written of [['a', 'b'], ['c']]) {
+      scene.cutSockets()
+      scene.put(...written)
+      for (const _ of written) keys.push((await changes.next()).value.key)
+    }
+    expect(keys).to.deep.equal(['a', 'b', 'c'])
+    const pending = failureOf(changes.next())
+    await changes.return()
+    await pending
+    await until('the watcher has gone', ({ watchers }) => watchers === 0)
+  })
+
+  it('repeats a read after a lost connection, but never a write', async () => {
+    const [read, write] = [mesh.slowRead(), failureOf(mesh.slowWrite())]
+    await until('both wait', ({ waiting }) => waiting === 2)
+    scene.cutSockets()
+    expect(await write).to.include({ code: 'E_OUTCOME_UNKNOWN' })
+    await until('the read is repeated', ({ slowCalls }) => slowCalls === 3)
+    scene.release()
+    await read
+    expect(scene.state.slowCalls).to.equal(3)
+  })
+
+  it('holds a stream back while the program does not read, and fails a list that was cut', async () => {
+    const rows = mesh.count({ to: 100_000 })
+    await rows[Symbol.asyncIterator]().next()
+    await mesh.echo({ text: '' })
+    expect(scene.state.produced).to.be.below(300)
+    scene.cutSockets()
+    expect(await failureOf(rows)).to.include({ code: 'E_NODE_UNREACHABLE' })
+  })
+
+  it('cancels a call by its signal', async () => {
+    const stop = new AbortController()
+    const call = failureOf(mesh.slowRead({}, { signal: stop.signal }))
+    await until('it waits', ({ waiting }) => waiting === 1)
+    stop.abort('enough')
+    expect(await call).to.equal('enough')
+    await until('it has ended', ({ waiting }) => waiting === 0)
+  })
+})

@@ -1,0 +1,45 @@
+import { expect } from 'chai'
+import { useOverview } from '../../../../node/base/cli/help.ts'
+import { createProgram } from '../../../../node/base/cli/program.ts'
+import { VERBS } from '../../../../node/features.ts'
+import { kairosHere } from '../../../helpers/here.ts'
+
+describe('kairos help', () => {
+  it('names every verb on one screen', async () => {
+    const { stdout } = await kairosHere(['help'])
+    const lines = stdout.trimEnd().split('\n')
+    expect(lines.length).to.be.at.most(24)
+    expect(lines.filter((line) => line.length > 80)).to.deep.equal([])
+    expect(stdout.split(/[\s,]+/)).to.include.members(Object.keys(VERBS))
+    expect((await kairosHere(['--help'])).stdout).to.equal(stdout)
+  })
+
+  it('describes every verb, option and exit code with --all', async () => {
+    const { stdout } = await kairosHere(['help', '--all'])
+    for (const verb of Object.keys(VERBS)) expect(stdout).to.match(new RegExp(`^  ${verb} .* \\w+`, 'm'))
+    expect(stdout).to.contain('KAIROS_TOKEN').and.contain('Exit codes:\n  0   done\n')
+  })
+
+  it('lists the subcommands of every depth with --all', async () => {
+    const { stdout } = await kairosHere(['help', '--all'])
+    for (const verb of ['pin add', 'kv lease grant']) expect(stdout).to.match(new RegExp(`^  ${verb}  +\\w+`, 'm'))
+  })
+
+  it('lists the subcommands of a group before the global options', async () => {
+    expect((await kairosHere(['help', 'pin'])).stdout).to.match(/\nCommands:\n.*\nGlobal Options:\n.*\nExamples:\n/s)
+  })
+
+  it('keeps the capitals of a word such as CID at the start of a description', async () => {
+    expect((await kairosHere(['help', 'gateway', 'url'])).stdout).to.match(/cid +CID/)
+  })
+
+  it('lists a new verb under the topic that it names, or under Other', () => {
+    const program = createProgram()
+    useOverview(program)
+    program.command('add')
+    program.command('mount').helpGroup('Content')
+    program.command('lock').helpGroup('Keys')
+    program.command('note')
+    expect(program.helpInformation()).to.match(/Content +add, mount\n +Keys +lock\n +Other +note\n/)
+  })
+})

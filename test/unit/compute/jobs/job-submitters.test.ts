@@ -1,0 +1,42 @@
+import { expect } from 'chai'
+import { withSubmitter } from '../../../../node/compute/jobs/commands.ts'
+import { Submitters } from '../../../../node/compute/jobs/submitters.ts'
+import { initialState } from '../../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+
+const token = (subject: string) => ({ name: `token:${subject}`, token: `${subject}/1` })
+
+describe('the submitters of a job', () => {
+  it('do not wait for a run that somebody else starts after theirs has ended', () => {
+    const list = withSubmitter([], { name: 'owner' }, undefined, false)
+    const waiting = (before: object) => withSubmitter(list, token('a'), before, false).map(({ isWaiting }) => isWaiting)
+    expect(waiting({})).to.deep.equal([true, true])
+    expect(waiting({ end: { state: 'failed' } })).to.deep.equal([false, true])
+  })
+
+  it('are bounded, and tokens cannot push the owner out', () => {
+    let list = withSubmitter([], { name: 'owner' }, undefined, false)
+    for (let count = 0; count < 30; count++) list = withSubmitter(list, token(`t${count}`), {}, false)
+    expect([list.length, list[0].name, list.at(-1).name]).to.deep.equal([12, 'owner', 'token:t29'])
+  })
+
+  it('stay on the disk of the node that took the job while a member is outdated, so that a revocation cancels it', async () => {
+    const [disk, sent] = [new Map(), []]
+    async function submit(request) {
+      if (request.type === 'job-submit-by') throw new CodedError('E_MEMBER_OUTDATED', 'upgrade b')
+      sent.push(request.type)
+      return { ok: true, value: false }
+    }
+    const node = {
+      cellState: { tree: initialState().tree, isLeader: false, submit },
+      store: () => ({ entries: () => disk, put: async (id, list) => disk.set(id, list) }),
+      load: async () => ({ retain() {}, withdrawalOf: () => 'the token was revoked' }),
+    }
+    const book = { get() {}, open: () => [{ id: 'j', turn: 1 }] }
+    await new Submitters(node, book).submit({ job: 'j' }, { name: 'token:a', tokenName: 'a/1' })
+    const restarted = new Submitters(node, book)
+    await restarted.start()
+    await restarted.cancelWithdrawn()
+    expect(sent).to.deep.equal(['job-submit', 'job-report'])
+  })
+})

@@ -1,0 +1,28 @@
+import { once } from 'node:events'
+import { expect } from 'chai'
+import { Fetcher } from '../../../../node/files/content/fetcher.ts'
+import { block } from '../../../helpers/gateway.ts'
+
+describe('a search for a block', () => {
+  it('ends when the node stores the block by itself', async () => {
+    const { cid, bytes } = await block('from outside')
+    const searching = Promise.withResolvers()
+    let held
+    async function* findNothing(_cid, { signal }) {
+      searching.resolve()
+      await once(signal, 'abort')
+      yield Promise.reject(signal.reason)
+    }
+    const fetcher = new Fetcher({
+      helia: { blockstore: { get: findNothing } },
+      store: { sizeOf: async () => held?.length, get: () => [held] },
+      libp2p: { getPeers: () => [] },
+      log: { forComponent: () => () => {} },
+    })
+    const got = fetcher.operation()(cid, new AbortController().signal)
+    await searching.promise
+    held = bytes
+    fetcher.stored(cid)
+    expect(Buffer.from(await got)).to.deep.equal(bytes)
+  })
+})

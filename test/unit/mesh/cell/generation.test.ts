@@ -1,0 +1,111 @@
+import { existsSync } from 'node:fs'
+import { cp, mkdtemp, rename, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'chai'
+import {
+  commandCodec,
+  generationOf,
+  initialState,
+  isGranted,
+  isLeftBehind,
+  nextGeneration,
+  revocationOf,
+  withWholeLog,
+} from '../../../../consensus/cell-state/index.ts'
+import { finishSwap } from '../../../../node/mesh/cell/directory-swap.ts'
+import { standing } from '../../../../node/mesh/cell/membership-queries.ts'
+import { startGeneration } from '../../../../node/mesh/cell/start-generation.ts'
+import { readSurvived, type StoppedCell } from '../../../../node/mesh/cell/stopped-cell.ts'
+import { generationHeads, successorOf } from '../../../../node/mesh/cell/succession.ts'
+import { noteSuperseded } from '../../../../node/mesh/cell/superseded.ts'
+import { bytes, commandOf, peer, type Body } from '../../consensus/cell-state/cell.ts'
+
+const [A, B, C] = [peer('A'), peer('B'), peer('C')]
+
+/** The state after a log in which nothing is known to be committed. */
+function after(...log: (Body | 'change')[]) {
+  const entries = log.map((body, at) => {
+    const place = { index: at + 1, term: 1 }
+    if (body === 'change') return { ...place, kind: 'change' as const, data: bytes(1) }
+    const command = commandOf(body, { session: { client: 'c', opened: 0, sequence: at + 1 } })
+    return { ...place, kind: 'normal' as const, data: commandCodec.encode(command) }
+  })
+  return withWholeLog(initialState(), entries)
+}
+
+const joins = [A, B, C].map((peerId): Body => ({ type: 'member-join', peerId, incarnation: bytes(1) }))
+const start = (by: string, time = 5000, id = 7) =>
+  ({ by, time, cause: 'recover', id: bytes(id), incarnation: bytes(2) }) as const
+
+describe('a new generation of a cell', () => {
+  it('keeps an uncommitted revocation that only a promotion before it made possible', () => {
+    const revoke: Body = { type: 'certificate-revoke', peerId: A, by: B, reason: 'stolen' }
+    const state = after(...joins, 'change', { type: 'member-promoted', raftId: 2 }, revoke)
+    const { tree } = nextGeneration(state, start(B))
+    expect(revocationOf(tree, A)).to.include({ reason: 'stolen' })
+    expect(standing(tree).map(({ peerId, status }) => [peerId, status])).to.deep.equal([[B, 'voter']])
+    expect([A, B, C].map((peerId) => isLeftBehind(tree, peerId))).to.deep.equal([false, false, true])
+    expect([A, B, C].map((peerId) => isGranted(tree, peerId))).to.deep.equal([false, true, false])
+    expect(() => nextGeneration(state, start(A))).to.throw(/revoked this node/)
+  })
+
+  it('stops an old member on a peer’s word only where there is no other operator', () => {
+    const old = after(...joins)
+    const [first, second] = [nextGeneration(old, start(B)), nextGeneration(old, start(C, 6000, 1))]
+    const alone = [{ cell: 'home', members: [] }]
+    const judged = (own: typeof old, other: typeof old, operators: Parameters<typeof successorOf>[0]['operators']) =>
+      successorOf({
+        cell: 'home',
+        tree: own.tree,
+        operators,
+        peers: [{ name: 'x', heads: generationHeads(other.tree) }],
+      })
+    expect(judged(old, first, alone)).to.deep.equal({ number: 1, source: 'x' })
+    expect(judged(first, second, alone)).to.deep.equal({ number: 1, source: 'x' })
+    for (const other of [old, first, second]) expect(judged(second, other, alone)).to.equal(undefined)
+    const other = { cell: 'other', members: [], generation: 9 }
+    expect(judged(old, first, [...alone, other])).to.equal(undefined)
+    const accepted = { cell: 'home', members: [], generation: 1 }
+    expect(judged(old, old, [accepted, other])).to.deep.equal({ number: 1, source: 'the chain' })
+  })
+
+  describe('on disk', () => {
+    let root: string
+    let stopped: StoppedCell
+    const begin = () => startGeneration({ ...stopped, tree: after(...joins).tree, cause: 'recover' })
+    const stored = async () => generationOf((await readSurvived(stopped))!.state.tree)?.number
+    beforeEach(async () => {
+      root = await mkdtemp(join(tmpdir(), 'k-generation-'))
+      stopped = { directory: join(root, 'cell'), owner: { meshId: 'mesh', peerId: B, cell: 'home' } } as StoppedCell
+    })
+    afterEach(() => rm(root, { recursive: true, force: true }))
+
+    it('is numbered above one that the node has heard of, and keeps the previous stores', async () => {
+      expect(await begin()).to.include({ number: 1, kept: undefined })
+      await noteSuperseded(stopped.directory, { number: 4, source: 'a thief' })
+      const { kept } = await begin()
+      expect(await stored()).to.equal(5)
+      expect(existsSync(join(kept!, 'log'))).to.equal(true)
+    })
+
+    it('is the old one after a crash before the commit, and the new one after a crash at any later step', async () => {
+      const { directory } = stopped
+      await begin()
+      await noteSuperseded(directory, { number: 1, source: 'b' })
+      const { kept } = await begin()
+      await rename(directory, join(root, 'second'))
+      for (const [draft, hasOld, number] of [
+        ['new', true, 1],
+        ['ready', true, 2],
+        ['ready', false, 2],
+      ] as const) {
+        await rm(directory, { recursive: true, force: true })
+        if (hasOld) await cp(kept!, directory, { recursive: true })
+        await cp(join(root, 'second'), `${directory}.${draft}`, { recursive: true })
+        await finishSwap(directory)
+        expect(await stored()).to.equal(number)
+      }
+    })
+  })
+})

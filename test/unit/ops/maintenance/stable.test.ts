@@ -1,0 +1,218 @@
+import { setTimeout as delay, setImmediate } from 'node:timers/promises'
+import { expect } from 'chai'
+import * as fc from 'fast-check'
+import { LEASE_MS, leaseText } from '../../../../node/ops/maintenance/lease.ts'
+import { endFinishedLeases } from '../../../../node/ops/maintenance/leases.ts'
+import { askToStop } from '../../../../node/ops/maintenance/stop.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { rounds, SEED } from '../../../helpers/seeds.ts'
+
+const NOW = 1_800_000_000_000
+const NAMES = ['a', 'b', 'c']
+const HEALTHY = {
+  version: '1',
+  uptimeSeconds: 1000,
+  ready: true,
+  reasons: [],
+  cells: [{ leader: 'a', appliedIndex: 1, problem: null }],
+  pins: { agreed: 0, pinned: 0, underWay: 0, failed: 0 },
+  chain: { height: 1, problem: null },
+}
+
+/** A cell of three as `b` sees it. The chain lists `a`, which is its validator, and `b`. */
+function cellOf(changes = {}) {
+  const labels = { a: {}, b: {}, c: {} }
+  const down = new Set()
+  const listed = ['a', 'b'].map((name) => ({
+    peerId: name,
+    name,
+    isValidator: name === 'a',
+    power: name === 'a' ? 1 : 0,
+  }))
+  const source = {
+    self: { peerId: 'b', name: 'b', cell: 'home', role: 'full' },
+    signal: new AbortController().signal,
+    now: () => NOW,
+    members: async () => NAMES.map((name) => ({ peerId: name, name, counts: 'voter', labels: { ...labels[name] } })),
+    validators: async () => ({
+      height: 1,
+      total: 1,
+      operators: [{ cell: 'home', members: listed }],
+      next: { validators: [listed[0]] },
+    }),
+    peers: async () => NAMES.map((name) => ({ peerId: name, name, cell: 'home', role: 'full' })),
+    status: async (peerId) => (down.has(peerId) ? undefined : HEALTHY),
+    pinStatuses: async () => ({ statuses: [], next: null }),
+    label: async (peerId, key, value) => (value === null ? delete labels[peerId][key] : (labels[peerId][key] = value)),
+    ...changes,
+  }
+  const ask = (peer) => askToStop(source, { peer, allowPause: false, dryRun: false })
+  const reasons = async (peer) => (await ask(peer)).missing.map(({ message }) => message).join()
+  return { source, labels, down, ask, reasons }
+}
+
+describe('the question whether a node can be stopped', () => {
+  it('is answered with a lease, which keeps others from stopping', async () => {
+    const { ask, reasons } = cellOf()
+    expect(await ask('b')).to.include({ isStable: true, leaseUntil: new Date(NOW + LEASE_MS).toISOString() })
+    expect(await reasons('c')).to.include('b has the lease')
+  })
+
+  it('is refused without a quorum, also for a member that the chain does not list', async () => {
+    const { reasons } = cellOf({ members: () => Promise.reject(new CodedError('E_NO_QUORUM', 'no leader')) })
+    for (const name of NAMES) expect(await reasons(name)).to.include('has no quorum')
+  })
+
+  it('is refused by a node that can check neither pins nor leases', async () => {
+    const light = cellOf({ self: { peerId: 'l', name: 'l', cell: 'home', role: 'light' } })
+    for (const name of ['b', 'c']) expect(await light.reasons(name)).to.include('only a full node of cell home')
+    expect(await light.ask('l')).to.include({ isStable: true })
+    const stranger = cellOf({ self: { peerId: 's', name: 's', cell: 'away', role: 'light' } })
+    expect(await stranger.reasons('c')).to.include('only a full node of cell home')
+    expect((await stranger.ask('b')).notes[0]).to.include('only advice')
+  })
+
+  it('is refused if the only holder of a pin did not say that it holds it', async () => {
+    const statuses = [
+      { cid: 'x', replicationMin: 1, copies: [{ peerId: 'c', status: 'pin_queued', reason: { code: 'unreachable' } }] },
+    ]
+    const { reasons } = cellOf({ pinStatuses: async () => ({ statuses, next: null }) })
+    expect(await reasons('c')).to.include('c holds the only copy of the pin x')
+  })
+
+  for (const hadLease of [false, true])
+    it(`is refused if a member fails during the checks, and ${hadLease ? 'keeps an earlier' : 'leaves no'} lease`, async () => {
+      const { source, labels, down, ask, reasons } = cellOf()
+      if (hadLease) await ask('b')
+      source.pinStatuses = async () => {
+        down.add('c')
+        return { statuses: [], next: null }
+      }
+      expect(await reasons('b')).to.include('c does not answer')
+      expect('stopping' in labels.b).to.equal(hadLease)
+    })
+
+  it('keeps a new lease when an old view shows one that has expired', async () => {
+    const { source, labels, ask } = cellOf()
+    labels.b = { stopping: leaseText({ untilMs: NOW - 1, uptimeMs: 0 }) }
+    const old = await source.members()
+    await ask('b')
+    expect(await endFinishedLeases(source, old)).to.have.length(1)
+    expect(labels.b).to.have.keys('stopping')
+  })
+})
+
+describe('callers that ask at the same time', () => {
+  /** The steps with which a node of 754b92c takes the lease. */
+  async function askReleased({ members, label }, peer) {
+    const holders = async () => (await members()).filter(({ labels }) => labels.stopping).map(({ name }) => name)
+    const before = await holders()
+    if (before.some((name) => name !== peer)) return false
+    await label(peer, 'stopping', leaseText({ untilMs: NOW + LEASE_MS, uptimeMs: 1_000_000 }))
+    if ((await holders()).every((name) => name === peer)) return true
+    if (!before.includes(peer)) await label(peer, 'stopping', null)
+    return false
+  }
+  const askUpgraded = async (source, peer) =>
+    (await askToStop(source, { peer, allowPause: false, dryRun: false })).isStable
+
+  /** Lets the callers read and write labels in the order of the schedule. @returns the nodes that got a yes */
+  async function race(callers, schedule, { source, labels } = cellOf()) {
+    const waiting = new Map()
+    const gated =
+      (at, call) =>
+      async (...args) => {
+        await new Promise((resolve) => waiting.set(at, resolve))
+        return call(...args)
+      }
+    let isOver = false
+    const answers = Promise.all(
+      callers.map(([ask, peer], at) =>
+        ask({ ...source, members: gated(at, source.members), label: gated(at, source.label) }, peer),
+      ),
+    ).finally(() => (isOver = true))
+    for (const order = [...schedule]; !isOver;) {
+      await (waiting.size === 0 ? delay(1) : setImmediate())
+      const at = order.shift() ?? [...waiting.keys()][0]
+      waiting.get(at)?.()
+      waiting.delete(at)
+    }
+    const granted = new Set((await answers).flatMap((isYes, at) => (isYes ? [callers[at][1]] : [])))
+    expect(granted.size).to.be.at.most(1)
+    for (const peer of granted) expect(labels[peer]).to.have.keys('stopping')
+    return [...granted]
+  }
+  const THREE = ['b', 'b', 'c'].map((peer) => [askUpgraded, peer])
+  const schedules = (callers) => fc.array(fc.nat(callers - 1), { minLength: 30, maxLength: 60 })
+  const check = (callers, cell = () => undefined) =>
+    Promise.all(
+      fc
+        .sample(schedules(callers.length), { seed: SEED, numRuns: rounds(300) })
+        .map((schedule) => race(callers, schedule, cell())),
+    )
+
+  it('keep the first yes when all have surveyed before it', async () => {
+    expect(await race(THREE, [0, 1, 2, ...Array(8).fill(0), 1, 2, 1, 1, 2])).to.eql(['b'])
+  })
+
+  it('get a yes for exactly one node in any order', async () => {
+    expect((await check(THREE)).flat()).to.have.length(rounds(300))
+  })
+
+  it('do not lose a new lease to a member that ends the expired one', async () => {
+    const expired = () => {
+      const cell = cellOf()
+      cell.labels.b.stopping = leaseText({ untilMs: NOW - 1, uptimeMs: 0 })
+      return cell
+    }
+    const sweep = async (source) => void (await endFinishedLeases(source, await source.members()))
+    expect((await check([[sweep], ...THREE.slice(1)], expired)).flat()).to.not.eql([])
+  })
+
+  it('exclude a released caller, and are excluded by it', async () => {
+    const granted = await check([...THREE.slice(0, 2), [askReleased, 'c']])
+    expect([...new Set(granted.flat())]).to.have.members(['b', 'c'])
+  })
+
+  it('ignore and remove the turn of a caller that has died', async () => {
+    const { labels, ask } = cellOf()
+    labels.c['stopping.turn.0'] = new Date(NOW).toISOString()
+    expect(await ask('b')).to.include({ isStable: true })
+    expect(labels.c).to.eql({})
+  })
+})
+
+describe('a change of validators that is under way', () => {
+  const powers = (given) => Object.entries(given).map(([peerId, power]) => ({ peerId, name: peerId, power }))
+  /** The cell beside another operator, whose one validator has half of the power. */
+  const chainOf = (listed, next, pending) => ({
+    height: 1,
+    total: 12,
+    policy: { epochMs: 1000, idleEpochMs: 1000 },
+    operators: [
+      { cell: 'home', members: powers(listed).map((one) => ({ ...one, isValidator: one.peerId in next })) },
+      { cell: 'away', members: [{ peerId: 'x', name: 'x', power: 6, isValidator: true }] },
+    ],
+    next: { validators: powers({ ...next, x: 6 }) },
+    pending,
+  })
+  const WITHOUT_A = { b: 3, c: 3 }
+
+  it('needs a validator for one more epoch after its cell has stopped listing it', async () => {
+    const reasonsAt = (chain) => cellOf({ validators: async () => chain }).reasons('a')
+    expect(await reasonsAt(chainOf({ b: 0, c: 0 }, WITHOUT_A))).to.include('needs the vote of a')
+    expect(await reasonsAt(chainOf(WITHOUT_A, WITHOUT_A))).to.equal('')
+  })
+
+  it('needs a node that an attestation in flight makes a validator', async () => {
+    const chain = chainOf(WITHOUT_A, WITHOUT_A, { sets: [powers({ a: 6, x: 6 })], attested: 2, landed: 1 })
+    expect(await cellOf({ validators: async () => chain }).reasons('a')).to.include('needs the vote of a')
+  })
+
+  it('ends a hand-over only when the earlier attestations are on the chain', async () => {
+    let landed = 0
+    const validators = async () => chainOf(WITHOUT_A, WITHOUT_A, { sets: [], attested: 4, landed: ++landed })
+    expect(await cellOf({ validators, unlist: async () => {} }).ask('a')).to.include({ isStable: true })
+    expect(landed).to.be.above(4)
+  })
+})

@@ -1,0 +1,22 @@
+import { expect } from 'chai'
+import { chain, quorum } from '../../../../node/ops/risks/losses.ts'
+
+const operator = (...powers) => ({ members: powers.map((power) => ({ isValidator: true, power, isSelf: false })) })
+const withSelf = (...operators) => {
+  operators[0].members[0].isSelf = true
+  const total = operators.flatMap(({ members }) => members).reduce((sum, { power }) => sum + power, 0)
+  return { operators, total }
+}
+
+describe('what the loss of this machine would cost', () => {
+  it('is the cell while it has fewer than three voters', () => {
+    expect([1, 2, 3].map((voters) => quorum(voters, true).remedy !== undefined)).to.deep.equal([true, true, false])
+    expect(quorum(2, false).remedy).to.equal(undefined)
+  })
+
+  it('is the chain when this node has a third of the power or more', () => {
+    expect(chain(withSelf(operator(4))).message).to.include('only validator')
+    expect(chain(withSelf(operator(1), operator(1), operator(1))).message).to.include('kairos chain recover')
+    expect(chain(withSelf(operator(1, 1, 1, 1))).remedy).to.equal(undefined)
+  })
+})

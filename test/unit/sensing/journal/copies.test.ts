@@ -1,0 +1,128 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import { expect } from 'chai'
+import type { Said } from '../../../../node/sensing/journal/entries.ts'
+import type { Journal } from '../../../../node/sensing/journal/journal.ts'
+import { originOf } from '../../../../node/sensing/journal/origin.ts'
+import { entriesFrom as entriesFromIndex } from '../../../../node/sensing/journal/reader.ts'
+import { JournalCopies } from '../../../../node/sensing/journal/copies.ts'
+import { openDatabase, type Database } from '../../../../node/base/storage/database.ts'
+import { createLog } from '../../../../node/base/telemetry/log.ts'
+import type { JournalRequest } from '../../../../protocols/journal/index.ts'
+import type { Verdict } from '../../../../protocols/shared/verdict.ts'
+import { journalOf, MESH, showJournal } from '../../../helpers/journal-host.ts'
+import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/libp2p-pair.ts'
+import { entriesFrom } from './entries.ts'
+
+const HONEST = entriesFrom(7, 400)
+const AFTER = entriesFrom(8, 20, HONEST.at(-1)!.t)
+
+/** What a node shows after its first 400 entries were checked, and whether a witness can see in it that it lies. */
+const TAMPERED: [what: string, entries: () => typeof HONEST, isRewritten: boolean][] = [
+  ['more entries', () => [...HONEST, ...AFTER], false],
+  ['a changed entry', () => [...HONEST.with(100, { ...HONEST[100]!, t: HONEST[100]!.t + 1 }), ...AFTER], true],
+  ['a dropped entry', () => [...HONEST.toSpliced(100, 1), ...AFTER], true],
+  ['two entries in another order', () => [...HONEST.with(10, HONEST[11]!).with(11, HONEST[10]!), ...AFTER], true],
+  ['a forged entry among the old ones', () => [...HONEST.toSpliced(50, 0, HONEST[50]!), ...AFTER], true],
+  ['a tail that was cut', () => HONEST.slice(0, 300), true],
+  ['a cut tail with others in its place', () => [...HONEST.slice(0, 390), ...AFTER], true],
+  ['another history of the same length', () => [...entriesFrom(9, 400)], true],
+  ['time that goes back', () => [...HONEST, ...HONEST.slice(0, 5)], true],
+]
+
+describe('a witness of journals', () => {
+  let [node, witness]: TestLibp2p[] = []
+  let key: Ed25519PrivateKey
+  let directory: string
+  let database: Database
+  let shown: Journal
+  let told: JournalRequest[]
+  let said: Said[]
+  let judged: Verdict[]
+  let watching: JournalCopies
+
+  const shownBy = (entries: typeof HONEST, privateKey = key): Promise<Journal> =>
+    journalOf(node!.peerId.toString(), privateKey, entries)
+
+  beforeEach(async () => {
+    key = await generateKeyPair('Ed25519')
+    node = await startLibp2p({ privateKey: key })
+    witness = await startLibp2p()
+    ;[told, said, judged] = [[], [], []]
+    shown = await shownBy(HONEST)
+    await showJournal(
+      node,
+      () => shown,
+      (request) => told.push(request),
+    )
+    await connect(witness, node)
+    directory = await mkdtemp(join(tmpdir(), 'kairos-witness-'))
+    database = await openDatabase(directory, { onFatal: (error) => expect.fail(error.message) })
+    const own = await generateKeyPair('Ed25519')
+    watching = new JournalCopies({
+      libp2p: witness,
+      meshId: MESH,
+      origin: originOf(MESH, witness.peerId.toString()),
+      isWitness: true,
+      keptFrom: () => 0,
+      sign: (message) => own.sign(message),
+      database,
+      peers: () => [node!.peerId],
+      nameOf: () => 'node',
+      say: (entry) => void said.push(entry),
+      judge: (_peer, verdict) => void judged.push(verdict),
+      log: createLog({ level: 'silent', format: 'text' }).forComponent('witness'),
+      lookMs: 10,
+    })
+    await watching.start()
+    await until(() => told.some((one) => one.type === 'cosigned' && one.size === HONEST.length))
+  })
+  afterEach(async () => {
+    await watching.stop()
+    await database.close()
+    await Promise.all([node!.stop(), witness!.stop()])
+    await rm(directory, { recursive: true })
+  })
+
+  for (const [what, entries, isRewritten] of TAMPERED) {
+    it(`${isRewritten ? 'finds' : 'takes'} ${what}`, async () => {
+      shown = await shownBy(entries())
+      const size = entries().length
+      await until(() =>
+        told.some((one) => (isRewritten ? one.type === 'known' : one.type === 'cosigned' && one.size === size)),
+      )
+      expect(watching.rows().map(({ state }) => state)).to.deep.equal([isRewritten ? 'rewritten' : 'whole'])
+      expect(said.some((entry) => entry.kind === 'event' && entry.type === 'journal.conflict')).to.equal(isRewritten)
+      // It is the last head that was whole, and the node's own word.
+      if (isRewritten)
+        expect(told.findLast(({ type }) => type === 'known'))
+          .to.have.property('checkpoint')
+          .that.includes(`\n${HONEST.length}\n`)
+    })
+  }
+
+  it('takes the hashes of entries that are not kept any more, and the others whole', async () => {
+    const more = entriesFrom(8, 5_000, HONEST.at(-1)!.t)
+    const journal = await shownBy([...HONEST, ...more])
+    await journal.store.prune(more[3_000]!.t)
+    shown = journal
+    const size = HONEST.length + more.length
+    await until(() => told.some((one) => one.type === 'cosigned' && one.size === size))
+    const copy = watching.copyOf(node!.peerId.toString())!
+    expect(copy.store.root()).to.deep.equal(journal.store.root())
+    const indexes: number[] = []
+    for await (const [index] of entriesFromIndex(copy.store, 0)) indexes.push(index)
+    const kept = [...Array(size).keys()].filter((index) => index < 256 || index >= journal.store.first)
+    expect(indexes).to.deep.equal(kept)
+  })
+
+  it('takes no head of another signer', async () => {
+    shown = await shownBy([...HONEST, ...AFTER], await generateKeyPair('Ed25519'))
+    await until(() => judged.length > 0)
+    expect(judged[0]).to.deep.equal({ kind: 'reject', code: 'E_JOURNAL_LIE' })
+    expect(watching.rows().map(({ size, state }) => [size, state])).to.deep.equal([[HONEST.length, 'whole']])
+  })
+})

@@ -1,0 +1,280 @@
+import { randomBytes } from 'node:crypto'
+import { expect } from 'chai'
+import { entries, get, nextGeneration, pathTo, root, set, size } from '../../../../consensus/cell-state/index.ts'
+import * as kv from '../../../../consensus/kv/index.ts'
+import { META_KEY } from '../../../../consensus/kv/view.ts'
+import { resourceOf } from '../../../../node/state/kv/rights.ts'
+import { checkRoom } from '../../../../node/state/kv/room.ts'
+import { prove, verify } from '../../../../node/state/kv/shared-keys.ts'
+import { KEY } from '../../../../consensus/cell-state/records.ts'
+import { encode } from '../../../../protocols/shared/dag-cbor.ts'
+import { KvCell } from '../../../helpers/kv-cell.ts'
+
+const b = (text) => Buffer.from(text)
+const LEASE = '00000000000000aa'
+const PEER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
+
+describe('the store of keys', () => {
+  let cell: KvCell
+  const call = (request, subject?) => cell.store.call(request, subject)
+  const putting = (key, value = 'v', more = {}) => ({ type: 'put', key: b(key), value: b(value), ...more })
+  const put = (...args) => call(putting(...args))
+  const txn = (success, failure = []) => ({ type: 'txn', compare: [], success, failure })
+  const valueOf = async (key, revision?) => {
+    const [found] = (await call({ type: 'range', key: b(key), revision })).kvs
+    return found && Buffer.from(found.value).toString()
+  }
+  const codeOf = (work) => work.then(() => 'ok').catch(({ code }) => code)
+  const watch = async (request = {}) => {
+    const { responses } = cell.store.watch({ ...kv.prefixRange(b('')), ...request }, new AbortController().signal)
+    await responses.next()
+    return async () => (await responses.next()).value
+  }
+  const setCounters = (counters) =>
+    cell.install({ ...cell.state, tree: set(cell.tree, META_KEY, encode({ ...cell.store.view.meta, ...counters })) })
+  beforeEach(() => (cell = new KvCell()))
+
+  it('keeps the state root of a cell in which keys are only read and watched', async () => {
+    const before = `${root(cell.tree)}`
+    await Promise.all([valueOf('a'), call(txn([])), call({ type: 'leases' }), call({ type: 'status' }), watch()])
+    await cell.maintain()
+    expect(`${root(cell.tree)}`).to.equal(before)
+  })
+
+  it('leaves no trace in the state until a request changes something', async () => {
+    await call({ type: 'deleteRange', key: b('a') })
+    await codeOf(put('a', 'v', { lease: LEASE }))
+    await cell.maintain()
+    expect([...entries(cell.tree)].filter(([key]) => /^(~|feature)/.test(key))).to.deep.equal([])
+  })
+
+  it('shows no key or value in the proof of another entry, and does not count against the rest of the state', async () => {
+    for (let n = 0; n < 100; n++) await put(`secret${n}`, 'secret')
+    for (const key of ['meta/applied', 'zzz'])
+      expect(`${Buffer.concat(pathTo(cell.tree, key))}`).not.to.include('secret')
+    expect(size(cell.tree)).to.equal([...entries(cell.tree)].filter(([key]) => key < '~').length)
+  })
+
+  it('keeps the root, but not the keys, in the state that it remembers for a checkpoint', async () => {
+    await put('a')
+    cell.state = { ...cell.state, applied: { ...cell.state.applied, index: 4095 } }
+    await put('b')
+    const [{ tree }] = cell.state.marks
+    expect([`${root(tree)}`, get(tree, META_KEY)]).to.deep.equal([`${root(cell.tree)}`, undefined])
+  })
+
+  it('takes the largest key and value, and frees their space after a deletion and a compaction', async () => {
+    const [key, value] = [Buffer.alloc(1024, 0xff), randomBytes(kv.MAX_VALUE_BYTES)]
+    await call({ type: 'put', key, value })
+    const { prevKvs } = await call({ type: 'deleteRange', key, prevKv: true })
+    expect(value.equals(prevKvs[0].value)).to.equal(true)
+    await call({ type: 'compact', revision: (await put('a')).revision })
+    await cell.maintain()
+    expect([...entries(cell.tree, { prefix: '~' })]).to.have.length(4)
+  })
+
+  it('refuses requests past the limits before it proposes them', async () => {
+    const many = (count) => Array.from({ length: count }, (_, n) => putting(`k${n}`))
+    const nested = (depth) => (depth === 0 ? putting('a') : txn([nested(depth - 1)]))
+    const half = 'x'.repeat(800_000)
+    const refused = [
+      [putting(''), 'E_KV_EMPTY_KEY'],
+      [putting('k'.repeat(1025)), 'E_KV_TOO_LARGE'],
+      [putting('a', 'x'.repeat(kv.MAX_VALUE_BYTES + 1)), 'E_KV_TOO_LARGE'],
+      [txn([putting('a', half), putting('b', half)]), 'E_KV_TOO_LARGE'],
+      [txn(many(129)), 'E_KV_TOO_MANY_OPERATIONS'],
+      [nested(8), 'E_KV_TOO_MANY_OPERATIONS'],
+      [txn([putting('a'), txn([], [putting('a')])]), 'E_KV_DUPLICATE_KEY'],
+      [txn([putting('a'), { type: 'deleteRange', ...kv.prefixRange(b('a')) }]), 'E_KV_DUPLICATE_KEY'],
+      [putting('a', 'v', { ignoreValue: true }), 'E_KV_VALUE_PROVIDED'],
+    ]
+    for (const [request, code] of refused) expect(await codeOf(call(request))).to.equal(code)
+    expect(cell.applied).to.equal(0)
+    for (const request of [txn(many(128)), nested(7), txn([putting('a')], [putting('a')])]) await call(request)
+  })
+
+  it('accepts only deletions and puts that need no room when it is full', async () => {
+    await put('a', 'long')
+    setCounters({ keys: kv.MAX_KEYS, bytes: kv.MAX_STORE_BYTES })
+    const results = [await codeOf(put('b')), await codeOf(put('a', 'longer')), await codeOf(put('a', 'tiny'))]
+    expect(results).to.deep.equal(['E_KV_FULL', 'E_KV_FULL', 'ok'])
+    await call({ type: 'deleteRange', key: b('a') })
+    await put('b')
+  })
+
+  it('holds 16,384 keys in one lease or deletion, and compares at most 32,768', async function () {
+    this.timeout(120_000)
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    for (let high = 0; high < 128; high++)
+      await call(txn(Array.from({ length: 128 }, (_, low) => putting(`k${high}/${low}`, '', { lease: LEASE }))))
+    expect(await codeOf(put('k', '', { lease: LEASE }))).to.equal('E_KV_TOO_MANY_KEYS')
+    const { revision } = await put('k')
+    const all = kv.prefixRange(b('k'))
+    const compare = { ...all, target: 'version', result: 'equal', number: 1 }
+    for (const request of [
+      { type: 'deleteRange', ...all },
+      { ...txn([]), compare: [compare, compare] },
+    ])
+      expect(await codeOf(call(request))).to.equal('E_KV_TOO_MANY_KEYS')
+    await call({ type: 'revoke', id: LEASE })
+    expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
+  })
+
+  it('holds 10,000 shared keys and 100,000 leases', async () => {
+    await put('shared/a')
+    cell.install({ ...cell.state, tree: set(cell.tree, KEY.featureUse('kv-shared'), encode([9_999, 1000])) })
+    await put('shared/b')
+    expect([await codeOf(put('shared/c')), await valueOf('shared/c')]).to.deep.equal(['E_KV_SHARED_FULL', undefined])
+    await put('shared/b', 'changed')
+    setCounters({ leases: 99_999 })
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    expect(await codeOf(call({ type: 'grant', id: 'b'.repeat(16), ttl: 10 }))).to.equal('E_KV_FULL')
+  })
+
+  it('bounds what one command copies of long values, and what it frees of their history', async () => {
+    const keys = [...'abcdef']
+    for (const key of keys) await put(key, 'x'.repeat(kv.MAX_VALUE_BYTES))
+    const keeping = (count) => txn(keys.slice(0, count).map((key) => putting(key, '', { ignoreValue: true })))
+    expect([await codeOf(call(keeping(5))), await codeOf(call(keeping(4)))]).to.deep.equal(['E_KV_TOO_LARGE', 'ok'])
+    await call({ type: 'deleteRange', ...kv.prefixRange(b('')) })
+    await call({ type: 'compact', revision: (await put('a')).revision })
+    await call({ type: 'sweep' })
+    expect(cell.store.status().historyBytes).to.be.within(kv.MAX_VALUE_BYTES, 3 * kv.MAX_VALUE_BYTES)
+    await cell.maintain()
+    expect(cell.store.status().historyBytes).to.be.below(100)
+  })
+
+  it('compacts history that has 200,000 changes or 256 MiB', async () => {
+    for (const counters of [{ events: 200_000 }, { events: 1, eventBytes: 268_435_456 }]) {
+      const { revision } = await put('a')
+      setCounters(counters)
+      await put('a')
+      expect(await codeOf(valueOf('a', revision - 1))).to.equal('E_KV_COMPACTED')
+    }
+  })
+
+  it('sorts short and long values by their bytes', async () => {
+    const chunk = 'x'.repeat(4096)
+    const values = ['', 'x', chunk.slice(1), chunk, `${chunk}a`, `${chunk}b`, chunk + chunk, 'y']
+    for (const [at, value] of values.entries()) await put(`${(at * 3) % 8}`, value)
+    const { kvs } = await call({ type: 'range', ...kv.prefixRange(b('')), sortTarget: 'value', sortOrder: 'ascend' })
+    expect(kvs.map(({ value }) => `${Buffer.from(value)}`)).to.deep.equal(values)
+  })
+
+  it('tells a watcher to read again when the previous values of one revision exceed 256 MiB', async () => {
+    await put('a')
+    const claimed = encode([2, 2, 1, '', 0, ['none', 300_000_000]])
+    cell.install({ ...cell.state, tree: set(cell.tree, `${cell.store.view.table('k')}a`, claimed) })
+    await call({ type: 'deleteRange', key: b('a') })
+    expect(await (await watch({ startRevision: 3, prevKv: true }))()).to.include({ compactRevision: 4 })
+    expect((await (await watch({ startRevision: 3 }))()).events).to.have.length(1)
+  })
+
+  it('warns when the machine has too little memory for its keys', () => {
+    const status = { ...cell.store.status(), keys: 1000, bytes: 1_073_741_824 }
+    expect(checkRoom(status, 2e9).message).to.include('of memory')
+    expect(checkRoom(status, 4e9).message).not.to.include('of memory')
+    expect(checkRoom(cell.store.status(), 5e8).message).not.to.include('of memory')
+  })
+
+  it('compacts history that is 100,000 revisions old', async () => {
+    for (const value of ['1', '2', '3']) await put('a', value)
+    setCounters({ revision: 100_003 })
+    await put('a', '4')
+    expect([await valueOf('a', 4), await codeOf(valueOf('a', 3))]).to.deep.equal(['3', 'E_KV_COMPACTED'])
+    expect(await (await watch({ startRevision: 3 }))()).to.include({ compactRevision: 4 })
+  })
+
+  it('deletes a key when its TTL ends, unless it was put again', async () => {
+    for (const key of ['a', 'b']) await put(key, 'v', { ttl: 10 })
+    await put('b')
+    cell.time += 9_999
+    await cell.maintain()
+    expect(await valueOf('a')).to.equal('v')
+    cell.time += 1
+    await cell.maintain()
+    expect([await valueOf('a'), await valueOf('b')]).to.deep.equal([undefined, 'v'])
+  })
+
+  it('expires a lease a whole TTL after its last renewal or the last election', async () => {
+    await cell.maintain()
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    await put('a', 'v', { lease: LEASE })
+    const after = async (ms) => ((cell.time += ms), await cell.maintain(), valueOf('a'))
+    expect(await after(9_000)).to.equal('v')
+    await call({ type: 'renew', id: LEASE })
+    await call({ type: 'revoke', id: LEASE, renewed: 1 })
+    expect(await after(9_000)).to.equal('v')
+    cell.leadership = { term: 2, leader: 1 }
+    expect([await after(5_000), await after(9_000), await after(1_000)]).to.deep.equal(['v', 'v', undefined])
+  })
+
+  it('keeps a subject from the leases of others', async () => {
+    await call({ type: 'grant', id: LEASE, ttl: 10 }, 'shop')
+    const uses = ['renew', 'revoke', 'timeToLive'].map((type) => ({ type, id: LEASE }))
+    for (const use of [...uses, putting('a', 'v', { lease: LEASE })])
+      expect(await codeOf(call(use, 'thief'))).to.equal('E_KV_LEASE_FOREIGN')
+    expect((await call({ type: 'leases' }, 'thief')).leases).to.deep.equal([])
+    await call(uses[0], 'shop')
+    await call(uses[1])
+  })
+
+  it('cuts off a slow watcher and tells it where to resume', async () => {
+    const next = await watch()
+    await put('first')
+    await next()
+    for (let n = 0; n < 6; n++) await put('a', 'x'.repeat(1_000_000))
+    expect(await next()).to.include({ resumeRevision: 3 })
+    expect((await (await watch({ startRevision: 3 }))()).events[0].kv.modRevision).to.equal(3)
+  })
+
+  it('gives a watcher the changes that came with a snapshot', async () => {
+    const next = await watch()
+    const leader = new KvCell()
+    for (const key of ['a', 'b']) await leader.store.call(putting(key))
+    cell.install(leader.state)
+    expect((await next()).events.map((event) => event.kv.modRevision)).to.deep.equal([2, 3])
+  })
+
+  it('jumps past the revisions of an earlier restore of the same state, and counts them as compacted', async () => {
+    await put('a')
+    const [backup, next] = [cell.state, await watch()]
+    const restore = (time) =>
+      cell.install(
+        nextGeneration(backup, { by: PEER, cause: 'restore', time, id: randomBytes(16), incarnation: randomBytes(16) }),
+      )
+    restore(cell.time)
+    expect((await next()).compactRevision).to.be.above(1e9)
+    expect([await valueOf('a'), await codeOf(valueOf('a', 2))]).to.deep.equal(['v', 'E_KV_COMPACTED'])
+    const lost = await put('a')
+    restore(cell.time + 1000)
+    expect(cell.store.status().compactRevision).to.be.above(lost.revision)
+  })
+
+  it('proves the attested value of a shared key, and a forged value or absence fails', async () => {
+    await put('shared/price', '3')
+    const attested = cell.tree
+    await put('shared/price', '4')
+    const about = (key) => ({ key: b(key), root: root(attested).bytes })
+    const proofOf = (key) => prove(cell.store.view, about(key), (name) => pathTo(attested, name))
+    const proof = await proofOf('shared/price')
+    expect(`${Buffer.from(verify(about('shared/price'), proof).value)}`).to.equal('3')
+    expect(() => verify(about('shared/price'), { ...proof, value: b('4') })).to.throw('does not match')
+    expect(() => verify(about('shared/price'), { ...proof, path: proof.path.slice(0, -1) })).to.throw('end too early')
+    expect(verify(about('shared/none'), await proofOf('shared/none'))).to.equal(undefined)
+    expect(await codeOf(proofOf('private'))).to.equal('E_INVALID_INPUT')
+  })
+
+  it('needs the right to a prefix that covers the whole range', () => {
+    const ranges = [
+      ['shop/', 'shop0', 'shop/'],
+      ['shop/a', 'shop0', 'shop/'],
+      ['shop/a', 'shop/c', 'shop/'],
+      ['shop/', 'shop0\0', 'shop'],
+      ['shop/', 'shop1', 'shop'],
+      ['shop/', '\0', ''],
+    ]
+    for (const [key, end, prefix] of ranges)
+      expect(resourceOf({ key: b(key), rangeEnd: b(end) })).to.deep.equal({ prefix })
+  })
+})
