@@ -19,7 +19,7 @@ import type { AttestingState } from '../../node/mesh/cell/types.ts'
 import { COMMANDS } from '../../node/files/names/all-commands.ts'
 import { addressOf } from '../../node/files/names/ipns/address.ts'
 import { recordKey, signRecord } from '../../node/files/names/ipns/record.ts'
-import { nameKey, seal, SECRET_BYTES } from '../../node/files/names/ipns/secret.ts'
+import { nameKey, seal, SECRET_BYTES } from '../../node/mesh/cell/secret-box.ts'
 import { COMMANDS as PIN_COMMANDS } from '../../node/files/pins/commands.ts'
 import { createGenesis, meshIdOf } from '../../protocols/admission/index.ts'
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import { sealFor, unsealFor } from '../../node/files/names/ipns/secret.ts'
+import { sealFor, unsealFor } from '../../node/mesh/cell/secret-box.ts'
 import { withBiscuit } from '../../node/state/tokens/biscuit.ts'
 import { readBlocks } from '../../node/state/tokens/blocks.ts'
 import { limitedCaller } from '../../node/state/tokens/caller.ts'

@@ -7,7 +7,7 @@ import {
   peerIdSchema,
 } from '../../../../consensus/cell-state/index.ts'
 import { names, nameSchema, nameSet } from '../commands.ts'
-import { BOX_BYTES } from './secret.ts'
+import { BOX_BYTES } from '../../../mesh/cell/secret-box.ts'
 
 /** `k51…`; that of an RSA key is as long. */
 const addressSchema = z.string().regex(/^k[0-9a-z]{40,80}$/)

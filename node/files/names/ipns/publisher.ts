@@ -8,7 +8,7 @@ import { names } from '../commands.ts'
 import { addressOf } from './address.ts'
 import { namePublish, nameUnpublish, publications, type Publication } from './commands.ts'
 import type { IpnsResolver } from './resolver.ts'
-import type { NameKeys } from './keys.ts'
+import type { NameKeys } from '../../../mesh/cell/secrets.ts'
 import { signRecord, type IpnsRecord } from './record.ts'
 
 /** Records are renewed as in Kubo, because the nodes that keep them come and go. */

@@ -5,7 +5,7 @@ import { alertMap } from '../../../../node/ops/alerts/index.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
 import { channelMap } from '../../../../node/ops/channels/index.ts'
 import { secrets } from '../../../../node/files/names/index.ts'
-import { BOX_BYTES } from '../../../../node/files/names/ipns/secret.ts'
+import { BOX_BYTES } from '../../../../node/mesh/cell/secret-box.ts'
 
 const MEMBER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
 const OTHER = '12D3KooWLfA61RpzTzCfiEopmjTQj5eg3mMiSF3i6DtS65nC2w3b'

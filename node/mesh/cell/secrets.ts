@@ -1,10 +1,10 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { randomBytes } from 'node:crypto'
-import { requestOf } from '../../../../consensus/cell-state/index.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { standing, type CellState } from '../../../mesh/cell/index.ts'
-import { publications, secrets, secretShare } from './commands.ts'
-import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsealKey } from './secret.ts'
+import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { standing, type CellState } from './index.ts'
+import { publications, secrets, secretShare } from '../../files/names/ipns/commands.ts'
+import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsealKey } from './secret-box.ts'
 
 /** How long a first use waits until a new cell has recorded its founder. */
 const FOUNDING_MS = 5000
