@@ -19,11 +19,13 @@ import type { AttestingState } from '../../node/mesh/cell/types.ts'
 import { COMMANDS } from '../../node/files/names/all-commands.ts'
 import { addressOf } from '../../node/files/names/ipns/address.ts'
 import { recordKey, signRecord } from '../../node/files/names/ipns/record.ts'
-import { nameKey, seal, SECRET_BYTES } from '../../node/mesh/cell/secret-box.ts'
+import { seal, SECRET_BYTES } from '../../node/mesh/cell/secret-box.ts'
 import { COMMANDS as PIN_COMMANDS } from '../../node/files/pins/commands.ts'
 import { createGenesis, meshIdOf } from '../../protocols/admission/index.ts'
+import { nameKey } from '../../node/files/names/ipns/keys.ts'
+import { secretShare } from '../../node/mesh/cell/agreed.ts'
 
-const TABLE = createCommandTable<AnyDefinition>([...CORE_COMMANDS, ...COMMANDS, ...PIN_COMMANDS])
+const TABLE = createCommandTable<AnyDefinition>([...CORE_COMMANDS, secretShare, ...COMMANDS, ...PIN_COMMANDS])
 
 /** The state of a cell that agrees on names, without a cell around it. */
 export class NameState {

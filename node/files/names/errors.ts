@@ -6,7 +6,6 @@ export const ERRORS: ErrorTable = {
   E_NAME_CHANGED: refused('The name does not have the expected value; nothing was changed.'),
   E_NAME_NOT_FOLLOWED: refused('No pin follows the name.', 404),
   E_NAME_NOT_PUBLISHED: refused('The name is not published as an IPNS name.', 404),
-  E_NAME_KEY: unhealthy('This node does not have the keys of the cell’s names yet.'),
   E_IPNS_UNKNOWN: refused('No node of the mesh has a valid record of the IPNS name.', 404),
   E_IPNS_RECORD: invalid('The record belongs to another IPNS name, or is damaged or expired.'),
   E_IPNS_OLD: refused('A newer record of the IPNS name is known; nothing was changed.'),

@@ -8,7 +8,6 @@ import { AttestedStates } from './attested-states.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
-import { NameKeys } from '../../mesh/cell/secrets.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
 import { OwnNames } from './own-names.ts'
@@ -24,8 +23,6 @@ export interface Names {
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
   proveEntry: (key: string, root: Uint8Array) => Uint8Array[]
   ipns: IpnsNames
-  /** Seals secrets with the secret that the cell's members share. Call it only on a full node. */
-  secrets(): Pick<NameKeys, 'sealSecret' | 'unsealSecret'>
 }
 
 /** The names of this node's cell, and `@NAME` wherever a CID may stand. */
@@ -58,7 +55,6 @@ export function create(node: NodeContext): RunningFeature<Names> {
       resolvePath,
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
-      secrets: () => new NameKeys(cellState!, self, node.privateKey),
     },
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {

@@ -20,6 +20,7 @@ export const ERRORS: ErrorTable = {
   E_CELL_FULL: refused('The cell has reached its limit of members.'),
   E_CELL_SUPERSEDED: refused('The cell was recovered without this node, which stays stopped until it rejoins.'),
   E_CELL_NO_STATE: refused('This node has no copy of the state of its cell.'),
+  E_NAME_KEY: unhealthy('This node does not have the keys of the cell’s names yet.'),
   E_GRANTS_FULL: refused('The cell has reached its limit of nodes with the right `issue`.'),
   E_CELL_LOG_CORRUPT: io('The Raft log is damaged or half-written; the node does not vote and rejoins under a new id.'),
   E_CELL_LOG_FOREIGN: io('The Raft log belongs to another mesh, node or cell.'),

@@ -11,6 +11,9 @@ import { checkGeneration } from './generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
 import * as route from './routes.ts'
+import { secretsOf } from './secrets.ts'
+
+const SHARE_MS = 2_000
 
 /** Serves the cell's routes, metrics, events and checks. The cell itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
@@ -20,7 +23,10 @@ export function create(node: NodeContext): RunningFeature {
     publishCellEvents(node.cell, node.events, node)
   }
   const links = node.cell && createCellLinks(node, node.cell)
+  const secrets = node.cellState && secretsOf(node)
   return {
+    // Every member shares the secret, because the leader may be a new member that does not have it yet.
+    tasks: secrets ? [{ name: 'cell secret', everyMs: SHARE_MS, run: () => secrets.share() }] : [],
     async start() {
       // Peers that connected before the cell was opened were not told its generation.
       if (node.cellState !== undefined && generationOf(node.cellState.tree) !== undefined) node.network.refreshStatus()

@@ -2,9 +2,11 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { randomBytes } from 'node:crypto'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { standing, type CellState } from './index.ts'
-import { publications, secrets, secretShare } from '../../files/names/ipns/commands.ts'
-import { nameKey, seal, sealFor, sealKey, SECRET_BYTES, unseal, unsealFor, unsealKey } from './secret-box.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+import { secrets, secretShare } from './agreed.ts'
+import { standing } from './membership-queries.ts'
+import { seal, sealFor, SECRET_BYTES, unseal, unsealFor } from './secret-box.ts'
+import type { CellState } from './types.ts'
 
 /** How long a first use waits until a new cell has recorded its founder. */
 const FOUNDING_MS = 5000
@@ -12,8 +14,17 @@ const FOUNDING_MS = 5000
 /** A member's sealed secret; null for a former member. */
 type Box = [peerId: string, box: Uint8Array<ArrayBuffer> | null]
 
-/** The keys that sign the cell's names. Every member has them, so that any member may be lost. */
-export class NameKeys {
+/** Call it only on a member of a cell. */
+export function secretsOf({
+  cellState,
+  membership,
+  privateKey,
+}: Pick<EarlyContext, 'cellState' | 'membership' | 'privateKey'>): CellSecrets {
+  return new CellSecrets(cellState!, membership.self.peerId, privateKey)
+}
+
+/** Seals what features keep in the agreed state. Every member has the cell's secret, so that any member may be lost. */
+export class CellSecrets {
   readonly #cell: CellState
   readonly #self: string
   readonly #privateKey: Ed25519PrivateKey
@@ -24,25 +35,13 @@ export class NameKeys {
     this.#privateKey = privateKey
   }
 
-  /** @throws {CodedError} E_NAME_KEY */
-  async of(name: string): Promise<Ed25519PrivateKey> {
-    const secret = await this.#secret()
-    const given = publications.get(this.#cell.tree, name)?.key
-    return given === undefined ? nameKey(secret, name) : unsealKey(secret, name, given)
+  /** The box opens on every member, and only for the same purpose. @throws {CodedError} E_NAME_KEY */
+  async seal(purpose: string, content: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+    return sealFor(await this.read(), purpose, content)
   }
 
-  /** @param key - that was made elsewhere @returns how the cell keeps it @throws {CodedError} E_NAME_KEY */
-  async seal(name: string, key: Ed25519PrivateKey): Promise<Uint8Array<ArrayBuffer>> {
-    return sealKey(await this.#secret(), name, key)
-  }
-
-  /** Seals a secret of another feature. @throws {CodedError} E_NAME_KEY */
-  async sealSecret(purpose: string, content: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
-    return sealFor(await this.#secret(), purpose, content)
-  }
-
-  async unsealSecret(purpose: string, box: Uint8Array): Promise<Uint8Array> {
-    return unsealFor(await this.#secret(), purpose, box)
+  async unseal(purpose: string, box: Uint8Array): Promise<Uint8Array> {
+    return unsealFor(await this.read(), purpose, box)
   }
 
   /** Gives the secret to new members, and drops what was sealed for those that have gone. */
@@ -54,7 +53,7 @@ export class NameKeys {
     const come = [...there.difference(sealed)]
     const gone = [...sealed.difference(there)]
     if (come.length + gone.length === 0) return
-    const secret = await this.#secret()
+    const secret = await this.read()
     const boxes = [
       ...gone.map((peerId): Box => [peerId, null]),
       ...come.map((peerId): Box => [peerId, seal(secret, peerId)]),
@@ -85,7 +84,8 @@ export class NameKeys {
     return standing(this.#cell.tree).map(({ peerId }) => peerId)
   }
 
-  async #secret(): Promise<Uint8Array> {
+  /** Returns the secret itself, to derive keys from it. The first call in a cell creates it. */
+  async read(): Promise<Uint8Array> {
     if (secrets.use(this.#cell.tree).keys === 0) await this.#begin()
     const box = secrets.get(this.#cell.tree, this.#self)
     if (box !== undefined) return unseal(box, this.#privateKey)

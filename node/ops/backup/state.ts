@@ -3,8 +3,9 @@ import { SEALED_MAPS } from '../../compute/agents/index.ts'
 import { alertMap } from '../alerts/index.ts'
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
-import { publications, secrets } from '../../files/names/index.ts'
+import { publications } from '../../files/names/index.ts'
 import type { Identity } from './identity.ts'
+import { secrets } from '../../mesh/cell/index.ts'
 
 /**
  * The state that the restored cell starts from.

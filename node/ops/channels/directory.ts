@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { names, sealFor, unsealFor } from '../../files/names/index.ts'
+import { sealFor, secretsOf, unsealFor } from '../../mesh/cell/index.ts'
 import { channelMap, channelSet, MAX_CHANNELS } from './commands.ts'
 import { secretOf } from './formats.ts'
 import { kind, type Destination } from './routes.ts'
@@ -65,10 +65,10 @@ export class Directory {
   }
 
   async destination(name: string, { box }: ChannelRecord): Promise<Destination> {
-    const { cellState, privateKey, use } = this.#node
+    const { cellState, privateKey } = this.#node
     const [purpose, sealed] = [`channel ${name}`, Buffer.from(box, 'base64')]
     const bytes = cellState
-      ? await use(names).secrets().unsealSecret(purpose, sealed)
+      ? await secretsOf(this.#node).unseal(purpose, sealed)
       : unsealFor(privateKey.raw, purpose, sealed)
     return JSON.parse(Buffer.from(bytes).toString()) as Destination
   }
@@ -87,9 +87,9 @@ export class Directory {
       throw new CodedError('E_CHANNEL_LIMIT', `there are already ${MAX_CHANNELS} channels`, {
         hint: 'remove one with `kairos channel rm NAME`',
       })
-    const { cellState, privateKey, use } = this.#node
+    const { cellState, privateKey } = this.#node
     const box = cellState
-      ? await use(names).secrets().sealSecret(`channel ${name}`, bytes)
+      ? await secretsOf(this.#node).seal(`channel ${name}`, bytes)
       : sealFor(privateKey.raw, `channel ${name}`, bytes)
     await this.#map.set(name, { kind: given.kind, host, box: Buffer.from(box).toString('base64') })
     return secret

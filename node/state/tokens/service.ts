@@ -3,7 +3,6 @@ import { ACTIONS } from '../../features.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { names } from '../../files/names/index.ts'
 import { actionsOf, checkAction, type Actions } from './actions.ts'
 import { limitedCaller } from './caller.ts'
 import { MAX_TOKENS, records } from './commands.ts'
@@ -16,6 +15,7 @@ import type { TokenRow } from './routes.ts'
 import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
+import { secretsOf } from '../../mesh/cell/index.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
@@ -45,8 +45,8 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
     tokensAt: (subject, index) => tokensAt(cell.tree, subject, index),
     retain: (tokenNames) => void retained.push(tokenNames),
     endIssuedBy: (peerId) => ledger.endIssuedBy(peerId),
-    seal: async (purpose, secret) => node.use(names).secrets().sealSecret(purpose, secret),
-    unseal: async (purpose, box) => node.use(names).secrets().unsealSecret(purpose, box),
+    seal: async (purpose, secret) => secretsOf(node).seal(purpose, secret),
+    unseal: async (purpose, box) => secretsOf(node).unseal(purpose, box),
   }
   node.api.authorize(authorizeNames(node.membership.self.cell))
   const recorded = node.metrics.gauge('kairos_tokens_recorded_entries', 'Tokens that the cell has recorded')

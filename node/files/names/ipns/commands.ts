@@ -1,50 +1,12 @@
 import { z } from 'zod'
-import {
-  defineCommand,
-  defineFeatureMap,
-  pinCidSchema,
-  MAX_MEMBERS,
-  peerIdSchema,
-} from '../../../../consensus/cell-state/index.ts'
+import { defineCommand, defineFeatureMap, pinCidSchema, peerIdSchema } from '../../../../consensus/cell-state/index.ts'
 import { names, nameSchema, nameSet } from '../commands.ts'
-import { BOX_BYTES } from '../../../mesh/cell/secret-box.ts'
+import { boxSchema } from '../../../mesh/cell/index.ts'
 
 /** `k51…`; that of an RSA key is as long. */
 const addressSchema = z.string().regex(/^k[0-9a-z]{40,80}$/)
 const wholeSchema = z.int().min(0)
 const LIMITS = { maxKeys: 1024, maxBytes: 1_048_576 }
-
-const boxSchema = z
-  .instanceof(Uint8Array)
-  .refine(({ byteLength }) => byteLength === BOX_BYTES, `must be ${BOX_BYTES} bytes`)
-
-/** The secret that the keys of published names are made of, sealed for each member: by peer id. */
-export const secrets = defineFeatureMap<Uint8Array>('name-secret', boxSchema, {
-  maxKeys: 2 * MAX_MEMBERS,
-  maxBytes: 65_536,
-})
-
-/** With `isFirst`, nothing changes if there is a secret already. `null` removes the box of a former member. */
-export const secretShare = defineCommand({
-  type: 'name-secret',
-  since: 4,
-  schema: {
-    isFirst: z.boolean(),
-    boxes: z.array(z.tuple([peerIdSchema, boxSchema.nullable()])).max(2 * MAX_MEMBERS),
-  },
-  grows: ({ boxes }) => boxes.length,
-  apply(draft, { isFirst, boxes }) {
-    if (isFirst && secrets.use(draft.tree).keys > 0) return { ok: true }
-    for (const [peerId, box] of boxes) {
-      if (box === null) secrets.delete(draft, peerId)
-      else {
-        const result = secrets.set(draft, peerId, box)
-        if (!result.ok) return result
-      }
-    }
-    return { ok: true }
-  },
-})
 
 /** `key` is the sealed key, if it was imported from elsewhere. */
 const publicationSchema = z.strictObject({
@@ -145,4 +107,4 @@ export const nameOutside = defineCommand({
     address === null ? outsideImports.delete(draft, name) : outsideImports.set(draft, name, address),
 })
 
-export const IPNS_COMMANDS = [secretShare, namePublish, nameUnpublish, nameImport, nameImportEnd, nameOutside]
+export const IPNS_COMMANDS = [namePublish, nameUnpublish, nameImport, nameImportEnd, nameOutside]

@@ -2,13 +2,13 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { requestOf, type Generation } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import type { CellState } from '../../../mesh/cell/index.ts'
+import type { CellSecrets, CellState } from '../../../mesh/cell/index.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { names } from '../commands.ts'
 import { addressOf } from './address.ts'
 import { namePublish, nameUnpublish, publications, type Publication } from './commands.ts'
 import type { IpnsResolver } from './resolver.ts'
-import type { NameKeys } from '../../../mesh/cell/secrets.ts'
+import { nameKey, sealKey } from './keys.ts'
 import { signRecord, type IpnsRecord } from './record.ts'
 
 /** Records are renewed as in Kubo, because the nodes that keep them come and go. */
@@ -27,15 +27,15 @@ export interface Published extends Publication {
 /** Publishes names of the cell as IPNS records, and renews them: on the leader, or where somebody asks for it. */
 export class IpnsPublisher {
   readonly #cell: CellState
-  readonly #keys: NameKeys
+  readonly #secrets: CellSecrets
   readonly #resolver: IpnsResolver
   readonly #log: Log
   /** By name: the record that was published, and when it is due again. */
   readonly #due = new Map<string, { sequence: number; isTaken: boolean; at: number }>()
 
-  constructor(cell: CellState, keys: NameKeys, resolver: IpnsResolver, log: Log) {
+  constructor(cell: CellState, secrets: CellSecrets, resolver: IpnsResolver, log: Log) {
     this.#cell = cell
-    this.#keys = keys
+    this.#secrets = secrets
     this.#resolver = resolver
     this.#log = log
   }
@@ -46,8 +46,6 @@ export class IpnsPublisher {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    // The leader may be a new member that does not have the secret yet.
-    await this.#keys.share()
     if (!this.#cell.isLeader) return this.#due.clear()
     for (const name of this.#due.keys())
       if (publications.get(this.#cell.tree, name) === undefined) this.#due.delete(name)
@@ -88,8 +86,8 @@ export class IpnsPublisher {
    * @throws {CodedError} E_NAME_UNKNOWN, E_NAME_KEY, E_INVALID_INPUT
    */
   async publish(name: string, signal: AbortSignal, given?: Ed25519PrivateKey): Promise<Published> {
-    const privateKey = given ?? (await this.#keys.of(name))
-    const sealed = given && (await this.#keys.seal(name, given))
+    const privateKey = given ?? (await this.keyOf(name))
+    const sealed = given && sealKey(await this.#secrets.read(), name, given)
     const key = peerIdFromPrivateKey(privateKey)
     if (given !== undefined) this.#refuseSecond(name, addressOf(key))
     // A cell that was restored from a backup may have forgotten what it has published since.
@@ -110,6 +108,11 @@ export class IpnsPublisher {
     const at = performance.now() + (isTaken ? RENEW_MS : AGAIN_MS)
     this.#due.set(name, { sequence: publication.sequence, isTaken, at })
     return { ...publication, record, holders }
+  }
+
+  /** @throws {CodedError} E_NAME_KEY */
+  async keyOf(name: string): Promise<Ed25519PrivateKey> {
+    return nameKey(await this.#secrets.read(), name, publications.get(this.#cell.tree, name)?.key)
   }
 
   #cidOf(name: string): string | undefined {

@@ -2,7 +2,7 @@ import { privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/key
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { notInCell } from '../../../mesh/cell/index.ts'
+import { notInCell, secretsOf } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
@@ -15,7 +15,6 @@ import { checkIpns } from './checks.ts'
 import { imports, nameUnpublish, publications } from './commands.ts'
 import { IpnsResolver, refuseUnknownAddress } from './resolver.ts'
 import { IpnsImporter } from './importer.ts'
-import { NameKeys } from '../../../mesh/cell/secrets.ts'
 import { createLookup, type IpnsNames } from './lookup.ts'
 import { OutsideRecords } from './outside.ts'
 import { IpnsPublisher } from './publisher.ts'
@@ -57,8 +56,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
   }
   const { peerId: self } = node.membership.self
   const log = node.log.forComponent('kairos:names')
-  const keys = new NameKeys(cell, self, node.privateKey)
-  const publisher = new IpnsPublisher(cell, keys, resolver, log)
+  const publisher = new IpnsPublisher(cell, secretsOf(node), resolver, log)
   const importer = new IpnsImporter(cell, self, resolver, node.events, log, node.clock.now)
   return {
     resolver,
@@ -75,10 +73,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     ],
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
     checks: () => checkIpns(cell.tree, publisher.untaken, node.clock.now()),
-    handlers: [
-      ...publishing(node, own, cell, keys, publisher),
-      ...importing(own, cell, { resolver, importer, outside }),
-    ],
+    handlers: [...publishing(node, own, cell, publisher), ...importing(own, cell, { resolver, importer, outside })],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {
       if (imports.get(cell.tree, name) !== undefined) await importer.end(name)
@@ -109,7 +104,6 @@ function publishing(
   { events, membership }: NodeContext,
   own: OwnNames,
   cell: Cell,
-  keys: NameKeys,
   publisher: IpnsPublisher,
 ): Handler[] {
   const { peerId: by } = membership.self
@@ -133,7 +127,7 @@ function publishing(
     serve(route.readNameKey, async function* ({ params: { name, stale } }) {
       if (stale !== true) await cell.read()
       if (aboutIn(cell, name).ipns === null) throw unpublished(name)
-      yield privateKeyToProtobuf(await keys.of(name))
+      yield privateKeyToProtobuf(await publisher.keyOf(name))
     }),
   ]
 }

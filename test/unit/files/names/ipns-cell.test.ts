@@ -5,9 +5,9 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { CellState } from '../../../../node/mesh/cell/types.ts'
 import { addressOf, keyIn } from '../../../../node/files/names/ipns/address.ts'
 import { checkIpns } from '../../../../node/files/names/ipns/checks.ts'
-import { imports, publications, secrets } from '../../../../node/files/names/ipns/commands.ts'
+import { imports, publications } from '../../../../node/files/names/ipns/commands.ts'
 import { IpnsImporter } from '../../../../node/files/names/ipns/importer.ts'
-import { NameKeys } from '../../../../node/mesh/cell/secrets.ts'
+import { CellSecrets } from '../../../../node/mesh/cell/secrets.ts'
 import { IpnsPublisher } from '../../../../node/files/names/ipns/publisher.ts'
 import { readRecord, recordKey, signRecord } from '../../../../node/files/names/ipns/record.ts'
 import { IpnsResolver } from '../../../../node/files/names/ipns/resolver.ts'
@@ -17,6 +17,7 @@ import type { Log } from '../../../../node/base/telemetry/log.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { NameState } from '../../../helpers/fake-names.ts'
 import { NEVER, rawBlock } from '../../../helpers/pin-fixtures.ts'
+import { secrets } from '../../../../node/mesh/cell/agreed.ts'
 
 const [V1, V2] = ['1', '2'].map((text) => rawBlock(text).cid.toString()) as [string, string]
 const [KEY, OTHER] = [await generateKeyPair('Ed25519'), await generateKeyPair('Ed25519')]
@@ -39,7 +40,7 @@ class Records {
 /** What the leader of a cell does about IPNS, without a cell around it; `as` makes another member of it. */
 class Member {
   readonly state: NameState
-  readonly keys: NameKeys
+  readonly keys: CellSecrets
   readonly publisher: IpnsPublisher
   readonly importer: IpnsImporter
   isLeader = true
@@ -71,7 +72,7 @@ class Member {
       },
     }
     const resolver = new IpnsResolver(records, content, () => undefined)
-    this.keys = new NameKeys(cell, self, key)
+    this.keys = new CellSecrets(cell, self, key)
     this.publisher = new IpnsPublisher(cell, this.keys, resolver, log as unknown as Log)
     this.importer = new IpnsImporter(
       cell,
@@ -140,12 +141,12 @@ describe('a cell that publishes names as IPNS names', () => {
   it('publishes with any member under the same address, and seals nothing for one that has gone', async () => {
     const { address } = await one.publisher.publish('site', NEVER)
     const two = new Member(records, one.state, OTHER)
-    expect(await two.keys.of('site').catch((error: CodedError) => error.code)).to.equal('E_NAME_KEY')
+    expect(await two.publisher.keyOf('site').catch((error: CodedError) => error.code)).to.equal('E_NAME_KEY')
     one.join(TWO)
-    await one.publisher.run(NEVER)
+    await one.keys.share()
     expect((await two.publisher.publish('site', NEVER)).address).to.equal(address)
     one.run({ type: 'member-remove', peerId: TWO, reason: 'lost' })
-    await one.publisher.run(NEVER)
+    await one.keys.share()
     expect([...secrets.keys(one.tree)]).to.deep.equal([ONE])
   })
 
@@ -155,7 +156,7 @@ describe('a cell that publishes names as IPNS names', () => {
     one.isLeader = false
     const two = new Member(records, one.state, OTHER)
     await two.publisher.publish('site', NEVER).catch(({ code }) => expect(code).to.equal('E_NAME_KEY'))
-    await one.publisher.run(NEVER)
+    await one.keys.share()
     expect((await two.publisher.publish('site', NEVER)).address).to.equal(address)
   })
 
@@ -167,8 +168,8 @@ describe('a cell that publishes names as IPNS names', () => {
     one.set('site', V2)
     const two = new Member(records, one.state, OTHER)
     expect((await two.publisher.publish('site', NEVER)).address).to.equal(address)
-    expect((await two.keys.of('site')).equals(given)).to.equal(true)
-    expect((await two.keys.of('other')).equals(given)).to.equal(false)
+    expect((await two.publisher.keyOf('site')).equals(given)).to.equal(true)
+    expect((await two.publisher.keyOf('other')).equals(given)).to.equal(false)
   })
 
   it('has one name under a key: two would take the address from each other', async () => {

@@ -4,7 +4,7 @@ import { initialState } from '../../../../consensus/cell-state/index.ts'
 import { alertMap } from '../../../../node/ops/alerts/index.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
 import { channelMap } from '../../../../node/ops/channels/index.ts'
-import { secrets } from '../../../../node/files/names/index.ts'
+import { secrets } from '../../../../node/mesh/cell/index.ts'
 import { BOX_BYTES } from '../../../../node/mesh/cell/secret-box.ts'
 
 const MEMBER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
