@@ -1,9 +1,14 @@
 import { z } from 'zod'
 import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
+import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Draft } from './draft.ts'
 import { whole } from './fields.ts'
 import { MAX_COMMAND_BYTES, MAX_GROWTH } from './limits.ts'
 import type { Refusal, Result } from './records.ts'
+
+/** Commands from version 6 on may be this large. Earlier ones keep `MAX_COMMAND_BYTES`, as on released members. */
+const MAX_LARGE_COMMAND_BYTES = 262_144
+const LARGE_SINCE = 6
 
 /**
  * One command that a cell can agree on.
@@ -126,7 +131,7 @@ export type Read =
 export interface CommandTable<Definition extends AnyDefinition = AnyDefinition> {
   /** The newest command version in the table. */
   readonly version: number
-  /** ≤ 64 KiB. Throws E_FRAME_TOO_LARGE, E_FRAME_MALFORMED or E_FRAME_SCHEMA. */
+  /** At most 256 KiB, or 64 KiB up to version 5. Throws E_FRAME_TOO_LARGE, E_FRAME_MALFORMED or E_FRAME_SCHEMA. */
   readonly codec: Codec<CommandOf<Definition>>
   /**
    * @returns the version under which every release writes a command of this type
@@ -152,7 +157,7 @@ export function createCommandTable<const Definition extends AnyDefinition>(
     z.strictObject({ ...head, v: z.literal(since), type: z.literal(type), ...schema }),
   )
   const schema = z.discriminatedUnion('type', schemas as never) as z.ZodType<unknown>
-  const codec = defineCodec('cell command', MAX_COMMAND_BYTES, schema as z.ZodType<CommandOf<Definition>>)
+  const codec = commandCodec(schema as z.ZodType<CommandOf<Definition>>)
   return {
     version,
     codec,
@@ -168,6 +173,27 @@ export function createCommandTable<const Definition extends AnyDefinition>(
       } catch {
         return { refused: versionIn(data) > version ? 'E_COMMAND_VERSION' : 'E_COMMAND_MALFORMED' }
       }
+    },
+  }
+}
+
+function commandCodec<Command extends AnyCommand>(schema: z.ZodType<Command>): Codec<Command> {
+  const large = defineCodec('cell command', MAX_LARGE_COMMAND_BYTES, schema)
+  const checkSize = ({ v }: Command, { length }: Uint8Array): void => {
+    if (v < LARGE_SINCE && length > MAX_COMMAND_BYTES)
+      throw new CodedError('E_FRAME_TOO_LARGE', `cell command: ${length} bytes, the limit is ${MAX_COMMAND_BYTES}`)
+  }
+  return {
+    ...large,
+    encode(command) {
+      const bytes = large.encode(command)
+      checkSize(command, bytes)
+      return bytes
+    },
+    decode(bytes) {
+      const command = large.decode(bytes)
+      checkSize(command, bytes)
+      return command
     },
   }
 }
@@ -193,8 +219,8 @@ export function isCommand<Definition extends AnyDefinition>(
   return command.type === definition.type
 }
 
-const anyVersion = defineCodec('command of any version', MAX_COMMAND_BYTES, z.looseObject({ v: whole }))
-const timed = defineCodec('time of a command', MAX_COMMAND_BYTES, z.looseObject({ time: whole }))
+const anyVersion = defineCodec('command of any version', MAX_LARGE_COMMAND_BYTES, z.looseObject({ v: whole }))
+const timed = defineCodec('time of a command', MAX_LARGE_COMMAND_BYTES, z.looseObject({ time: whole }))
 
 /** Returns 0 if the data has no version. */
 function versionIn(data: Uint8Array): number {

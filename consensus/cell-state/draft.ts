@@ -82,6 +82,13 @@ export class Draft {
     this.#written.clear()
   }
 
+  /** Undoes the writes since the draft had this tree. */
+  revertTo(tree: Tree): void {
+    if (tree === this.tree) return
+    this.tree = tree
+    for (const key of this.#written.keys()) this.#written.set(key, get(tree, key) ?? null)
+  }
+
   delete(key: string): void {
     const tree = del(this.tree, key)
     if (tree === this.tree) return

@@ -28,8 +28,8 @@ export const FETCH_CONCURRENCY = 4
 /** The most blocks in one snapshot, counting shared blocks each time. It stops an endless tree. */
 export const MAX_SNAPSHOT_BLOCKS = 1_048_576
 
-/** Waiting for one member, besides the batch that is being written. */
-export const BULK_QUEUE = { bytes: 4_194_304, count: 4_096 } as const
+/** What may wait for one member, besides the batch that is being written. It holds 48 appends of the largest command. */
+export const BULK_QUEUE = { bytes: 13_631_488, count: 4_096 } as const
 export const URGENT_QUEUE = { bytes: 262_144, count: 1_024 } as const
 /** Written at once; a larger message goes alone. */
 export const MAX_BATCH_BYTES = 262_144
