@@ -1,12 +1,12 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { z } from 'zod'
 import { ask } from '../shared/ask.ts'
-import { closing } from '../shared/closing.ts'
 import { defineCodec } from '../shared/codec.ts'
 import { CodedError, messageOf } from '../shared/errors.ts'
-import { failed, failureOf } from '../shared/fields.ts'
+import { errorOf, failed, failureOf } from '../shared/fields.ts'
 import { writeFrame } from '../shared/frames.ts'
 import { readRequest } from '../shared/read-request.ts'
+import { serve } from '../shared/serve.ts'
 
 export const AGENTS_PROTOCOL = '/kairos/agents/1.0.0'
 const MAX_CALLS = 64
@@ -89,7 +89,7 @@ export class CallSender {
         const pending = batch[at]
         if (pending === undefined || !waiting.delete(pending)) continue
         if (typeof result === 'string') pending.resolve(result)
-        else pending.reject(new CodedError(result.code, result.message, { hint: result.hint }))
+        else pending.reject(errorOf(result))
       }
     } catch (error) {
       cause = error
@@ -108,11 +108,11 @@ interface ServeInit {
 }
 
 /** Registers the protocol. The caller removes it with `libp2p.unhandle`. */
-export async function serveCalls(init: ServeInit): Promise<void> {
-  const onStream = async (stream: Stream, peer: PeerId): Promise<void> => {
-    try {
+export async function serveAgents(init: ServeInit): Promise<void> {
+  await serve(init.libp2p, AGENTS_PROTOCOL, {
+    maxStreams: MAX_STREAMS,
+    async respond(stream, peer, signal) {
       if (!init.isMember(peer)) throw new CodedError('E_FORBIDDEN', 'only the members of a cell may call its agents')
-      const signal = closing(stream)
       const options = { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_OUTCOME_UNKNOWN', signal }
       const { calls } = await readRequest(stream, requestCodec, options)
       await Promise.all(
@@ -121,14 +121,6 @@ export async function serveCalls(init: ServeInit): Promise<void> {
           await writeFrame(stream, answerCodec.encode({ at, result }), signal)
         }),
       )
-      await stream.close({ signal })
-    } catch (error) {
-      stream.abort(error instanceof Error ? error : new Error(String(error)))
-    }
-  }
-  await init.libp2p.handle(AGENTS_PROTOCOL, (stream, { remotePeer }) => onStream(stream, remotePeer), {
-    maxInboundStreams: MAX_STREAMS,
-    maxOutboundStreams: MAX_STREAMS,
-    runOnLimitedConnection: true,
+    },
   })
 }

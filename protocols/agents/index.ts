@@ -1,1 +1,1 @@
-export { agentsCodecs, AGENTS_PROTOCOL, CallSender, serveCalls } from './exchange.ts'
+export { agentsCodecs, AGENTS_PROTOCOL, CallSender, serveAgents } from './exchange.ts'

@@ -1,7 +1,7 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { CodedError, messageOf } from '../shared/errors.ts'
+import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
-import { openStream } from '../shared/open-stream.ts'
+import { isUnsupported, openStream } from '../shared/open-stream.ts'
 import {
   answerCodec,
   requestCodec,
@@ -54,7 +54,7 @@ async function ask(libp2p: Libp2p, peer: PeerId, request: AuditRequest, options:
     if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
     return answer
   } catch (error) {
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
+    stream.abort(asError(error))
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
     if (deadline.aborted)
       throw new CodedError('E_TIMEOUT', `no answer within ${options.deadlineMs} ms`, { cause: error })
@@ -95,7 +95,6 @@ function unasked(): CodedError {
 }
 
 function failure(cause: unknown, code: string, what: string): CodedError {
-  if (cause instanceof Error && cause.name === 'UnsupportedProtocolError')
-    return new CodedError('E_AUDIT_UNSUPPORTED', 'the peer answers no audits', { cause })
+  if (isUnsupported(cause)) return new CodedError('E_AUDIT_UNSUPPORTED', 'the peer answers no audits', { cause })
   return new CodedError(code, `${what}: ${messageOf(cause)}`, { cause })
 }

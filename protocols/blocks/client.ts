@@ -1,6 +1,7 @@
 import type { PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import { CodedError, messageOf } from '../shared/errors.ts'
+import { isUnsupported } from '../shared/open-stream.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { OPEN_TIMEOUT_MS, RETRY_MS } from './constants.ts'
 import { WantStream, type Take } from './want-stream.ts'
@@ -93,7 +94,7 @@ export class BlocksClient {
 
 /** Why no stream could be opened. */
 export function openError(peer: PeerId, cause: unknown): CodedError {
-  if (cause instanceof Error && cause.name === 'UnsupportedProtocolError') {
+  if (isUnsupported(cause)) {
     return new CodedError('E_BLOCKS_UNSUPPORTED', `${peer} does not speak the protocol of blocks`, { cause })
   }
   return new CodedError('E_BLOCKS_DIAL', `${peer} could not be reached: ${messageOf(cause)}`, { cause })

@@ -1,11 +1,12 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { z } from 'zod'
-import { ask } from '../shared/ask.ts'
+import { askOne } from '../shared/ask.ts'
 import { defineCodec } from '../shared/codec.ts'
 import { CodedError } from '../shared/errors.ts'
-import { bytes, failed, failureOf } from '../shared/fields.ts'
+import { bytes, errorOf, failed, failureOf } from '../shared/fields.ts'
 import { writeFrame } from '../shared/frames.ts'
 import { readRequest } from '../shared/read-request.ts'
+import { serve } from '../shared/serve.ts'
 import { WorkCount } from '../shared/work-count.ts'
 import { SALT_BYTES } from './votes.ts'
 
@@ -48,13 +49,10 @@ export async function askJobs(
   question: JobsRequest,
   signal: AbortSignal,
 ): Promise<JobsAnswer> {
-  const options = { signal, maxFrameBytes: answerCodec.maxBytes, timeoutMs: TIMEOUT_MS, brokenCode: 'E_JOB_EXCHANGE' }
-  for await (const frame of ask(open, requestCodec.encode(question), options)) {
-    const given = answerCodec.decode(frame)
-    if (given.type === 'error') throw new CodedError(given.code, given.message, { hint: given.hint })
-    return given
-  }
-  throw new CodedError('E_JOB_EXCHANGE', 'the peer gave no answer')
+  const options = { signal, timeoutMs: TIMEOUT_MS, brokenCode: 'E_JOB_EXCHANGE' }
+  const given = await askOne(open, requestCodec.encode(question), answerCodec, options)
+  if (given.type === 'error') throw errorOf(given)
+  return given
 }
 
 /** Registers the protocol. The caller removes it with `libp2p.unhandle`. */
@@ -63,27 +61,16 @@ export async function serveJobs(
   respond: (request: JobsRequest, peer: PeerId) => Promise<JobsAnswer>,
 ): Promise<void> {
   const work = new WorkCount(MAX_STREAMS, 256)
-  async function exchange(stream: Stream, peer: PeerId): Promise<void> {
-    const signal = AbortSignal.timeout(TIMEOUT_MS)
-    const asked = await readRequest(stream, requestCodec, {
-      timeoutMs: TIMEOUT_MS,
-      faultCode: 'E_JOB_EXCHANGE',
-      signal,
-    })
-    await writeFrame(stream, answerCodec.encode(await respond(asked, peer).catch(failureOf)), signal)
-    await stream.close({ signal })
-  }
-  async function onStream(stream: Stream, peer: PeerId): Promise<void> {
-    try {
-      if ((await work.run(peer.toString(), () => exchange(stream, peer))) === undefined)
-        throw new CodedError('E_CELL_BUSY', 'too many requests at once')
-    } catch (error) {
-      stream.abort(error instanceof Error ? error : new Error(String(error)))
-    }
-  }
-  await libp2p.handle(JOBS_PROTOCOL, (stream, { remotePeer }) => onStream(stream, remotePeer), {
-    maxInboundStreams: MAX_STREAMS,
-    maxOutboundStreams: MAX_STREAMS,
-    runOnLimitedConnection: true,
+  await serve(libp2p, JOBS_PROTOCOL, {
+    maxStreams: MAX_STREAMS,
+    timeoutMs: TIMEOUT_MS,
+    async respond(stream, peer, signal) {
+      const done = await work.run(peer.toString(), async () => {
+        const options = { timeoutMs: TIMEOUT_MS, faultCode: 'E_JOB_EXCHANGE', signal }
+        const asked = await readRequest(stream, requestCodec, options)
+        await writeFrame(stream, answerCodec.encode(await respond(asked, peer).catch(failureOf)), signal)
+      })
+      if (done === undefined) throw new CodedError('E_CELL_BUSY', 'too many requests at once')
+    },
   })
 }

@@ -1,13 +1,12 @@
-import { frameCodec } from './exchange.ts'
+import { callFrameCodec } from '../shared/call.ts'
 import { LEARN, planCodec, postCodec } from './plan.ts'
 import { decryptionCodec, holdingsCodec, shareCodec, TALLY, tallyCodec } from './tally.ts'
 
-export * from './exchange.ts'
 export * from './plan.ts'
 export * from './tally.ts'
 
 export const learnCodecs = [
-  frameCodec,
+  callFrameCodec,
   LEARN.requests,
   planCodec,
   postCodec,

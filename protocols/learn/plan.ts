@@ -102,6 +102,7 @@ const request = z.discriminatedUnion('type', [
 export type LearnRequest = z.output<typeof request>
 export const LEARN = {
   id: '/kairos/learn/1.0.0',
+  brokenCode: 'E_LEARN_BROKEN',
   requests: defineCodec('learn request', MAX_PLAN_BYTES + 1024, request),
 }
 

@@ -53,4 +53,8 @@ const request = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('decrypt'), id, sum: bytes(32) }),
 ])
 export type TallyRequest = z.output<typeof request>
-export const TALLY = { id: '/kairos/tally/1.0.0', requests: defineCodec('tally request', 20_000, request) }
+export const TALLY = {
+  id: '/kairos/tally/1.0.0',
+  brokenCode: 'E_LEARN_BROKEN',
+  requests: defineCodec('tally request', 20_000, request),
+}

@@ -1,18 +1,18 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { z } from 'zod'
 import { ask } from '../shared/ask.ts'
-import { closing } from '../shared/closing.ts'
+import { PART_BYTES, partsOf } from '../shared/call.ts'
 import { defineCodec } from '../shared/codec.ts'
 import { CodedError } from '../shared/errors.ts'
-import { bytes, failed, failureOf } from '../shared/fields.ts'
+import { bytes, errorOf, failed, failureOf } from '../shared/fields.ts'
 import { sendFrame, writeFrame } from '../shared/frames.ts'
 import { readRequest } from '../shared/read-request.ts'
+import { serve } from '../shared/serve.ts'
 import { WorkCount } from '../shared/work-count.ts'
 
 export const MODELS_PROTOCOL = '/kairos/models/1.0.0'
 const MAX_CALL_BYTES = 4_194_304 + 4096
 const MAX_MESSAGE_BYTES = 64 * 1_048_576
-const PART_BYTES = 262_144
 const MAX_STREAMS = 128
 const REQUEST_TIMEOUT_MS = 30_000
 const ALIVE_MS = 3000
@@ -44,7 +44,7 @@ export async function* askModels(
   const parts: Uint8Array[] = []
   for await (const frame of ask(open, requestCodec.encode({ call }), options)) {
     const answer = answerCodec.decode(frame)
-    if (answer.type === 'error') throw new CodedError(answer.code, answer.message, { hint: answer.hint })
+    if (answer.type === 'error') throw errorOf(answer)
     if (answer.type === 'end') return
     if (answer.type !== 'part') continue
     if (parts.push(answer.bytes) * PART_BYTES > MAX_MESSAGE_BYTES)
@@ -65,23 +65,16 @@ interface ServeInit {
 /** Registers the protocol. The caller removes it with `libp2p.unhandle`. */
 export async function serveModels(init: ServeInit): Promise<void> {
   const work = new WorkCount(MAX_STREAMS - 16, 256)
-  const onStream = async (stream: Stream, peer: PeerId): Promise<void> => {
-    const signal = AbortSignal.any([closing(stream), init.signal])
-    const refuse = (error: unknown) => writeFrame(stream, answerCodec.encode(failureOf(error)), signal)
-    try {
+  await serve(init.libp2p, MODELS_PROTOCOL, {
+    maxStreams: MAX_STREAMS,
+    stopped: init.signal,
+    async respond(stream, peer, signal) {
+      const refuse = (error: unknown) => writeFrame(stream, answerCodec.encode(failureOf(error)), signal)
       if (!init.isOfCell(peer))
         await refuse(new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its models'))
       else if ((await work.run(peer.toString(), () => respond(init, stream, peer, signal).catch(refuse))) === undefined)
         await refuse(new CodedError('E_MODEL_BUSY', 'the member has too many requests at once'))
-      await stream.close({ signal })
-    } catch (error) {
-      stream.abort(error instanceof Error ? error : new Error(String(error)))
-    }
-  }
-  await init.libp2p.handle(MODELS_PROTOCOL, (stream, { remotePeer }) => onStream(stream, remotePeer), {
-    maxInboundStreams: MAX_STREAMS,
-    maxOutboundStreams: MAX_STREAMS,
-    runOnLimitedConnection: true,
+    },
   })
 }
 
@@ -95,10 +88,7 @@ async function respond(init: ServeInit, stream: Stream, peer: PeerId, signal: Ab
   }, ALIVE_MS)
   try {
     for await (const message of init.answer(call, peer, signal))
-      for (let at = 0; at < message.length; at += PART_BYTES) {
-        const [bytes, isLast] = [message.subarray(at, at + PART_BYTES), at + PART_BYTES >= message.length]
-        await writeFrame(stream, answerCodec.encode({ type: 'part', bytes, isLast }), signal)
-      }
+      for (const one of partsOf(message)) await writeFrame(stream, answerCodec.encode(one), signal)
     await writeFrame(stream, answerCodec.encode({ type: 'end' }), signal)
   } finally {
     clearInterval(alive)

@@ -1,5 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { CodedError, messageOf } from '../shared/errors.ts'
+import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { pinsAnswerCodec, pinsRequestCodec, type PinsRequest } from './codec.ts'
@@ -35,7 +35,7 @@ export async function askPins(
     if (answer.type === 'done') return answer.document
     throw new CodedError(answer.code, answer.message, answer.hint === undefined ? {} : { hint: answer.hint })
   } catch (error) {
-    stream?.abort(error instanceof Error ? error : new Error(String(error)))
+    stream?.abort(asError(error))
     if (outer.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
     if (deadline.aborted) throw new CodedError('E_TIMEOUT', 'the node did not answer in time', { cause: error })
     if (error instanceof CodedError) throw error

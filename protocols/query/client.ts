@@ -1,8 +1,8 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { pipe } from 'it-pipe'
-import { CodedError, messageOf } from '../shared/errors.ts'
+import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
-import { openStream } from '../shared/open-stream.ts'
+import { isUnsupported, openStream } from '../shared/open-stream.ts'
 import { frameCodec, requestCodec, type QueryFrame, type QueryRequest } from './codec.ts'
 import { MAX_ROW_BYTES, MAX_ROWS, QUERY_PROTOCOL, QUERY_TIMEOUT_MS } from './constants.ts'
 
@@ -39,7 +39,7 @@ export async function* query(
     await stream.close({ signal })
     yield* pipe(resume(first, frames), rowsOf)
   } catch (error) {
-    stream?.abort(error instanceof Error ? error : new Error(String(error)))
+    stream?.abort(asError(error))
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause: error })
     if (deadline.aborted) throw new CodedError('E_TIMEOUT', `no full answer within ${timeoutMs} ms`, { cause: error })
     // The peer's own message says "this node", which would mislead whoever reads it here.
@@ -83,7 +83,7 @@ async function* rowsOf(frames: AsyncIterable<Uint8Array>): AsyncGenerator<unknow
 }
 
 function failure(cause: unknown, wasOpen: boolean): CodedError {
-  if (cause instanceof Error && cause.name === 'UnsupportedProtocolError') {
+  if (isUnsupported(cause)) {
     return new CodedError('E_QUERY_UNSUPPORTED', 'the peer does not answer queries', { cause })
   }
   if (wasOpen) return new CodedError('E_QUERY_PROTOCOL', `the answer broke off: ${messageOf(cause)}`, { cause })

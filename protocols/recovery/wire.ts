@@ -1,9 +1,9 @@
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
-import { ask } from '../shared/ask.ts'
+import { askOne } from '../shared/ask.ts'
 import type { Codec } from '../shared/codec.ts'
-import { CodedError, codeOf } from '../shared/errors.ts'
+import { codeOf } from '../shared/errors.ts'
 import { writeFrame } from '../shared/frames.ts'
-import { openStream } from '../shared/open-stream.ts'
+import { isUnsupported, openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
@@ -55,7 +55,7 @@ export class RecoveryWire {
       this.#init.onStanding(peer, standing)
       return 'answered'
     } catch (error) {
-      return ((error as Error).cause as Error | undefined)?.name === 'UnsupportedProtocolError' ? 'outdated' : 'failed'
+      return isUnsupported((error as Error).cause) ? 'outdated' : 'failed'
     }
   }
 
@@ -66,12 +66,9 @@ export class RecoveryWire {
     return answer?.bytes ?? undefined
   }
 
-  async #ask<T>(peer: PeerId, request: Uint8Array, codec: Codec<T>, timeoutMs: number): Promise<T> {
+  #ask<T>(peer: PeerId, request: Uint8Array, codec: Codec<T>, timeoutMs: number): Promise<T> {
     const open = (signal: AbortSignal) => openStream(this.#init.libp2p, peer, RECOVERY_PROTOCOL, { signal })
-    const { signal } = this.#stopped
-    const options = { signal, timeoutMs, maxFrameBytes: codec.maxBytes, brokenCode: 'E_STREAM_CLOSED' }
-    for await (const frame of ask(open, request, options)) return codec.decode(frame)
-    throw new CodedError('E_STREAM_CLOSED', 'the peer did not answer')
+    return askOne(open, request, codec, { signal: this.#stopped.signal, timeoutMs, brokenCode: 'E_STREAM_CLOSED' })
   }
 
   async #onStream(stream: Stream, peer: PeerId): Promise<void> {

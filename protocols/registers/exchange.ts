@@ -1,10 +1,11 @@
-import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { Libp2p, PeerId } from '@libp2p/interface'
 import { ask } from '../shared/ask.ts'
 import { drained } from '../shared/drain.ts'
 import { CodedError, codeOf } from '../shared/errors.ts'
 import { sendFrames } from '../shared/frames.ts'
 import { openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
+import { serve } from '../shared/serve.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { answerCodec, MAX_ASKED, MAX_SPACES, requestCodec, type ReplicaAnswer, type ReplicaRequest } from './codec.ts'
 
@@ -24,24 +25,19 @@ interface ReplicaPorts {
 
 /** Answers requests until `libp2p.unhandle(REGISTERS_PROTOCOL)` is called. */
 export async function serveReplica(libp2p: Libp2p, ports: ReplicaPorts): Promise<void> {
-  await libp2p.handle(REGISTERS_PROTOCOL, (stream, { remotePeer }) => respond(stream, remotePeer, ports), {
-    maxInboundStreams: MAX_STREAMS,
-    maxOutboundStreams: MAX_STREAMS,
-    runOnLimitedConnection: true,
+  await serve(libp2p, REGISTERS_PROTOCOL, {
+    maxStreams: MAX_STREAMS,
+    timeoutMs: ANSWER_MS,
+    async respond(stream, peer, signal) {
+      if (!ports.isMember(peer)) throw new Error('the peer is not a member of the mesh')
+      const request = await readRequest(stream, requestCodec, { timeoutMs: SILENCE_MS, faultCode: BROKEN, signal })
+      for (const frames of inWrites(ports.answer(request)))
+        if (!sendFrames(stream, frames)) await drained(stream, signal)
+    },
+    onError(error, peer) {
+      if (codeOf(error).startsWith('E_FRAME_')) ports.judge(peer, reject(codeOf(error)))
+    },
   })
-}
-
-async function respond(stream: Stream, peer: PeerId, ports: ReplicaPorts): Promise<void> {
-  if (!ports.isMember(peer)) return stream.abort(new Error('the peer is not a member of the mesh'))
-  const signal = AbortSignal.timeout(ANSWER_MS)
-  try {
-    const request = await readRequest(stream, requestCodec, { timeoutMs: SILENCE_MS, faultCode: BROKEN, signal })
-    for (const frames of inWrites(ports.answer(request))) if (!sendFrames(stream, frames)) await drained(stream, signal)
-    await stream.close({ signal })
-  } catch (error) {
-    if (codeOf(error).startsWith('E_FRAME_')) ports.judge(peer, reject(codeOf(error)))
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
-  }
 }
 
 function* inWrites(answers: Iterable<ReplicaAnswer>): Iterable<Uint8Array[]> {

@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import type { Codec } from './codec.ts'
 import { CodedError, messageOf } from './errors.ts'
 import { readFrames, writeFrame } from './frames.ts'
 
@@ -48,6 +49,18 @@ export async function* ask(
     patience.rest()
     if (stream?.status === 'open') stream.abort(new CodedError('E_STREAM_ABANDONED', 'the asker has what it needs'))
   }
+}
+
+/** Asks as `ask` does, for an answer of one frame. */
+export async function askOne<T>(
+  open: (signal: AbortSignal) => Promise<Stream>,
+  request: Uint8Array,
+  answers: Codec<T>,
+  options: Omit<AskOptions, 'maxFrameBytes'>,
+): Promise<T> {
+  for await (const frame of ask(open, request, { ...options, maxFrameBytes: answers.maxBytes }))
+    return answers.decode(frame)
+  throw new CodedError(options.brokenCode, 'the peer closed the stream without an answer')
 }
 
 /** Enforces the time limits of one request. */

@@ -42,6 +42,11 @@ export function failureOf(error: unknown): z.infer<typeof failed> {
   return hint === undefined ? failure : { ...failure, hint: hint.slice(0, MAX_ERROR_CHARS) }
 }
 
+/** Turns the failure that a peer sent back into an error. */
+export function errorOf({ code, message, hint }: z.infer<typeof failed>): CodedError {
+  return new CodedError(code, message, { hint })
+}
+
 /** Returns what a peer may know of an error. Of an unexpected error it learns only that one occurred. */
 function told(error: unknown): { code: string; message: string; hint?: string | undefined } {
   const isOurs = error instanceof CodedError && CODE.test(error.code)

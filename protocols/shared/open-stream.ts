@@ -17,6 +17,11 @@ export async function openStream(
   return connection.newStream(protocols, onAny)
 }
 
+/** Whether opening a stream failed because the peer does not speak the protocol. */
+export function isUnsupported(error: unknown): boolean {
+  return error instanceof Error && error.name === 'UnsupportedProtocolError'
+}
+
 function better(best: Connection | undefined, other: Connection): Connection | undefined {
   if (other.status !== 'open') return best
   return best === undefined || rank(other) > rank(best) ? other : best

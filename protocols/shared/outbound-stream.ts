@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import { concat } from 'uint8arrays/concat'
 import { drained } from './drain.ts'
-import { CodedError, codeOf } from './errors.ts'
+import { asError, CodedError, codeOf } from './errors.ts'
 import { readFrames, writeFrame } from './frames.ts'
 
 /** Dialling, negotiating and the first frame. */
@@ -179,8 +179,4 @@ export class OutboundStream {
   #within(ms: number): AbortSignal {
     return AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ms)])
   }
-}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
 }

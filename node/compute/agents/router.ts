@@ -2,11 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { AGENTS_PROTOCOL, CallSender } from '../../../protocols/agents/index.ts'
-import { query } from '../../../protocols/query/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { openFeatureStream } from '../../mesh/membership/index.ts'
 import type { AgentCall, Call, Results } from './calls.ts'
 import { agentRecords, collectives, type AgentRecord } from './records.ts'
 
@@ -114,19 +113,11 @@ export class Router {
     }
   }
 
-  /** A member that has not loaded the feature yet does so when it gets the query `agents`. */
-  async #open(peerId: string, ended: AbortSignal): Promise<Stream> {
-    const { libp2p } = this.#node.network
+  async #open(peerId: string, signal: AbortSignal): Promise<Stream> {
     const peer = peerIdFromString(peerId)
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
-    if (libp2p.getConnections(peer).length === 0) throw new Error('it is not connected')
-    try {
-      return await openStream(libp2p, peer, AGENTS_PROTOCOL, { signal })
-    } catch (error) {
-      if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
-      for await (const _ of query(libp2p, peer, { what: 'agents', params: {} }, { signal })) continue
-      return openStream(libp2p, peer, AGENTS_PROTOCOL, { signal })
-    }
+    if (this.#node.network.libp2p.getConnections(peer).length === 0) throw new Error('it is not connected')
+    const protocol = { id: AGENTS_PROTOCOL, topic: 'agents', openTimeoutMs: OPEN_TIMEOUT_MS }
+    return openFeatureStream(this.#node, peer, protocol, signal)
   }
 }
 

@@ -1,5 +1,5 @@
 import { execute, memberOf } from '../../../consensus/cell-state/index.ts'
-import { AGENTS_PROTOCOL, serveCalls } from '../../../protocols/agents/index.ts'
+import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
@@ -55,7 +55,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   tokens.retain(() => tokensInUse(cell.tree, tokens))
   return {
     async start() {
-      await serveCalls({
+      await serveAgents({
         libp2p: node.network.libp2p,
         isMember: (peer) => (memberOf(cell.tree, peer.toString())?.status ?? 'removed') !== 'removed',
         answer: async (json) => JSON.stringify(await answer(callSchema.parse(JSON.parse(json)))),

@@ -1,9 +1,8 @@
-import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { askJobs, JOBS_PROTOCOL, type JobsAnswer, type JobsRequest } from '../../../protocols/jobs/index.ts'
 import { query } from '../../../protocols/query/index.ts'
-import { openStream } from '../../../protocols/shared/open-stream.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { openFeatureStream } from '../../mesh/membership/index.ts'
 
 type PeerNode = Pick<NodeContext, 'network'>
 
@@ -16,17 +15,6 @@ export async function probe({ network }: PeerNode, peerId: string, signal: Abort
 }
 
 export function askPeer(node: PeerNode, peerId: string, request: JobsRequest, ended: AbortSignal): Promise<JobsAnswer> {
-  const { libp2p } = node.network
-  const peer = peerIdFromString(peerId)
-  async function open(signal: AbortSignal): Promise<Stream> {
-    if (libp2p.getConnections(peer).length === 0) await node.network.connect(peerId, signal)
-    try {
-      return await openStream(libp2p, peer, JOBS_PROTOCOL, { signal })
-    } catch (error) {
-      if ((error as Error).name !== 'UnsupportedProtocolError') throw error
-      await probe(node, peerId, signal)
-      return openStream(libp2p, peer, JOBS_PROTOCOL, { signal })
-    }
-  }
-  return askJobs(open, request, ended)
+  const protocol = { id: JOBS_PROTOCOL, topic: 'jobs', openTimeoutMs: 15_000 }
+  return askJobs((signal) => openFeatureStream(node, peerIdFromString(peerId), protocol, signal), request, ended)
 }

@@ -1,13 +1,11 @@
-import type { PeerId, Stream } from '@libp2p/interface'
-import { callPeer, type Protocol } from '../../../protocols/learn/index.ts'
-import { query } from '../../../protocols/query/index.ts'
+import type { PeerId } from '@libp2p/interface'
+import { callPeer, type Protocol } from '../../../protocols/shared/call.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { fullNodesOf, openFeatureStream } from '../../mesh/membership/index.ts'
 
 const MAX_NODES = 16
-const OPEN_TIMEOUT_MS = 10_000
 
 /** Finds and calls the full nodes of other operators. */
 export class Peers<Request> {
@@ -43,36 +41,18 @@ export class Peers<Request> {
 
   /** The full nodes of a cell other than this node, those that are connected first. */
   nodesOf(cell: string): PeerId[] {
-    const { libp2p } = this.#node.network
-    const connected = libp2p.getPeers().filter((peer) => this.cellOf(peer) === cell)
-    const listed = this.#node.mesh.state.operators.find((one) => one.cell === cell)?.members.map(peerOf) ?? []
-    const others = listed.filter((peer) => ![libp2p.peerId, ...connected].some((one) => one.equals(peer)))
-    return [...connected, ...others].slice(0, MAX_NODES)
+    const { peerId } = this.#node.network.libp2p
+    return fullNodesOf(this.#node, cell)
+      .filter((peer) => !peer.equals(peerId))
+      .slice(0, MAX_NODES)
   }
 
   call(peer: PeerId, request: Request, maxBytes: number, signal: AbortSignal): Promise<Uint8Array> {
-    return callPeer((ended) => this.#open(peer, ended), this.#protocol.requests.encode(request), { signal, maxBytes })
-  }
-
-  async #open(peer: PeerId, ended: AbortSignal): Promise<Stream> {
-    const { network } = this.#node
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
-    const open = () => openStream(network.libp2p, peer, this.#protocol.id, { signal })
-    if (network.libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
-    try {
-      return await open()
-    } catch (error) {
-      if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
-    }
-    try {
-      for await (const _ of query(network.libp2p, peer, { what: this.#topic, params: {} }, { signal })) continue
-    } catch (cause) {
-      throw new CodedError(
-        'E_LEARN_BROKEN',
-        `the node does not offer \`kairos ${this.#topic}\` and may need an upgrade`,
-        { cause },
-      )
-    }
-    return open()
+    const { id, brokenCode } = this.#protocol
+    const topic = this.#topic
+    const missing = (cause: unknown) =>
+      new CodedError(brokenCode, `the node does not offer \`kairos ${topic}\` and may need an upgrade`, { cause })
+    const open = (ended: AbortSignal) => openFeatureStream(this.#node, peer, { id, topic, missing }, ended)
+    return callPeer(open, this.#protocol, request, { signal, maxBytes })
   }
 }

@@ -1,4 +1,5 @@
-import { LEARN, serveCalls } from '../../../protocols/learn/index.ts'
+import { LEARN } from '../../../protocols/learn/index.ts'
+import { serveCalls } from '../../../protocols/shared/call.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'

@@ -1,15 +1,12 @@
-import type { PeerId, Stream } from '@libp2p/interface'
+import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { askModels, MODELS_PROTOCOL } from '../../../protocols/models/index.ts'
-import { query } from '../../../protocols/query/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { openStream } from '../../../protocols/shared/open-stream.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { openFeatureStream } from '../../mesh/membership/index.ts'
 import type { Message } from './engines/engine.ts'
 import { parseJson } from './manifest.ts'
 import { askedModel, job } from './schemas.ts'
-
-const OPEN_TIMEOUT_MS = 10_000
 
 /** protocols/models/spec.md describes these. */
 const peerCall = z.discriminatedUnion('type', [
@@ -49,11 +46,8 @@ export async function* askPeer(
   call: PeerCall,
   signal: AbortSignal,
 ): AsyncGenerator<Message> {
-  for await (const bytes of askModels(
-    (patience) => open(node, peer, patience),
-    Buffer.from(JSON.stringify(call)),
-    signal,
-  ))
+  const open = (ended: AbortSignal) => openFeatureStream(node, peer, { id: MODELS_PROTOCOL, topic: 'models' }, ended)
+  for await (const bytes of askModels(open, Buffer.from(JSON.stringify(call)), signal))
     yield checked(z.looseObject({}), parseJson(bytes))
 }
 
@@ -75,18 +69,4 @@ export function checked<T>(schema: z.ZodType<T>, message: unknown): T {
 
 function malformed(): CodedError {
   return new CodedError('E_ENGINE', 'the answer of the engine or its member is not valid')
-}
-
-/** A peer that has not loaded the feature yet does so when it gets the query `models`. */
-async function open({ network }: NodeContext, peer: PeerId, ended: AbortSignal): Promise<Stream> {
-  const { libp2p } = network
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(OPEN_TIMEOUT_MS)])
-  if (libp2p.getConnections(peer).length === 0) await network.connect(peer.toString(), signal)
-  try {
-    return await openStream(libp2p, peer, MODELS_PROTOCOL, { signal })
-  } catch (error) {
-    if (!(error instanceof Error) || error.name !== 'UnsupportedProtocolError') throw error
-    for await (const _ of query(libp2p, peer, { what: 'models', params: {} }, { signal })) continue
-    return openStream(libp2p, peer, MODELS_PROTOCOL, { signal })
-  }
 }

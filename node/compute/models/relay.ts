@@ -1,7 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
-import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { fullNodesOf } from '../../mesh/membership/index.ts'
 import { begun, failOver, type Inference } from './inference.ts'
 import { askOnce, askPeer, checked } from './peers.ts'
 import { modelRow, origin, psDocument } from './schemas.ts'
@@ -13,7 +13,9 @@ const listed = z.object({ models: z.array(modelRow) })
 export function createRelay(node: NodeContext): Inference {
   const viaFullNode = <T>(signal: AbortSignal, ask: (peer: PeerId) => Promise<T>): Promise<T> =>
     failOver(
-      fullNodes(node).map((peer) => () => ask(peer)),
+      fullNodesOf(node, node.membership.self.cell)
+        .slice(0, MAX_ASKED)
+        .map((peer) => () => ask(peer)),
       signal,
     )
   return {
@@ -29,15 +31,4 @@ export function createRelay(node: NodeContext): Inference {
         return { origin: checked(origin, (await messages.next()).value), messages: await begun(messages) }
       }),
   }
-}
-
-/** Those that are connected come first. */
-function fullNodes({ mesh, network, membership }: NodeContext): PeerId[] {
-  const { cell } = membership.self
-  const connected = network.libp2p.getPeers().filter((peer) => {
-    const member = membership.member(peer)
-    return member?.cell === cell && member.role === 'full'
-  })
-  const known = mesh.state.operators.find((operator) => operator.cell === cell)?.members.map(peerOf) ?? []
-  return [...connected, ...known.filter((peer) => !connected.some((one) => one.equals(peer)))].slice(0, MAX_ASKED)
 }

@@ -1,4 +1,5 @@
-import { serveCalls, TALLY } from '../../../protocols/learn/index.ts'
+import { TALLY } from '../../../protocols/learn/index.ts'
+import { serveCalls } from '../../../protocols/shared/call.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'

@@ -9,7 +9,7 @@ const share = { key, proof, ...signed }
 const draft = { mesh: 'mesh', name: 'a', nonce: plan.nonce, counters: ['a'], trustees: ['a', 'b'], expiresMs: 1 }
 
 const VALUES = {
-  'learn frame': { type: 'part', bytes: key },
+  'call frame': { type: 'part', bytes: key },
   'learn request': { type: 'get', plan: id, round: 1 },
   'learn plan': plan,
   'learn post': { model: id, body: key, ...signed },

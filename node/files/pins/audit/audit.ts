@@ -3,8 +3,9 @@ import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
-import { createAuditHandler, type AuditHandler } from '../../../../protocols/audit/index.ts'
+import { createAuditHandler } from '../../../../protocols/audit/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
+import type { Handler } from '../../../../protocols/shared/serve.ts'
 import { untilIdle } from '../../../base/host/idle.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -48,7 +49,7 @@ class AuditService implements Audit {
   readonly #precomputed: Precomputed
   readonly #auditor: Auditor
   readonly #collector: Collector
-  readonly #handler: AuditHandler
+  readonly #handler: Handler
   #stopping = new AbortController()
   #unsubscribe: (() => void) | undefined
   #running: Promise<unknown> = Promise.resolve()
@@ -113,7 +114,7 @@ class AuditService implements Audit {
     if (!isMade) this.#init.log.warn('no challenges were computed for a pin: too many have some', { cid: String(root) })
   }
 
-  #createHandler(): AuditHandler {
+  #createHandler(): Handler {
     const { libp2p, cell, local, readBlock, isOfCell, judge, onRefused, log } = this.#init
     const read = readerOf(readBlock)
     return createAuditHandler({
