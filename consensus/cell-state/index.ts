@@ -1,4 +1,5 @@
 export { allocate, defaultReplication, replicationOf } from './allocation.ts'
+export { limitRaise } from './capacity.ts'
 export {
   createCommandTable,
   defineCommand,

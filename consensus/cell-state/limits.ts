@@ -12,11 +12,12 @@ export const MAX_BLOCK_BYTES = 2_097_152
  */
 export const MAX_FEATURE_NODE_BYTES = 1_572_864
 /**
- * The limit on entries in one state. Commands that would exceed it are refused. In memory an entry takes its bytes plus
- * about 50, so a full state of 260 B entries takes 410 MB. It stays below 5 GB only because commands write small
- * records.
+ * The limit on entries in one state, outside the annex: ten million pins, with room for claims and for the maps of
+ * features. It never changes, because `state-limit-raise` writes it into the state.
  */
-export const MAX_ENTRIES = 1_310_720
+export const MAX_ENTRIES = 16_777_216
+/** The limit of the commands up to version 5. It applies until the cell agrees on `state-limit-raise`. */
+export const INITIAL_MAX_ENTRIES = 1_310_720
 
 /**
  * This key has the highest layer, so it divides the tree in two. The keys that begin with it form a subtree of their

@@ -1,17 +1,16 @@
 import { defineCodec } from '../../protocols/shared/codec.ts'
 import type { Configuration, Entry } from '../../wasm/raft/types.ts'
 import type { Applied } from '../raft/ports.ts'
+import { isFull } from './capacity.ts'
 import { growthOf, isCommand, type AnyCommand, type AnyDefinition, type CommandTable } from './command-table.ts'
 import { checkpoint, CORE_TABLE } from './commands.ts'
 import { Draft, type StateChange } from './draft.ts'
 import { epochAttest } from './epochs.ts'
-import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_ENTRIES, MAX_BLOCK_BYTES, MAX_RETURNED_BYTES } from './limits.ts'
+import { CHECKPOINT_INTERVAL, KEPT_MARKS, MAX_BLOCK_BYTES, MAX_RETURNED_BYTES } from './limits.ts'
 import { appliedRecord, configurationRecord, KEY, resultRecord, type AppliedMark, type Result } from './records.ts'
 import { knownResult, rememberResult } from './sessions.ts'
 import { root, withoutAnnex, type Tree } from './tree.ts'
 
-/** Room is left for the sessions, and for what removes or revokes a member. */
-const FULL = MAX_ENTRIES - 131_072
 /** Releases up to this version of the commands did not limit the size of a node of the tree. */
 const LAST_UNGUARDED_VERSION = 4
 
@@ -139,7 +138,7 @@ function withAttested({ state, ...rest }: Outcome): Outcome {
 
 function perform(draft: Draft, definition: AnyDefinition, command: AnyCommand): Result {
   draft.room = growthOf(definition, command)
-  if (draft.room > 0 && draft.size >= FULL) return { ok: false, code: 'E_STATE_FULL' }
+  if (draft.room > 0 && isFull(draft)) return { ok: false, code: 'E_STATE_FULL' }
   // Released commands must give the results that released members give, up to the size at which those members stop.
   if (definition.since <= LAST_UNGUARDED_VERSION) draft.maxNodeBytes = MAX_BLOCK_BYTES
   const result = definition.apply(draft, command)

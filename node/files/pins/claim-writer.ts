@@ -15,7 +15,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { nameFollow, nameUnfollow } from './follow-commands.ts'
 import { ClaimEdit, followersOf } from './claim-edit.ts'
 import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
-import { claimsSet } from './commands.ts'
+import { claimsReduce, claimsSet } from './commands.ts'
 import { hasOwnerMark, withOwnerMark } from './marks.ts'
 import type { PinCell } from './ports.ts'
 import { guardPublicClaims, type PublicLeave } from './public-claims.ts'
@@ -94,6 +94,12 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   try {
     await proposer.cell.submit(requestOf(claimsSet, { pins, follows }))
   } catch (error) {
+    if (codeOf(error) === 'E_STATE_FULL' && hasStored) {
+      await proposer.cell.submit(requestOf(claimsReduce, { pins, follows })).catch((other: unknown) => {
+        throw codeOf(other) === 'E_MEMBER_OUTDATED' ? error : other
+      })
+      return
+    }
     // The released commands cannot change stored claims.
     if (codeOf(error) !== 'E_MEMBER_OUTDATED' || hasStored) throw error
     await proposeAsReleased(proposer, edit)

@@ -44,8 +44,25 @@ export const claimsSet = defineCommand({
   },
 })
 
+/** Does the same in a full state, if the state does not grow. `pin-claims-set` is refused there if two claims remain. */
+export const claimsReduce = defineCommand({
+  type: 'pin-claims-reduce',
+  since: 6,
+  schema: claimsSet.schema,
+  grows: 0,
+  apply(draft, fields): Result {
+    const before = draft.size
+    if (fields.follows.every(({ was }) => was !== null)) {
+      const result = claimsSet.apply(draft, fields)
+      if (draft.size <= before) return result
+      draft.discard()
+    }
+    return { ok: false, code: 'E_STATE_FULL' }
+  },
+})
+
 export function isSameFollow(one: Follow | null, other: Follow | null): boolean {
   return one?.held === other?.held && one?.next === other?.next && one?.isOurs === other?.isOurs
 }
 
-export const COMMANDS = [claimsSet, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]
+export const COMMANDS = [claimsSet, claimsReduce, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]

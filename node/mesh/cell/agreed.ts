@@ -2,6 +2,7 @@ import { z } from 'zod'
 import {
   defineCommand,
   defineFeatureMap,
+  limitRaise,
   MAX_MEMBERS,
   memberGrant,
   peerIdSchema,
@@ -40,5 +41,5 @@ export const secretShare = defineCommand({
   },
 })
 
-/** The commands about members that came after the cell's core commands. */
-export const COMMANDS = [memberGrant, secretShare]
+/** The commands of the cell that came after its core commands. */
+export const COMMANDS = [memberGrant, secretShare, limitRaise]

@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import {
   CORE_TABLE,
+  limitRaise,
+  requestOf,
   SESSION_WINDOW,
   type Command,
   type CommandTable,
@@ -48,6 +50,7 @@ export class Commands {
   readonly #conditions: Conditions | undefined
   #session: Promise<Session> | undefined
   #inFlight = 0
+  #hasRaisedLimit = false
 
   /** @param conditions - if omitted, every member is assumed to know all commands */
   constructor(
@@ -74,7 +77,12 @@ export class Commands {
     }
     this.#inFlight += 1
     try {
-      return accepted(await this.#propose(request, performance.now() + timeoutMs))
+      const deadline = performance.now() + timeoutMs
+      const mayRaise = !this.#hasRaisedLimit
+      const result = await this.#propose(request, deadline)
+      if (result.ok || result.code !== 'E_STATE_FULL' || !mayRaise) return accepted(result)
+      await this.#raiseLimit(deadline)
+      return accepted(await this.#propose(request, deadline))
     } finally {
       this.#inFlight -= 1
     }
@@ -83,6 +91,18 @@ export class Commands {
   /** @throws {CodedError} E_MEMBER_OUTDATED, E_CELL_CLOCK */
   async requireKnown(type: string): Promise<void> {
     await this.#conditions?.require(this.#table.versionOf(type), type)
+  }
+
+  /** @throws {CodedError} E_STATE_FULL, naming the members that must be upgraded first */
+  async #raiseLimit(deadline: number): Promise<void> {
+    try {
+      accepted(await this.#propose(requestOf(limitRaise, {}), deadline))
+      this.#hasRaisedLimit = true
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'E_MEMBER_OUTDATED') throw error
+      const message = `the state has reached its limit of entries, and the cell cannot raise it: ${error.message}`
+      throw new CodedError('E_STATE_FULL', message, { hint: error.hint, cause: error })
+    }
   }
 
   async #propose(request: Request | FeatureRequest, deadline: number): Promise<Result> {

@@ -5,7 +5,7 @@ import {
   memberOf,
   members,
   pinCount,
-  pins,
+  pinsHeldBy,
   revocationOf,
   revocations,
   type Tree,
@@ -61,8 +61,6 @@ export async function planRecovery(
     .filter(({ peerId }) => peerId !== self.peerId)
     .map(({ peerId }) => named(genesis, tree, peerId))
   const known = Math.max(generationOf(tree)?.number ?? 0, (await readSuperseded(directory))?.number ?? 0)
-  let pinsHeldElsewhere = 0
-  for (const { allocations } of pins(tree)) if (!allocations.includes(self.peerId)) pinsHeldElsewhere += 1
   return {
     cell: self.cell,
     generation: known + 1,
@@ -70,7 +68,7 @@ export async function planRecovery(
     unconfirmedEntries: unconfirmed,
     isLogDamaged: isLogDamaged === true,
     pins: pinCount(tree),
-    pinsHeldElsewhere,
+    pinsHeldElsewhere: pinCount(tree) - pinsHeldBy(tree, self.peerId),
     revocations: [...revocations(tree)].length,
     leftBehind,
     needUpgrade: await outdatedAmong(stopped, tree, leftBehind),

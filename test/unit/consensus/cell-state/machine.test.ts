@@ -9,7 +9,7 @@ import {
   fromSorted,
   initialState,
   MAX_COMMAND_BYTES,
-  MAX_ENTRIES,
+  INITIAL_MAX_ENTRIES,
   MAX_SESSIONS,
   root,
   SESSION_WINDOW,
@@ -84,7 +84,7 @@ describe('the state of a cell', () => {
     const values = keys.map(() => bytes(0, 0))
     const top = new TreeNode(60, keys, values, [replica.tree.top, ...keys.map(() => many)])
     replica.state = { ...replica.state, tree: { top } }
-    expect(size(replica.tree)).to.be.greaterThan(MAX_ENTRIES - 131_072)
+    expect(size(replica.tree)).to.be.greaterThan(INITIAL_MAX_ENTRIES - 131_072)
     expect(replica.run(label('w'))).to.deep.equal({ ok: false, code: 'E_STATE_FULL' })
     const more = { type: 'pin-set', pins: [{ cid: cidOf(1), owner: peer('A') }] } as const
     expect(replica.run({ ...more, pins: [...more.pins] })).to.deep.equal({ ok: false, code: 'E_STATE_FULL' })
