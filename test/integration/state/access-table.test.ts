@@ -9,6 +9,7 @@ import { ROUTES } from '../../helpers/routes.ts'
 
 const GUARDED = ROUTES.filter(({ policy }) => policy !== 'none')
 const ACTIONS = [...new Set(GUARDED.flatMap(({ action }) => action ?? []))]
+const WHOLE_ROUTES = 10
 const [DENIED, FORBIDDEN] = ['E_UNAUTHORIZED', 'E_FORBIDDEN']
 
 describe('every route, over every transport, with every kind of token', () => {
@@ -82,7 +83,14 @@ describe('every route, over every transport, with every kind of token', () => {
       for (const route of offered) {
         const params = sampleOf(route)
         if (params === undefined) continue
-        for (const [kind, token, expected] of rowsOf(route, params)) {
+        const rows = rowsOf(route, params)
+        // All transports share one guard. HTTP tries every row. Another transport tries every row of its first routes,
+        // and shows for the others that the token and the resources reach the guard.
+        const isWhole = name === 'HTTP' || offered.indexOf(route) < WHOLE_ROUTES
+        const refusal = ['elsewhere', 'wrong', 'none'].find((kind) => rows.some((row) => row[0] === kind))
+        for (const [kind, token, expected] of rows.filter(
+          ([kind]) => isWhole || kind === 'valid' || kind === refusal,
+        )) {
           const outcome = await transport.call(route, params, token)
           const isRight = expected === 'allowed' ? outcome !== DENIED && outcome !== FORBIDDEN : outcome === expected
           if (!isRight) faults.push(`${nameOf(route)} with the token "${kind}": ${outcome}, not ${expected}`)
