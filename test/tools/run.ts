@@ -32,7 +32,13 @@ const countsFile = join(directory, 'counts')
 writeFileSync(countsFile, '')
 
 /** These files take longest. They start first, so that the run does not end with one of them alone. */
-const SLOWEST = ['integration/app/verbs', 'integration/ops/backup', 'faults/cell', 'integration/mesh/recovery-page']
+const SLOWEST = [
+  'integration/app/verbs',
+  'faults/rolling',
+  'integration/ops/backup',
+  'faults/cell',
+  'integration/mesh/recovery-page',
+]
 
 /** @returns whether every test passed */
 async function run(files: string[], options: string[]): Promise<boolean> {

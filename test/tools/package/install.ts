@@ -1,11 +1,13 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
 // Newer versions of what libp2p depends on come and go, so there is room above what it is today.
 const MAX_PACKAGES = 480
 const MAX_MEGABYTES = 280
 const MAY_RUN_SCRIPTS = ['classic-level', 'node']
+/** Helia brings these into an installed package, whereas a checkout replaces them (docs/dependencies.md, "Install"). */
+const NEVER_LOADED = ['acme-client', 'node-datachannel', 'react-native-webrtc']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
 
@@ -39,6 +41,17 @@ export function checkInstall(app: string): void {
   const scripted = packages.filter(hasInstallScript).map((directory) => directory.slice(modules.length + 1))
   const unexpected = scripted.filter((name) => !MAY_RUN_SCRIPTS.includes(name))
   if (unexpected.length > 0) fail(`install scripts in ${unexpected.join(', ')}`)
+}
+
+/** Removes the packages that only an installed package has, so that the later checks fail if anything loads one. */
+export function removeNeverLoaded(app: string): void {
+  const packages = packagesIn(join(app, 'node_modules'))
+  for (const name of NEVER_LOADED) {
+    const copies = packages.filter((directory) => basename(directory) === name)
+    if (copies.length === 0) fail(`${name} is no longer installed: remove it from overrides and docs/dependencies.md`)
+    for (const directory of copies) rmSync(directory, { recursive: true })
+  }
+  say(`the following checks run without ${NEVER_LOADED.join(', ')}`)
 }
 
 /** The engines are built files that no compiler copies; how to build them is not for who installs. */

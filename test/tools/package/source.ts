@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, readFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
@@ -20,7 +20,8 @@ export function commitCheckout(folder: string): string {
 export function checkLock(folder: string): void {
   const copy = join(folder, 'lock')
   mkdirSync(copy)
-  for (const name of ['package.json', 'package-lock.json']) copyFileSync(join(ROOT, name), join(copy, name))
+  for (const name of ['package.json', 'package-lock.json', 'bootstrap/empty'])
+    cpSync(join(ROOT, name), join(copy, name), { recursive: true })
   must(npm(copy, ['ci', '--dry-run', '--ignore-scripts', '--no-audit', '--no-fund']))
   must(npm(copy, ['install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund']))
   const [before, after] = [ROOT, copy].map((place) => readFileSync(join(place, 'package-lock.json'), 'utf8'))
