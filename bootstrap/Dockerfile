@@ -8,6 +8,7 @@ ARG BASE=node:24-trixie-slim
 FROM $BASE AS packages
 WORKDIR /kairos
 COPY package.json package-lock.json ./
+COPY bootstrap/empty bootstrap/empty
 # No install script has to run: the base has its own Node, and classic-level comes with its binary. What only a compiler
 # or an editor reads is half of the packages.
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --no-update-notifier \
@@ -23,6 +24,7 @@ RUN chmod -R a+rX /kairos && chmod a+x /kairos/node/bin.js
 FROM $BASE AS built
 WORKDIR /kairos
 COPY package.json package-lock.json ./
+COPY bootstrap/empty bootstrap/empty
 RUN npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier
 COPY . .
 RUN node bootstrap/page.js && node -e "import('./bootstrap/bundle.js').then(({ bundle }) => bundle())"

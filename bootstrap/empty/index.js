@@ -1,0 +1,1 @@
+// This file lets a library require a replaced package that it then never uses.
