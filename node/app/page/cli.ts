@@ -32,7 +32,7 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos ui', 'kairos ui --read-only --no-open')
 }
 
-/** Where there is none, the address that was printed has to do. */
+/** If no browser can be started, the user opens the printed address by hand. */
 function openBrowser({ env }: Io, url: string): void {
   const { DISPLAY, WAYLAND_DISPLAY } = env
   const opener = { darwin: ['open'], win32: ['rundll32', 'url.dll,FileProtocolHandler'] }[process.platform as string]

@@ -99,7 +99,7 @@ interface Shown {
   quieter: true | undefined
 }
 
-/** Prints all rows but those of waiting, which are for whoever waits. */
+/** Prints every row except the progress of a wait, which the caller shows. */
 async function* showRows(
   io: Io,
   rows: AsyncIterable<AddRow | AddPinRow>,
@@ -156,7 +156,7 @@ async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress):
   yield* createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
 }
 
-/** What the node would make of it, made here and not kept. */
+/** Computes the CIDs that the node would give, without a node and without storing anything. */
 async function* hashed(io: Io, paths: string[], flags: Flags): AsyncGenerator<AddRow> {
   const { addEntries } = await import('./add.ts')
   const layout = kuboLayout(layoutOptions(flags))

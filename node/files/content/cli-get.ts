@@ -44,7 +44,7 @@ async function* fileOrTar(client: Client, path: string): AsyncIterable<Uint8Arra
 }
 
 function nameOf(path: string, car: true | undefined): string {
-  // `@site` is a name for people, which is no part of the file's.
+  // The `@` of a name such as `@site` is not part of the file's name.
   const name =
     path
       .replace(/^@|\/+$/g, '')

@@ -7,7 +7,7 @@ import { listDirectory } from './routes.ts'
 import type { LsRow } from './schemas.ts'
 
 const SIZE_WIDTH = 9
-/** With a CID in front, a terminal has room for a name from this width on. */
+/** A terminal needs this many columns to show both a CID and a name. */
 const LEAST_WITH_CIDS = 100
 
 export const register: Register = (program, io) => {

@@ -14,7 +14,7 @@ import { plainName } from './schemas.ts'
 
 const IPNS = '/ipns/k51qzi5uqu5djmw2yvf8kk5cdjc1ddc00o4d5sjwi6f79xzcay9j3gkddw5uu4'
 
-/** Adds to the verb `name` what has to do with IPNS. */
+/** Adds the IPNS subcommands to the verb `name`. */
 export function registerIpns(name: Command, io: Io): void {
   routeVerb(name, io, publishName, {
     name: 'publish',
@@ -90,7 +90,7 @@ function registerKey(name: Command, io: Io): void {
 interface Kind {
   what: string
   maxBytes: number
-  /** Who writes such a file. */
+  /** The command that writes such a file. */
   from: string
 }
 

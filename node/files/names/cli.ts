@@ -123,7 +123,7 @@ function listText({ entries, names }: NameListDocument, width?: number, isContin
   return narrowTable(['NAME', 'CID', 'BY', 'TIME', 'IPNS'], rows, width, options)
 }
 
-/** For people beside the CID, which scripts read. */
+/** Prints details for people, apart from the CID that scripts read. */
 function ipnsText({ ipns, follows }: NameDocument): string[] {
   return [
     ...(ipns === null ? [] : [`published as ${ipns}`]),

@@ -4,7 +4,7 @@ import { spelled } from '../../base/cli/typed-words.ts'
 import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, limitArgument, listArgument, pairArgument } from '../../base/cli/program.ts'
 
-/** Of the flags that say how something is pinned. */
+/** The values of the flags that say how content is pinned. */
 export interface PinFlags {
   replication?: number
   rmin?: number
@@ -26,7 +26,7 @@ export function replicationFlags(command: Command): Command {
   spelled(command, { replicationMin: ['--rmin', both], replicationMax: ['--rmax', both] })
     .option('--rmin <n>', 'minimum number of copies; -1 for every member', copiesArgument)
     .option('--rmax <n>', 'maximum number of copies; -1 for every member', copiesArgument)
-  // IPFS Cluster has two names for each.
+  // IPFS Cluster has two names for each of these flags.
   for (const [name, bound] of [
     ['replication-min', 'rmin'],
     ['replication-max', 'rmax'],

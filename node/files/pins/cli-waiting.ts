@@ -4,15 +4,15 @@ import { statusText, waitingText } from './text.ts'
 import { createStatusLine } from '../../base/cli/progress.ts'
 
 export interface Waiting {
-  /** What a status looks like under `--json`; by default as it is. */
+  /** Converts a status for `--json`. By default the status is printed unchanged. */
   asRow?: (status: PinStatusDocument) => unknown
-  /** Leaves out how it stands at the end. */
+  /** Omits the final status. */
   isSilent?: boolean
 }
 
 /**
- * Follows a pin, or one after the other, until its copies are held: a line of progress for people, each status under
- * `--json`, and at the end how it stands, which after an error says what is missing.
+ * Follows each pin until its copies are held. It prints a line of progress, or each status under `--json`.
+ * It ends with the final status, which says what is missing after an error.
  */
 export async function showWaiting(
   io: Io,

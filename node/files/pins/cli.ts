@@ -191,10 +191,10 @@ function registerUpdate(pin: Command, io: Io): void {
   examples(command, `kairos pin update ${CID} ${OTHER}`, `kairos pin update ${CID} ${OTHER} --keep`)
 }
 
-/** How one of several is printed: a document when it is the only one, else a row. */
+/** Prints a single result as a document, and one of several results as a row. */
 type Show = Io['document']
 
-/** Goes on after one that fails, and says which. */
+/** Continues after a failure, and names the pin that failed. */
 async function each(io: Io, texts: string[], act: (text: string, show: Show) => Promise<void>): Promise<void> {
   if (texts.length === 1) return act(texts[0]!, io.document)
   const failed: unknown[] = []
@@ -274,7 +274,7 @@ function registerLs(pin: Command, io: Io): void {
   )
 }
 
-/** Words of IPFS Cluster for several. */
+/** IPFS Cluster's names for groups of states. */
 const GROUPS: Readonly<Record<string, PinStatus[]>> = {
   error: ['pin_error', 'unpin_error', 'cluster_error'],
   queued: ['pin_queued', 'unpin_queued'],
@@ -319,7 +319,7 @@ function registerStatus(pin: Command, io: Io): void {
   )
 }
 
-/** Under `-q` the CIDs alone. */
+/** With `-q`, only the CIDs are printed. */
 function textOf({ flags }: Io, rows: { cid: string }[], text: () => string): string {
   return flags.quiet === undefined ? text() : rows.map(({ cid }) => `${cid}\n`).join('')
 }
@@ -330,7 +330,7 @@ interface Pages<D extends { next: string | null }, R> {
   text(rows: R[], isFirst: boolean): string
 }
 
-/** One page as it is, or all of them as a stream. */
+/** Prints one page, or streams all pages. */
 async function pages<D extends { next: string | null }, R>(
   io: Io,
   flags: LookFlags,

@@ -302,7 +302,7 @@ export class NodeCell implements CellService {
   /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */
   #catchUp(): void {
     this.#wasRestored = true
-    this.#log.warn('this node was put back from an older copy: it catches up, and votes again after that', {})
+    this.#log.warn('this node was restored from an older copy, and votes again once it has caught up', {})
     const asking = { ...this.#joinOptions(), onProblem: () => undefined }
     void joinCell({ ...asking, incarnation: this.#stores.log.incarnation, signal: this.#abort.signal })
   }

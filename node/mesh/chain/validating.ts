@@ -184,7 +184,7 @@ export class Validating {
   async #abstainAfter(height: number): Promise<void> {
     const { wal, record, log } = this.#init
     if (!this.#hasForgotten)
-      log.warn('this node was put back from an older copy: others give it what it signed since', {})
+      log.warn('this node was restored from an older copy, and fetches what it signed since then', {})
     this.#hasForgotten = true
     if (record.state.validators.length > 1) await wal.append(height + 2, [])
   }

@@ -45,12 +45,12 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
 }
 
 /**
- * Keeps what was compiled for the next start, and gives back what loading 1500 modules left behind: V8
- * would hold 40 MB of empty heap ready for the like, which a running node never does again.
+ * Saves the compile cache for the next start, and releases the memory that loading the modules used. V8
+ * would otherwise keep 40 MB of empty heap, which a running node does not need.
  */
 function endLoading(): void {
   saveCode()
-  // Not sooner: under other flags V8 takes nothing from the compile cache.
+  // The flags change only now, because V8 ignores a compile cache that was made under other flags.
   tuneHeap()
   collectGarbage('major')
 }
@@ -74,13 +74,13 @@ function stopRequest(env: NodeJS.ProcessEnv): Promise<void> {
   }
   for (const signal of SIGNALS) process.on(signal, onSignal)
   process.once('disconnect', () => resolve())
-  // It may have gone while this was loading.
+  // The parent may have ended while this program was loading.
   if (process.connected === false) resolve()
   if (env['npm_command'] !== undefined) whenLeftBehind(resolve)
   return promise
 }
 
-/** npx ends at a signal and passes none on: what it had started would run for ever, and hold its lock. */
+/** npx does not pass signals on, so a node that it started would keep running and hold its lock. */
 function whenLeftBehind(stop: () => void): void {
   const parent = process.ppid
   const timer = setInterval(() => {

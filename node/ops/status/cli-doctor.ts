@@ -4,7 +4,7 @@ import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 
-/** Below the verdict. */
+/** The indentation of the lines below a verdict. */
 const INDENT = 6
 
 export const register: Register = (program, io) => {

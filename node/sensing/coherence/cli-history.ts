@@ -20,7 +20,7 @@ interface Flags {
   svg?: string
 }
 
-/** Of the last hour each point that this node still knows; of any other time what its journal has. */
+/** The last hour comes from the node's memory, and earlier times come from its journal. */
 export function registerHistory(coherence: Command, io: Io): void {
   const command = coherence
     .command('history')

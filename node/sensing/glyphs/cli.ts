@@ -19,7 +19,7 @@ import { GLYPH_FILE } from './schema.ts'
 import { glyphText, rowsText } from './text.ts'
 import { folded } from './words.ts'
 
-/** Glyphs that are added together: each waits for the cell to agree. */
+/** The number of glyphs that are added concurrently, because each waits for the cell to agree. */
 const AT_ONCE = 8
 
 export const register: Register = (program, io) => {
@@ -39,7 +39,7 @@ function registerAdd(glyph: Command, io: Io): void {
   examples(command, 'kairos glyph add bootstrap/glyphs', 'kairos glyph add bootstrap/glyphs/box.md')
 }
 
-/** Some at a time, told in their order. Goes on after one that is refused, and says why. */
+/** Adds several glyphs at a time and reports them in order. It continues after a refusal, and says why. */
 async function addAll(io: Io, paths: string[]): Promise<void> {
   const files = (await Promise.all(paths.map(glyphFiles))).flat()
   const client = createClient(io)
@@ -64,7 +64,7 @@ async function addAll(io: Io, paths: string[]): Promise<void> {
   })
 }
 
-/** Faults that are found in a file name it already, with their lines. */
+/** An error that was found in a file already names the file and the line. */
 function refusalText(file: string, message: string): string {
   const text = message.startsWith(file) ? message : `${file}: ${message}`
   return text
@@ -111,7 +111,7 @@ function listText(io: Io, rows: readonly GlyphRow[]): string {
   return io.flags.quiet === undefined ? rowsText(sorted, widthOf(io)) : sorted.map(({ cid }) => `${cid}\n`).join('')
 }
 
-/** Its name in any case, or all that stands for a CID elsewhere. */
+/** Accepts a glyph's name in any letter case, or any spelling of a CID. */
 async function glyphMeant(client: Client, text: string): Promise<string> {
   if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
   const cids: string[] = []

@@ -284,7 +284,7 @@ export class RunningJournal {
   }
 
   /** Switches to a new journal that starts with `first`. Several peers may report the same lost head at once. */
-  async #leave(origin: string, first: Said, why = 'this node was put back from an older copy'): Promise<void> {
+  async #leave(origin: string, first: Said, why = 'this node was restored from an older copy'): Promise<void> {
     if (origin !== this.#journal.origin || !this.#isStarted) return this.#leaving
     this.#leaving ??= this.#beginNext(first, why).finally(() => (this.#leaving = undefined))
     return this.#leaving

@@ -11,10 +11,10 @@ import { countArgument, examples, listArgument } from '../../../base/cli/program
 import { list, printable, table } from '../../../base/cli/text.ts'
 
 const MAX_INTERVAL_ROWS = 20
-/** Unix time in 1973: seconds since the beginning of a recording are fewer. */
+/** A Unix time in 1973. Smaller times are seconds since the start of a recording. */
 const LEAST_DATE_S = 1e8
 
-/** The flags as commander gives them; the rest of the analysis is told in their own words. */
+/** The flags as commander parses them. */
 interface Flags extends Omit<AnalyzeOptions, 'file' | 'rateHz' | 'periodS' | 'tauS' | 'tauMaxS'> {
   readonly rate?: number
   readonly period?: number
@@ -25,7 +25,7 @@ interface Flags extends Omit<AnalyzeOptions, 'file' | 'rateHz' | 'periodS' | 'ta
 
 type MatrixFlags = Pick<MatrixOptions, 'columns' | 'phaseColumns' | 'matrix'>
 
-/** What has no sense for a matrix: it has no window, no curve and no threshold. */
+/** These flags do not apply to a matrix, which has no window, curve or threshold. */
 const ONE_SIGNAL = {
   column: '--column',
   phaseColumn: '--phase-column',
@@ -162,7 +162,7 @@ function describe(result: AnalysisResult, io: Io): string {
   return `${facts}${spans}\n${terminalPlot(curve(result), plot)}`
 }
 
-/** A time of the recording: a date when its times are, else seconds. */
+/** Formats a time as a date if the recording has dates, and as seconds otherwise. */
 function moment({ input }: AnalysisResult, time: number): string {
   const isDate = input.includes(', times as ') && time >= LEAST_DATE_S
   return isDate ? new Date(time * 1000).toISOString().replace('.000', '') : `${short(time)} s`

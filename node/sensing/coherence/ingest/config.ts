@@ -17,7 +17,7 @@ export interface SyntheticConfig {
   duration_s?: number | undefined
 }
 
-/** Where a node's signal comes from; section `signal` of the configuration, keys in snake_case as there. */
+/** The section `signal` of the configuration, which says where a node's signal comes from. */
 export interface SignalConfig {
   /** `recording`: a file; `stdin`: a live stream; `synthetic`: made here; `none`: a node without a signal */
   source: 'recording' | 'stdin' | 'synthetic' | 'none'
