@@ -14,7 +14,7 @@ import { etcd } from './state/etcd-api/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
-import { addErrors } from './base/host/errors.ts'
+import { registerFeatures } from './base/host/catalog.ts'
 import type { Feature } from './base/host/feature.ts'
 import { ipfs } from './files/external-ipfs/feature.ts'
 import { jobs } from './compute/jobs/feature.ts'
@@ -47,6 +47,7 @@ import { tokens } from './state/tokens/feature.ts'
 import { transports } from './app/rpc/feature.ts'
 import { topics } from './state/topics/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
+import type { Register } from './base/cli/program.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
 export const FEATURES: readonly Feature[] = [
@@ -100,37 +101,39 @@ export const FEATURES: readonly Feature[] = [
   page,
 ]
 
-for (const { errors = {} } of FEATURES) addErrors(errors)
+registerFeatures(FEATURES)
 
 /** Every error code, now that those of the features are known. A test compares the table with the sources. */
 export { ERRORS } from './base/host/errors.ts'
 
 /** Every verb. Only the one that is called gets loaded. */
-export const VERBS: NonNullable<Feature['verbs']> = Object.assign({}, ...FEATURES.map(({ verbs }) => verbs))
+export const VERBS: NonNullable<Feature['verbs']> = Object.fromEntries(
+  FEATURES.flatMap(({ verbs = {} }) => Object.entries(verbs)).map(([name, load]) => [
+    name,
+    () => withSubcommands(name, load),
+  ]),
+)
+
+async function withSubcommands(
+  name: string,
+  load: () => Promise<{ register: Register }>,
+): Promise<{ register: Register }> {
+  const added = FEATURES.flatMap(({ subcommands }) => subcommands?.[name]?.() ?? [])
+  const [verb, ...others] = await Promise.all([load(), ...added])
+  return {
+    async register(program, io) {
+      await verb.register(program, io)
+      for (const { register } of others)
+        await register(
+          program.commands.find((one) => one.name() === name)!,
+          io,
+        )
+    },
+  }
+}
 
 /** Finds a verb by its name, or by the plural that some verbs have as an alias. */
 export function loaderOf(word: string): (typeof VERBS)[string] | undefined {
   const name = [word, word.replace(/s$/, '')].find((one) => Object.hasOwn(VERBS, one))
   return name === undefined ? undefined : VERBS[name]
 }
-
-/** Maps the verbs of other programs to ours. */
-export const OTHER_NAMES: NonNullable<Feature['otherNames']> = Object.assign(
-  {},
-  ...FEATURES.map(({ otherNames }) => otherNames),
-)
-
-/** The types of events that a node publishes. */
-export const EVENT_TYPES: readonly string[] = FEATURES.flatMap(({ events = [] }) => events)
-
-/** The rights that capability tokens need to see events, by type. */
-export const EVENT_RIGHTS: NonNullable<Feature['eventRights']> = Object.assign(
-  {},
-  ...FEATURES.map(({ eventRights }) => eventRights),
-)
-
-/** The actions that features declare besides those of their routes. */
-export const ACTIONS: readonly string[] = FEATURES.flatMap(({ actions = [] }) => actions)
-
-/** The topics of `kairos query`. */
-export const QUERIES: NonNullable<Feature['queries']> = Object.assign({}, ...FEATURES.map(({ queries }) => queries))

@@ -3,8 +3,7 @@ import { createCellOperations } from './mesh/cell/operations.ts'
 import { createMeshOperations } from './mesh/chain/operations.ts'
 import { requireTrustedTime } from './mesh/clock/verdicts.ts'
 import type { RunningFeature } from './base/host/feature.ts'
-import type { Parts } from './base/host/node-context.ts'
-import type { Asker, QueryAnswer } from './base/host/query-topic.ts'
+import type { Operations, Parts } from './base/host/node-context.ts'
 import { version } from './base/host/version.ts'
 import { peerIdNamed } from './mesh/membership/named-peer.ts'
 import { invite } from './mesh/membership/invite.ts'
@@ -13,18 +12,8 @@ import { pinningContent } from './files/pins/add-pinned.ts'
 import { NO_PINS } from './files/pins/unavailable.ts'
 import { askMesh } from './ops/query/ask.ts'
 import { identityOf, readinessOf, statusOf } from './ops/status/status.ts'
-import type { CellOperations } from './mesh/cell/types.ts'
-import type { RecordOperations } from './mesh/chain/types.ts'
-import type { CoherenceDocument, CoherencePoint } from './sensing/coherence/schemas.ts'
-import type { PinningContentOperations, RepoOperations } from './files/content/types.ts'
-import type { NodeEvent } from './base/host/events.ts'
-import type { Finding } from './base/host/findings.ts'
-import type { InviteDocument, InviteRequest } from './mesh/membership/routes.ts'
-import type { PeerRow, PingRow } from './mesh/network/schemas.ts'
-import type { PinOperations } from './files/pins/types.ts'
-import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './ops/query/routes.ts'
-import type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './ops/status/schemas.ts'
 
+export type { LogOperations, Operations } from './base/host/node-context.ts'
 export type { Change, Policy } from '../consensus/chain/types.ts'
 export type {
   CellDocument,
@@ -51,15 +40,7 @@ export type {
   SignalDocument,
 } from './sensing/coherence/schemas.ts'
 export type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './files/content/schemas.ts'
-export type {
-  AddEntry,
-  AddOptions,
-  ContentOperations,
-  PinningAddOptions,
-  PinningContentOperations,
-  RepoOperations,
-  WalkEntry,
-} from './files/content/types.ts'
+export type { AddEntry, AddOptions, ContentOperations, RepoOperations, WalkEntry } from './files/content/types.ts'
 export type { ErrorDocument } from './base/host/errors.ts'
 export type { NodeEvent } from './base/host/events.ts'
 export type { Finding } from './base/host/findings.ts'
@@ -87,50 +68,15 @@ export type {
   RepairMove,
   RepairPlanDocument,
 } from './files/pins/schemas.ts'
-export type { Named, PinImportLine, PinOperations } from './files/pins/types.ts'
+export type {
+  Named,
+  PinImportLine,
+  PinningAddOptions,
+  PinningContentOperations,
+  PinOperations,
+} from './files/pins/types.ts'
 export type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './ops/query/routes.ts'
 export type { NodeDocument, ReadinessDocument, StatusDocument, VersionDocument } from './ops/status/schemas.ts'
-
-/**
- * The operations of a running node, as used by the HTTP API, the local mesh and tests. One method per verb of the
- * command line; the documents are the ones that `--json` prints. Errors are `CodedError`s.
- */
-export interface Operations {
-  id(): NodeDocument
-  version(): VersionDocument
-  status(): Promise<StatusDocument>
-  /** Ready when `reasons` is empty. */
-  readiness(): ReadinessDocument
-  doctor(): Promise<Finding[]>
-  peers(): Promise<PeerRow[]>
-  /** @param peer - its id or name, or an address */
-  ping(peer: string, count: number, signal: AbortSignal): AsyncIterable<PingRow>
-  connect(address: string, signal: AbortSignal): Promise<PeerRow>
-  query(what: QueryTopic, target: QueryTarget, signal: AbortSignal, params?: QueryParams): AsyncIterable<QueryRow>
-  /** This node's answer to a query. It is empty if this node's role does not run the topic's feature. */
-  answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: Asker): AsyncIterable<unknown>
-  coherence(): CoherenceDocument
-  /** The past of this node's own coherence and of T_global, oldest first. */
-  coherenceHistory(options: { since?: number; limit: number }): CoherencePoint[]
-  invite(request: InviteRequest): Promise<InviteDocument>
-  cell: CellOperations
-  mesh: RecordOperations
-  content: PinningContentOperations
-  pins: PinOperations
-  repo: RepoOperations
-  log: LogOperations
-  /** Resolves when the stop has begun; the process ends when it is done. */
-  stop(): void
-  /** Every change that a watcher may want, oldest first, from `cursor` (exclusive) if it is still kept. */
-  events(cursor: number | undefined, signal: AbortSignal): AsyncIterable<NodeEvent>
-}
-
-export interface LogOperations {
-  level(level: string, component?: string): { levels: Record<string, string> }
-  /** The last lines, oldest first. */
-  recent(): Record<string, unknown>[]
-  tail(signal: AbortSignal): AsyncIterable<Record<string, unknown>>
-}
 
 /**
  * Assembles every answer from the services, and decides nothing itself.

@@ -1,12 +1,13 @@
 import { CommanderError, type Command } from 'commander'
 import { CodedError } from '../protocols/shared/errors.ts'
-import { loaderOf, OTHER_NAMES, VERBS } from './features.ts'
+import { loaderOf, VERBS } from './features.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { usageError, report } from './base/cli/failure.ts'
 import { useOverview } from './base/cli/help.ts'
 import { createIo, type Io, type Streams } from './base/cli/io.ts'
 import { createProgram, globalFlags } from './base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from './base/cli/typed-words.ts'
+import { declaredTable } from './base/host/catalog.ts'
 
 /**
  * Runs one command line.
@@ -60,9 +61,10 @@ function helpOf(program: Command, words: string[]): string[] {
 /** A verb of Kubo, IPFS Cluster or etcdctl that has another name here, with or without its arguments. */
 function calledElsewhere(words: readonly string[], { code }: CommanderError): CodedError | undefined {
   if (loaderOf(words[0] ?? '') !== undefined && code === 'commander.unknownOption') return undefined
+  const otherNames = declaredTable('otherNames')
   for (let count = words.length; count > 0; count--) {
     const name = words.slice(0, count).join(' ')
-    const ours = Object.hasOwn(OTHER_NAMES, name) ? OTHER_NAMES[name] : undefined
+    const ours = Object.hasOwn(otherNames, name) ? otherNames[name] : undefined
     if (ours !== undefined)
       return new CodedError('E_USAGE', `'${name}' has another name here`, { hint: `Run \`kairos ${ours}\`.` })
   }

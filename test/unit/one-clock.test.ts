@@ -1,8 +1,8 @@
 import { expect } from 'chai'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { EVENT_TYPES } from '../../node/features.ts'
 import { ROOT } from '../helpers/kairos.ts'
+import { declaredList } from '../../node/base/host/catalog.ts'
 
 const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
   .filter((path) => !/^node\/(base\/cli|app\/library|app\/page\/browser)\/|\/cli(-[\w-]+)?\.ts$/.test(path))
@@ -37,6 +37,6 @@ describe('the sources of a running node', () => {
   it('publish only event types that a feature declares', () => {
     const published = sources.flatMap(({ text }) => [...text.matchAll(/events\.publish\('([^']+)'/g)])
     expect(published).to.not.have.length(0)
-    expect(EVENT_TYPES).to.include.members(published.map(([, type]) => type))
+    expect(declaredList('events')).to.include.members(published.map(([, type]) => type))
   })
 })

@@ -4,7 +4,6 @@ import type { Paths } from '../../base/config/paths.ts'
 import { applyPower, LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Content } from '../../files/content/index.ts'
-import { EVENT_RIGHTS, EVENT_TYPES, FEATURES } from '../../features.ts'
 import { EventLog, firstCursor } from '../../base/host/events.ts'
 import { FeatureHost } from '../../base/host/feature-host.ts'
 import { Lifecycle } from '../../base/host/lifecycle.ts'
@@ -13,6 +12,7 @@ import { machineTime, type WallClock } from '../../base/host/wall-clock.ts'
 import { pinCounters } from '../../files/pins/metrics.ts'
 import type { Log, NodeLog } from '../../base/telemetry/log.ts'
 import { createMetrics, type Metrics } from '../../base/telemetry/metrics.ts'
+import { allFeatures, declaredList, declaredTable } from '../../base/host/catalog.ts'
 
 export interface NodeInit {
   paths: Paths
@@ -62,11 +62,11 @@ export class Runtime {
     this.systemTime = now
     this.events = new EventLog(firstCursor(now()), {
       now: () => this.late.clock?.now() ?? now(),
-      types: EVENT_TYPES,
-      rights: EVENT_RIGHTS,
+      types: declaredList('events'),
+      rights: declaredTable('eventRights'),
     })
     this.scheduler = new Scheduler(this.main, { tickMs: isLowPower ? LOW_POWER_TICK_MS : undefined })
-    this.features = new FeatureHost(FEATURES, this.life)
+    this.features = new FeatureHost(allFeatures(), this.life)
     // A caller may ignore `stopped`, so its rejection must not count as unhandled.
     this.stopped.catch(() => undefined)
   }

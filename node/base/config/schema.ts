@@ -30,7 +30,7 @@ const own = z.strictObject({
   logging,
 })
 
-/** What a configuration may contain. `node/configuration.ts` makes the one that has the sections of all features. */
+/** What a configuration may contain. `node-config.ts` makes the one that has the sections of all features. */
 export interface Schema {
   /** Every object is strict: an unknown key is an error and is never ignored. */
   type: typeof own

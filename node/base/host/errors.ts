@@ -7,7 +7,6 @@ const known: Record<string, ErrorKind> = { ...CORE_ERRORS }
 /** The error codes that this process knows: those of the core, and those that `addErrors` was given. */
 export const ERRORS: ErrorTable = known
 
-/** `node/features.ts` calls this for every feature when it is loaded, so that no toolkit has to import a feature. */
 export function addErrors(table: ErrorTable): void {
   Object.assign(known, table)
 }

@@ -1,7 +1,7 @@
 import type { Role } from '../../../protocols/admission/types.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ignore } from '../../../protocols/shared/verdict.ts'
-import type { DhtNamespace, TopicSpec } from '../../mesh/network/index.ts'
+import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { CreateFeature, Feature, RunningFeature } from './feature.ts'
 import { Lifecycle } from './lifecycle.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'

@@ -4,7 +4,7 @@ import type { Role } from '../../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Handler } from '../http/serve.ts'
-import type { DhtNamespace, TopicSpec } from '../../mesh/network/index.ts'
+import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
@@ -26,6 +26,8 @@ export interface Feature<Provided = unknown> {
   roles?: readonly Role[]
   /** In the order of `help`. */
   verbs?: Readonly<Record<string, Load<{ register: Register }>>>
+  /** Adds subcommands to the verbs of other features, by verb. Here `register` gets the verb instead of the program. */
+  subcommands?: Readonly<Record<string, Load<{ register: Register }>>>
   /** Maps verbs of Kubo, IPFS Cluster and etcdctl to ours. */
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
@@ -50,6 +52,8 @@ export interface Feature<Provided = unknown> {
   dht?: Readonly<Record<string, Load<DhtNamespace>>>
   /** The feature's part of a running node. */
   service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
+  /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
+  onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
   /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */

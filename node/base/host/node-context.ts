@@ -1,47 +1,31 @@
 import type { Ed25519PrivateKey, PeerId } from '@libp2p/interface'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
-import type { AttestingState, CellService } from '../../mesh/cell/index.ts'
-import type { MeshService } from '../../mesh/chain/index.ts'
-import type { NodeClock } from '../../mesh/clock/index.ts'
-import type { Reporting } from '../../sensing/coherence/index.ts'
 import type { Paths } from '../config/paths.ts'
 import type { Config } from '../config/schema.ts'
-import type { Content } from '../../files/content/index.ts'
 import type { Admit } from '../http/caller.ts'
 import type { ApiCall } from '../http/dispatcher.ts'
 import type { FeatureApi } from '../http/server.ts'
-import type { Membership } from '../../mesh/membership/index.ts'
-import type { Refusals, Network } from '../../mesh/network/index.ts'
-import type { Operations } from '../../operations.ts'
-import type { PinService } from '../../files/pins/index.ts'
 import type { Sublevel } from '../storage/sublevel.ts'
 import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
-import type { EventLog } from './events.ts'
+import type { EventLog, NodeEvent } from './events.ts'
 import type { Feature } from './feature.ts'
 import type { MeshTime } from './mesh-time.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** What the `early` part of a feature gets: the node before content, pins and the API have started. */
+/**
+ * What the `early` part of a feature gets: the node before content, pins and the API have started. The services that
+ * `app/start` opens, such as `network` and `cell`, add their fields by declaration merging where their types are defined.
+ */
 export interface EarlyContext {
   config: Config
   paths: Paths
-  /** The time of day, for whatever is recorded or expires. */
-  clock: NodeClock
   /** The time that the nodes of the mesh share, for comparing events between sites. */
   meshTime: MeshTime
   /** For periodic work that begins and ends while the node runs. Other periodic work belongs in `tasks`. */
   scheduler: Scheduler
-  membership: Membership
   /** The key of this node's identity. */
   privateKey: Ed25519PrivateKey
-  network: Network
-  refusals: Refusals
-  /** Undefined in roles that take no part in a cell. */
-  cell: CellService | undefined
-  /** Reads the cell's agreed state, changes it by commands, and reports its changes. */
-  cellState: AttestingState | undefined
-  mesh: MeshService
   events: EventLog
   log: NodeLog
   metrics: Metrics
@@ -68,11 +52,7 @@ export interface EarlyContext {
 }
 
 /** The services of a running node. */
-export interface Parts extends EarlyContext, Reporting {
-  content: Content
-  /** Undefined in roles that keep no content. */
-  pins: PinService | undefined
-}
+export interface Parts extends EarlyContext {}
 
 /** What a feature's `service` gets. */
 export interface NodeContext extends Parts {
@@ -84,4 +64,24 @@ export interface NodeContext extends Parts {
   onCall(listener: (call: ApiCall) => void): void
   /** Registers another authenticator, for callers that do not present the node's token. */
   admit(authenticator: Admit): void
+}
+
+/**
+ * The operations of a running node, as used by the HTTP API, the local mesh and tests. One method per verb of the
+ * command line; the documents are the ones that `--json` prints. Errors are `CodedError`s. Features add their
+ * own methods, as they do to `EarlyContext`.
+ */
+export interface Operations {
+  log: LogOperations
+  /** Resolves when the stop has begun; the process ends when it is done. */
+  stop(): void
+  /** Every change that a watcher may want, oldest first, from `cursor` (exclusive) if it is still kept. */
+  events(cursor: number | undefined, signal: AbortSignal): AsyncIterable<NodeEvent>
+}
+
+export interface LogOperations {
+  level(level: string, component?: string): { levels: Record<string, string> }
+  /** The last lines, oldest first. */
+  recent(): Record<string, unknown>[]
+  tail(signal: AbortSignal): AsyncIterable<Record<string, unknown>>
 }

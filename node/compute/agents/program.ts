@@ -2,7 +2,6 @@
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { standing } from '../../mesh/cell/index.ts'
-import { EVENT_TYPES } from '../../features.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../state/tokens/index.ts'
 import { topics } from '../../state/topics/index.ts'
@@ -12,6 +11,7 @@ import type { AgentRecord } from './records.ts'
 import { SETTING_NAMES, type ProgramParams } from './routes.ts'
 import { Schedule, settingsOf, smallJson, type Settings } from './settings.ts'
 import { triggerRights } from './triggers.ts'
+import { declaredList } from '../../base/host/catalog.ts'
 
 type Program = Pick<AgentRecord, 'code' | 'settings'>
 type Request = { params: ProgramParams; caller: Caller; signal: AbortSignal }
@@ -27,8 +27,8 @@ async function checkSettings({ node, tokens }: Context, settings: Settings, call
   checkGrant(caller, [...rights, ...triggerRights(settings)])
   if (settings.allow !== undefined) settings.allow = rights.map(rightText)
   for (const type of settings.on ?? []) {
-    if (!EVENT_TYPES.includes(type))
-      throw invalid(`there is no event ${type}`, `the events are ${EVENT_TYPES.join(', ')}`)
+    if (!declaredList('events').includes(type))
+      throw invalid(`there is no event ${type}`, `the events are ${declaredList('events').join(', ')}`)
     if (!node.events.isVisible(caller, { type, data: {}, cursor: 0, time: 0 }))
       throw new CodedError('E_FORBIDDEN', `${caller.name} may not see all events of the type ${type}`)
   }

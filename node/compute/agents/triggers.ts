@@ -2,7 +2,6 @@ import { isUtf8 } from 'node:buffer'
 import { setTimeout as delay } from 'node:timers/promises'
 import { prefixRange } from '../../../consensus/kv/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
-import { EVENT_RIGHTS } from '../../features.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -12,6 +11,7 @@ import type { Right } from '../../state/tokens/index.ts'
 import { topics } from '../../state/topics/index.ts'
 import type { Actor } from './actor.ts'
 import type { Settings } from './settings.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
 
 /** Whoever starts an agent needs these rights, and the node reads its triggers with them. */
 export function triggerRights({ keys = [], topics: patterns = [] }: Pick<Settings, 'keys' | 'topics'>): Right[] {
@@ -30,13 +30,13 @@ export interface AgentEvent {
 
 /** The rights with which an agent hears its events. Whoever started it could see all of them. */
 export function eventRights({ on = [] }: Pick<Settings, 'on'>): Right[] {
-  const actions = ['event.read', ...on.flatMap((type) => EVENT_RIGHTS[type]?.action ?? [])]
+  const actions = ['event.read', ...on.flatMap((type) => declaredTable('eventRights')[type]?.action ?? [])]
   return actions.map((action) => ({ action, prefix: '' }))
 }
 
 /** Only the owner can give an agent a type of event that has no right, and the policy can still forbid that type. */
 export function mayHear(events: EventLog, caller: Caller, { type, time, data }: AgentEvent): boolean {
-  if (EVENT_RIGHTS[type] === undefined) return mayAccess(caller, 'event.read', type)
+  if (declaredTable('eventRights')[type] === undefined) return mayAccess(caller, 'event.read', type)
   return events.isVisible(caller, { type, time, data: { ...(data as object) }, cursor: 0 })
 }
 

@@ -4,14 +4,14 @@ import { mediaTypeOf } from '../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
 import { ipfs } from '../external-ipfs/index.ts'
-import { type PinOptions, addContent, addPublic } from '../pins/index.ts'
+import { type PinningAddOptions, type PinOptions, addContent, addPublic } from '../pins/index.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
 import * as route from './routes.ts'
 import { besideQuota, checkGrowth } from './space.ts'
 import { cleanPath, readTar } from './tar/read.ts'
 import { writeTar, type TarEntry } from './tar/write.ts'
-import type { AddEntry, PinningAddOptions, WalkEntry } from './types.ts'
+import type { AddEntry, WalkEntry } from './types.ts'
 
 const DAY_MS = 86_400_000
 

@@ -31,8 +31,6 @@ export type {
   ContentInit,
   ContentOperations,
   NameResolver,
-  PinningAddOptions,
-  PinningContentOperations,
   RepoOperations,
 } from './types.ts'
 export { decodeNode, type UnixFsNode } from './unixfs-node.ts'

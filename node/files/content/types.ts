@@ -4,7 +4,6 @@ import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../protocols/blocks/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
-import type { AddPinRow, PinOptions, PinWait } from '../pins/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { MemberPorts } from './block-service.ts'
 import type { BuiltRoots } from './built.ts'
@@ -133,19 +132,6 @@ export interface AddEntry {
   mode?: number
 }
 
-/** Content operations whose `add` can also pin. */
-export interface PinningContentOperations extends Omit<ContentOperations, 'add'> {
-  /**
-   * If `options.pin` is set, the rows are followed by the outcome of the pin of each root, which is each path without
-   * `/`.
-   */
-  add(
-    entries: AsyncIterable<AddEntry>,
-    options: PinningAddOptions,
-    signal: AbortSignal,
-  ): AsyncIterable<AddRow | AddPinRow>
-}
-
 export interface AddOptions {
   wrapWithDirectory: boolean
   /** The default is the profile unixfs-v1-2025. */
@@ -163,12 +149,6 @@ export interface ArchiveWatch {
   beforeStore(cid: CID, bytes: Uint8Array): Promise<void>
   /** Also called when the import fails. */
   end(): Promise<void>
-}
-
-export interface PinningAddOptions extends AddOptions {
-  pin?: PinOptions
-  /** With `pin`: goes on until copies are held. */
-  wait?: PinWait
 }
 
 /** What UnixFS may store with a file. A field is absent if it was not stored. */
@@ -194,4 +174,13 @@ export interface RepoOperations {
   gc(signal: AbortSignal): AsyncIterable<GcRow>
   /** Every block of the store against its hash; `repair` fetches from replicas what is damaged. */
   verify(options: { repair: boolean }, signal: AbortSignal): AsyncIterable<VerifyRow>
+}
+
+declare module '../../base/host/node-context.ts' {
+  interface Parts {
+    content: Content
+  }
+  interface Operations {
+    repo: RepoOperations
+  }
 }

@@ -3,19 +3,13 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../protocols/blocks/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
-import type {
-  Content,
-  AddEntry,
-  AddOptions,
-  PinningAddOptions,
-  PinningContentOperations,
-  AddRow,
-} from '../content/index.ts'
+import type { Content, AddEntry, AddOptions, AddRow } from '../content/index.ts'
 import type { AddPinRow, PinOptions, PinWait } from './schemas.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { PinService } from './open.ts'
 import { NO_PINS } from './unavailable.ts'
+import type { PinningAddOptions, PinningContentOperations } from './types.ts'
 
 type PinningParts = Pick<Parts, 'content' | 'membership' | 'log'> & { pins: PinService }
 

@@ -24,7 +24,6 @@ export { markRights, marksAskedBy } from './mark-rights.ts'
 export { markedPin, markedStatus } from './marked-documents.ts'
 export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
-export type { PinService } from './open.ts'
 export type { PinsetIndex } from './pinset-index.ts'
 export {
   changesMarks,
@@ -64,13 +63,11 @@ export {
   type AddPinRow,
   type PinDocument,
   type PinImportRow,
-  type PinMode,
   type PinOptions,
   type PinRefusedRow,
   type PinStatusDocument,
-  type PinWait,
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
 export { claimUntil } from './timed-claims.ts'
-export { readsOf, type PinOperations } from './types.ts'
+export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
 export { NO_REPO } from './unavailable.ts'

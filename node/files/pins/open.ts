@@ -256,3 +256,10 @@ function peerIdOf(membership: PinsInit['membership'], text: string): string {
 function jsonOf(args: readonly unknown[]) {
   return JSON.parse(JSON.stringify(args)) as []
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface Parts {
+    /** Undefined in roles that keep no content. */
+    pins: PinService | undefined
+  }
+}

@@ -17,6 +17,8 @@ import type {
   PinWait,
   RepairPlanDocument,
 } from './schemas.ts'
+import type { AddEntry, AddOptions, AddRow, ContentOperations } from '../content/index.ts'
+import type { AddPinRow } from './schemas.ts'
 
 /**
  * The operations on a node's pinset. On a full node that is the agreed pinset of its cell; on a node that is in no cell
@@ -87,3 +89,29 @@ export interface Named {
 
 /** A line of a file, counted from 1. It holds a pin, or the reason why it is not a pin. */
 export type PinImportLine = { type: 'pin'; line: number; pin: PinExportRow } | PinRefusedRow
+
+/** Content operations whose `add` can also pin. */
+export interface PinningContentOperations extends Omit<ContentOperations, 'add'> {
+  /**
+   * If `options.pin` is set, the rows are followed by the outcome of the pin of each root, which is each path without
+   * `/`.
+   */
+  add(
+    entries: AsyncIterable<AddEntry>,
+    options: PinningAddOptions,
+    signal: AbortSignal,
+  ): AsyncIterable<AddRow | AddPinRow>
+}
+
+export interface PinningAddOptions extends AddOptions {
+  pin?: PinOptions
+  /** With `pin`: goes on until copies are held. */
+  wait?: PinWait
+}
+
+declare module '../../base/host/node-context.ts' {
+  interface Operations {
+    content: PinningContentOperations
+    pins: PinOperations
+  }
+}

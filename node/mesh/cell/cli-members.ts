@@ -5,7 +5,6 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
-import { releaseMember } from '../../ops/quarantine/index.ts'
 import { drainMember, grantRight, labelMember, listMembers, removeMember, undrainMember } from './routes.ts'
 import { drainText, grantText, membersText, removalText } from './text.ts'
 
@@ -53,14 +52,6 @@ export const register: Register = (program, io) => {
     description: 'stop draining a member (peer id or name)',
     examples: ['kairos member undrain alpha-2'],
     text: drainText,
-  })
-  routeVerb(members, io, releaseMember, {
-    name: 'release',
-    arguments: ['peer'],
-    description: 'end the quarantine of a member (peer id or name) that kept losing contact',
-    examples: ['kairos member release alpha-2'],
-    text: ({ name, wasQuarantined }) =>
-      printable(`${name} ${wasQuarantined ? 'is released from' : 'is not in'} quarantine`),
   })
 }
 

@@ -4,7 +4,6 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
-import { tokens } from '../../state/tokens/index.ts'
 import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './generation-checks.ts'
@@ -12,6 +11,7 @@ import { createCellLinks } from './links/index.ts'
 import { observeCell } from './metrics.ts'
 import * as route from './routes.ts'
 import { secretsOf } from './secrets.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 
 const SHARE_MS = 2_000
 
@@ -57,7 +57,7 @@ export function create(node: NodeContext): RunningFeature {
 async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<typeof route.removeMember>) {
   const removal = await node.operations.cell.remove(peer, reason)
   try {
-    if (stolen === true) await (await node.load(tokens)).endIssuedBy(removal.peerId)
+    if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
   } catch (error) {
     const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
     throw new CodedError(codeOf(error), message, { hint: `run \`kairos members rm ${removal.peerId} --stolen\`` })

@@ -2,7 +2,6 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { query } from '../../../protocols/query/index.ts'
 import type { CellService } from './types.ts'
 import type { LeaveOptions, LeaveRow } from './schemas.ts'
-import type { StatusDocument } from '../../ops/status/index.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 const ASK_MS = 5_000
@@ -36,7 +35,7 @@ async function leaderRepairs({ membership, network, config }: LeaveParts, { stat
   const leader = peerIdFromString(status.leader)
   try {
     const rows = query(network.libp2p, leader, { what: 'status', params: {} }, { signal: AbortSignal.timeout(ASK_MS) })
-    for await (const row of rows) return (row as Partial<StatusDocument>).pins?.repair !== false
+    for await (const row of rows) return (row as { pins?: { repair?: boolean } | null }).pins?.repair !== false
   } catch {
     return true
   }

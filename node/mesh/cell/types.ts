@@ -131,3 +131,15 @@ export interface CellOperations {
    */
   leave(options: LeaveOptions, signal: AbortSignal): AsyncIterable<LeaveRow>
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    /** Undefined in roles that take no part in a cell. */
+    cell: CellService | undefined
+    /** Reads the cell's agreed state, changes it by commands, and reports its changes. */
+    cellState: AttestingState | undefined
+  }
+  interface Operations {
+    cell: CellOperations
+  }
+}

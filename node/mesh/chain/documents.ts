@@ -10,7 +10,7 @@ import { toleratedFaults } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
 import { cidText } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { dequantise } from '../../sensing/coherence/index.ts'
+import { Q30_ONE } from '../../../wasm/index.ts'
 import { countedReport } from './epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import type { MotionRow } from './types.ts'
@@ -222,7 +222,7 @@ function ballotText({ motion, yes }: { motion: Uint8Array; yes: boolean }): stri
 }
 
 export function complexOf([re, im]: ComplexQ30): [re: number, im: number] {
-  return [dequantise(re), dequantise(im)]
+  return [re / Q30_ONE, im / Q30_ONE]
 }
 
 function squared([re, im]: readonly [number, number]): number {

@@ -116,3 +116,12 @@ export interface MeshServiceInit {
   /** The machine's time, Unix milliseconds. */
   system?: () => number
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    mesh: MeshService
+  }
+  interface Operations {
+    mesh: RecordOperations
+  }
+}

@@ -1,4 +1,3 @@
 // What other features may import from this one.
-export type { NodeClock } from './node-clock.ts'
 export { spanText } from './span-text.ts'
 export { TOLERATED_AHEAD_MS } from './verdicts.ts'

@@ -57,3 +57,10 @@ export class NodeClock extends GuardedClock {
     return done.filter((text) => text !== undefined)
   }
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    /** The time of day, for whatever is recorded or expires. */
+    clock: NodeClock
+  }
+}

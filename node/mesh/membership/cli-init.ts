@@ -18,7 +18,7 @@ import { examples, type Register } from '../../base/cli/program.ts'
 import { profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
 import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
 import { ensureKey, planConfig, requireFree, requireNone } from './setup.ts'
-import { writeConfig } from '../../configuration.ts'
+import { writeConfig } from '../../base/config/node-config.ts'
 import { list } from '../../base/cli/text.ts'
 import { readText } from '../../base/storage/text-file.ts'
 

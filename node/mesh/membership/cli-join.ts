@@ -43,7 +43,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     import('./files.ts'),
     import('./setup.ts'),
     import('../../base/cli/workplace.ts'),
-    import('../../configuration.ts'),
+    import('../../base/config/node-config.ts'),
   ])
   const { readPeerAddress } = await import('../network/index.ts')
   const ticket = ticketIn(pasted)

@@ -443,3 +443,9 @@ function orUndefined<T>(attempt: () => T): T | undefined {
 export function createMembership(init: MembershipInit): Membership {
   return new Membership(init)
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    membership: Membership
+  }
+}

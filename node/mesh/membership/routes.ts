@@ -39,3 +39,9 @@ export const inviteMember = defineRoute({
   params: inviteRequest,
   answers: { document: inviteDocument },
 })
+
+declare module '../../base/host/node-context.ts' {
+  interface Operations {
+    invite(request: InviteRequest): Promise<InviteDocument>
+  }
+}

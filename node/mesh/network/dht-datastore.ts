@@ -17,17 +17,12 @@ import {
   MAX_VALUE_RECORDS,
   MAX_VALUE_RECORDS_PER_PEER,
 } from './limits.ts'
+import type { DhtNamespace } from '../../base/host/network-hooks.ts'
 
 /** The peer id of the current message's sender. kad-dht does not say who sent a value. */
 export const sender = new AsyncLocalStorage<string>()
 
-/** One kind of DHT record, found under `/<namespace>/…`. */
-export interface DhtNamespace {
-  /** Throws when the value is not a valid record of the key. */
-  validate(key: Uint8Array, value: Uint8Array): void | Promise<void>
-  /** Returns a valid value's sequence number. A lower number never replaces a higher one. */
-  sequence(value: Uint8Array): bigint | Promise<bigint>
-}
+export type { DhtNamespace }
 
 const RECORD_PREFIX = '/dht/record/'
 const PROVIDER_PREFIX = '/dht/provider/'

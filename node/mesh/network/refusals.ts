@@ -57,3 +57,9 @@ export class Refusals {
     return [...this.#kept.values()].filter(({ at }) => at > since)
   }
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    refusals: Refusals
+  }
+}

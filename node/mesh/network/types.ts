@@ -7,13 +7,14 @@ import type { z } from 'zod'
 import type { Member, Role } from '../../../protocols/admission/index.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
-import type { linkKind, PeerRow, reachability, ReachSummary } from './schemas.ts'
+import type { linkKind, PeerRow, PingRow, reachability, ReachSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
-import type { DhtNamespace } from './dht-datastore.ts'
+import type { DhtNamespace, GossipMessage, TopicSpec } from '../../base/host/network-hooks.ts'
 import type { Membership } from '../membership/index.ts'
-import type { Allowance } from '../../../protocols/shared/token-bucket.ts'
 import type { ValueRecords } from './value-records.ts'
+
+export type { GossipMessage, TopicSpec }
 
 /** The `network` section of the configuration, as this module needs it. */
 export interface NetworkConfig {
@@ -37,29 +38,6 @@ export interface RelayConfig {
   maxReservations: number
   maxDurationMs: number
   maxDataBytes: number
-}
-
-export interface GossipMessage {
-  topic: string
-  data: Uint8Array
-  author: PeerId
-  /** Who handed it to us: the author, or a peer that accepted it first. */
-  carrier: PeerId
-}
-
-export interface TopicSpec {
-  topic: string
-  /** How much one author may say. */
-  budget: Allowance
-  /** Called for each message within budget that is no replay. Never throws. */
-  validate(message: GossipMessage): Verdict
-  /**
-   * Makes the topic dormant: the node does not subscribe at its start. A full node calls this and subscribes as soon as
-   * a neighbour has subscribed, so the topic spreads through the mesh once any node uses it.
-   */
-  beforeJoin?(): Promise<unknown>
-  /** Called for each accepted message, once. */
-  deliver(message: GossipMessage): void
 }
 
 export interface NetworkInit {
@@ -190,4 +168,16 @@ export interface Network extends Service {
 export interface PeerCounts {
   connected: number
   known: number
+}
+
+declare module '../../base/host/node-context.ts' {
+  interface EarlyContext {
+    network: Network
+  }
+  interface Operations {
+    peers(): Promise<PeerRow[]>
+    /** @param peer - its id or name, or an address */
+    ping(peer: string, count: number, signal: AbortSignal): AsyncIterable<PingRow>
+    connect(address: string, signal: AbortSignal): Promise<PeerRow>
+  }
 }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { showVersion } from '../status/index.ts'
+import { showVersion } from '../../base/http/identity-routes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'

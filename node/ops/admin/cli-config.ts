@@ -3,7 +3,17 @@ import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 
 const load = () =>
-  Promise.all([import('../../configuration.ts'), import('../../base/config/paths.ts'), import('yaml')] as const)
+  Promise.all([
+    import('../../base/config/node-config.ts'),
+    import('../../base/config/paths.ts'),
+    import('yaml'),
+  ] as const)
+
+async function effectiveValue(path: string, { env }: Io, key: string): Promise<unknown> {
+  const [{ loadConfig, loadSchema }] = await load()
+  const { valueOfKey } = await import('../../base/config/keys.ts')
+  return valueOfKey((await loadSchema()).keys, (await loadConfig({ path, env })).config, key)
+}
 
 export const register: Register = (program, io) => {
   const config = program.command('config').description('show and change the configuration of this node')
@@ -35,9 +45,9 @@ function registerGet(config: Command, io: Io): void {
     .command('get <key>')
     .description('print the effective value of a key or section')
     .action(async (key: string) => {
-      const [{ getKey, loadConfig }, { resolvePaths }, yaml] = await load()
+      const [, { resolvePaths }, yaml] = await load()
       const path = resolvePaths({ path: io.flags.path, env: io.env }).config
-      const value = getKey((await loadConfig({ path, env: io.env })).config, key) ?? null
+      const value = (await effectiveValue(path, io, key)) ?? null
       await io.document(value, () => (typeof value === 'object' ? yaml.stringify(value) : String(value)))
     })
   examples(command, 'kairos config get kairos.omega')
@@ -50,7 +60,7 @@ function registerSet(config: Command, io: Io): void {
     // A value may begin with a dash: a negative number, a list.
     .allowUnknownOption()
     .action(async (key: string, value: string) => {
-      const [{ getKey, loadConfig, readConfigFile }, { resolvePaths }] = await load()
+      const [{ readConfigFile }, { resolvePaths }] = await load()
       const { dirname } = await import('node:path')
       const { ensureDirectory } = await import('../../base/storage/files.ts')
       const { config: path } = resolvePaths({ path: io.flags.path, env: io.env })
@@ -58,7 +68,7 @@ function registerSet(config: Command, io: Io): void {
       const document = await readConfigFile(path)
       document.set(key, value)
       await document.write()
-      const now = getKey((await loadConfig({ path, env: io.env })).config, key)
+      const now = await effectiveValue(path, io, key)
       await io.document({ key, value: now }, () => `${key} = ${JSON.stringify(now)}`)
       io.note('a running node takes it when it starts again')
     })

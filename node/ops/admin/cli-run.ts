@@ -30,7 +30,7 @@ export const register: Register = (program, io) => {
 
 async function start({ flags, env }: Io, overrides: Record<string, unknown>): Promise<RunningNode> {
   const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
-    import('../../configuration.ts'),
+    import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
     import('../../base/telemetry/log.ts'),
     import('../../node.ts'),

@@ -6,6 +6,8 @@ import { redact } from '../../base/http/redact.ts'
 import type { RowOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import * as route from './routes.ts'
+import { loadSchema } from '../../base/config/node-config.ts'
+import { valueOfKey } from '../../base/config/keys.ts'
 
 export function create({ operations, config }: NodeContext): RunningFeature {
   const { log } = operations
@@ -26,10 +28,10 @@ export function create({ operations, config }: NodeContext): RunningFeature {
 }
 
 async function* keysOf(config: Config): AsyncGenerator<RowOf<typeof route.explainConfig>> {
-  const { getKey, KEYS } = await import('../../configuration.ts')
+  const { keys } = await loadSchema()
   const shown = redact(config) as Config
-  for (const { key, type, isIdle, allowed, default: initial = null, description } of KEYS.values()) {
+  for (const { key, type, isIdle, allowed, default: initial = null, description } of keys.values()) {
     if (type === 'section' || isIdle || key.includes('[]')) continue
-    yield { key, value: getKey(shown, key) ?? null, default: initial, allowed, description }
+    yield { key, value: valueOfKey(keys, shown, key) ?? null, default: initial, allowed, description }
   }
 }

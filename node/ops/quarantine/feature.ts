@@ -10,6 +10,7 @@ export interface Flaps {
 export const quarantine = defineFeature<Flaps>({
   name: 'quarantine',
   roles: ['full'],
+  subcommands: { member: () => import('./cli.ts') },
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),
   errors: {

@@ -1,8 +1,7 @@
 import { queryAll } from '../../../protocols/query/index.ts'
 import { errorDocument } from '../../base/host/errors.ts'
-import type { Parts } from '../../base/host/node-context.ts'
+import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { peerIdOf } from '../../mesh/network/index.ts'
-import type { Operations } from '../../operations.ts'
 import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './routes.ts'
 
 interface Question {

@@ -1,4 +1,3 @@
-import { QUERIES } from '../../features.ts'
 import { queryMesh } from './routes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
@@ -10,6 +9,7 @@ import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { getName } from '../../files/names/index.ts'
 import { contentMeant } from '../../files/pins/index.ts'
 import { queryHeader, queryLine } from './rows.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
 
 type Params = GivenParams<typeof queryMesh>
 
@@ -60,7 +60,7 @@ function refuseForeign({ what, peer, all, cid, history, limit, after, from }: Pa
       hint: 'ask one member, or the whole mesh',
     })
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }
-  const own = (QUERIES[what]?.params ?? []).map((name) => (name === 'cid' ? 'a CID' : `--${name}`))
+  const own = (declaredTable('queries')[what]?.params ?? []).map((name) => (name === 'cid' ? 'a CID' : `--${name}`))
   const foreign = Object.entries(given).find(([name, value]) => value !== undefined && !own.includes(name))
   if (foreign === undefined) return
   const hint = own.length === 0 ? `${what} takes --peer and --all only` : `with ${what} go ${own.join(', ')}`

@@ -1,8 +1,9 @@
 import { z } from 'zod'
-import { QUERIES } from '../../features.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { errorDocument } from '../../base/http/shapes.ts'
 import { QUERY } from './endpoint.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
+import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
 
 const queryRow = z
   .object({
@@ -51,10 +52,18 @@ export const queryMesh = defineRoute({
   policy: 'read',
   summary: 'Asks this node, one peer, or the whole mesh; a peer that does not answer is a row with its error.',
   params: z.strictObject({
-    what: z.enum(Object.keys(QUERIES)),
+    what: z.enum(Object.keys(declaredTable('queries'))),
     peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node by default'),
     all: z.boolean().default(false).describe('The whole mesh'),
     ...topicParams,
   }),
   answers: { rows: queryRow },
 })
+
+declare module '../../base/host/node-context.ts' {
+  interface Operations {
+    query(what: QueryTopic, target: QueryTarget, signal: AbortSignal, params?: QueryParams): AsyncIterable<QueryRow>
+    /** This node's answer to a query. It is empty if this node's role does not run the topic's feature. */
+    answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: Asker): AsyncIterable<unknown>
+  }
+}

@@ -1,8 +1,8 @@
-import { QUERIES } from '../../features.ts'
 import type { PeerValue, QueryColumn } from '../../base/host/query-topic.ts'
 import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../../base/cli/narrow.ts'
 import { printable } from '../../base/cli/text.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
 
 /** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
 const IDS = ['CID', 'PEER']
@@ -56,7 +56,7 @@ export function queryHeader(what: QueryTopic, terminal?: number): string {
 }
 
 function columnsOf(what: QueryTopic, terminal: number | undefined): readonly QueryColumn[] {
-  const all = QUERIES[what]?.columns ?? []
+  const all = declaredTable('queries')[what]?.columns ?? []
   if (terminal === undefined) return all
   let columns = all.map((column): QueryColumn => {
     const [title, , show] = column

@@ -1,16 +1,16 @@
 import { createQueryHandler } from '../../../protocols/query/index.ts'
-import { QUERIES } from '../../features.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { queryMesh, type QueryTarget } from './routes.ts'
+import { declaredTable } from '../../base/host/catalog.ts'
 
 /** Sends the queries of local callers to other members, and answers those members' queries. */
 export function create(node: Pick<NodeContext, 'network' | 'operations' | 'log'>): RunningFeature {
   const { operations } = node
   const protocol = createQueryHandler({
     libp2p: node.network.libp2p,
-    topics: Object.keys(QUERIES),
+    topics: Object.keys(declaredTable('queries')),
     serve: (what, params, signal, peer) => operations.answersOf(what, params, { peer, signal }),
     log: node.log.forComponent('kairos:query'),
   })

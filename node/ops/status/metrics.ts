@@ -1,6 +1,6 @@
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { ERRORS } from '../../base/host/errors.ts'
-import type { Operations } from '../../operations.ts'
+import type { Operations } from '../../base/host/node-context.ts'
 import type { StatusDocument } from './schemas.ts'
 import type { Metrics } from '../../base/telemetry/metrics.ts'
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { finding } from '../../base/host/findings.ts'
 import { defineRoute, EVENTS_TYPE } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
-import { nodeDocument, readinessDocument, statusDocument, versionDocument } from './schemas.ts'
+import { readinessDocument, statusDocument } from './schemas.ts'
 import { STATUS } from './endpoint.ts'
 
 export const showAlive = defineRoute({
@@ -34,25 +34,7 @@ export const showMetrics = defineRoute({
   answers: { bytes: ['text/plain'] },
 })
 
-export const showId = defineRoute({
-  method: 'GET',
-  path: '/api/v1/id',
-  policy: 'read',
-  action: 'status.read',
-  summary: 'Returns the identity of this node.',
-  params: nothing,
-  answers: { document: nodeDocument },
-})
-
-export const showVersion = defineRoute({
-  method: 'GET',
-  path: '/api/v1/version',
-  policy: 'read',
-  isOpenToTokens: true,
-  summary: 'What it runs.',
-  params: nothing,
-  answers: { document: versionDocument },
-})
+export { showId, showVersion } from '../../base/http/identity-routes.ts'
 
 export const showStatus = defineRoute({
   ...STATUS,

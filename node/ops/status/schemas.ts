@@ -1,32 +1,14 @@
 import { z } from 'zod'
-import { rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { cellSummary } from '../../mesh/cell/index.ts'
 import { chainSummary } from '../../mesh/chain/index.ts'
 import { coherenceValue, globalCoherence } from '../../sensing/coherence/index.ts'
 import { count } from '../../base/http/shapes.ts'
 import { reachSummary } from '../../mesh/network/index.ts'
 import { pinSummary } from '../../files/pins/index.ts'
+import type { Finding } from '../../base/host/findings.ts'
+import { nodeDocument, type NodeDocument, type VersionDocument } from '../../base/http/identity-routes.ts'
 
-const protocolVersion = z.number().int()
-
-export const nodeDocument = z
-  .object({
-    peerId: z.string(),
-    name: z.string(),
-    role: roleSchema,
-    cell: z.string(),
-    rights: z.array(rightSchema),
-    meshId: z.string(),
-    addresses: z.array(z.string()),
-    protocolVersion,
-  })
-  .meta({ id: 'NodeDocument' })
-export type NodeDocument = z.output<typeof nodeDocument>
-
-export const versionDocument = z
-  .object({ version: z.string(), protocolVersion, node: z.string(), system: z.string() })
-  .meta({ id: 'VersionDocument' })
-export type VersionDocument = z.output<typeof versionDocument>
+export type { NodeDocument, VersionDocument }
 
 export const readinessDocument = z
   .object({ ready: z.boolean(), reasons: z.array(z.string()) })
@@ -56,3 +38,14 @@ export const statusDocument = nodeDocument
   })
   .meta({ id: 'StatusDocument' })
 export type StatusDocument = z.output<typeof statusDocument>
+
+declare module '../../base/host/node-context.ts' {
+  interface Operations {
+    id(): NodeDocument
+    version(): VersionDocument
+    status(): Promise<StatusDocument>
+    /** Ready when `reasons` is empty. */
+    readiness(): ReadinessDocument
+    doctor(): Promise<Finding[]>
+  }
+}

@@ -6,7 +6,7 @@ import { countArgument, durationArgument, examples } from '../../base/cli/progra
 import { writeOutput } from '../../base/cli/output.ts'
 import { printable, table } from '../../base/cli/text.ts'
 import { journalHistory, timeArgument, type HistoryRow } from '../journal/index.ts'
-import { showId } from '../../ops/status/index.ts'
+import { showId } from '../../base/http/identity-routes.ts'
 import { coherenceHistory } from './routes.ts'
 import type { CoherencePoint } from './schemas.ts'
 

@@ -104,3 +104,7 @@ function createPublisher(
 function reportTime({ meshTime, clock }: EarlyContext): number {
   return meshTime.boundMs() < 30_000 ? Math.floor(meshTime.now()) : clock.system()
 }
+
+declare module '../../base/host/node-context.ts' {
+  interface Parts extends Reporting {}
+}

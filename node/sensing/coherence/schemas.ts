@@ -90,3 +90,11 @@ export const coherencePoint = z
   })
   .meta({ id: 'CoherencePoint' })
 export type CoherencePoint = z.output<typeof coherencePoint>
+
+declare module '../../base/host/node-context.ts' {
+  interface Operations {
+    coherence(): CoherenceDocument
+    /** The past of this node's own coherence and of T_global, oldest first. */
+    coherenceHistory(options: { since?: number; limit: number }): CoherencePoint[]
+  }
+}

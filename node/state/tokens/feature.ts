@@ -13,5 +13,6 @@ export const tokens = defineFeature<Tokens>({
   commands: () => import('./commands.ts'),
   events: ['token', 'policy'],
   service: () => import('./service.ts'),
+  onStolen: async (node, peerId): Promise<void> => (await node.load(tokens)).endIssuedBy(peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },
 })

@@ -1,5 +1,4 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
-import { ACTIONS } from '../../features.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -16,6 +15,7 @@ import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
 import { secretsOf } from '../../mesh/cell/index.ts'
+import { declaredList } from '../../base/host/catalog.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
@@ -24,7 +24,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
   let agreed: { policy: Policy | undefined } | undefined
   const policy = () => (agreed ??= { policy: agreedPolicy(cell.tree) }).policy
   let known: Actions | undefined
-  const actions = async () => (known ??= actionsOf(await node.api.routes(), ACTIONS))
+  const actions = async () => (known ??= actionsOf(await node.api.routes(), declaredList('actions')))
   const ledger = new Ledger(node, cell)
   const verifier = new Verifier(cell, node.clock.now, policy)
   const onChange = (keys?: readonly string[]): void => {

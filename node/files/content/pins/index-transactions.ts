@@ -1,6 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import type { PinMode } from '../../pins/index.ts'
+import type { PinMode } from './types.ts'
 import type { Transaction } from './ledger.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'

@@ -1,5 +1,4 @@
 import type { CID } from 'multiformats/cid'
-import type { PinMode } from '../../pins/index.ts'
 import type { GcRow, VerifyRow } from '../schemas.ts'
 import type { GetBlock } from '../dag.ts'
 
@@ -140,3 +139,5 @@ export interface LocalPins {
   verify(cid: CID | undefined, options: VerifyOptions): AsyncGenerator<VerifyRow>
   stat(): Promise<HeldStat>
 }
+
+export type PinMode = 'recursive' | 'direct'

@@ -9,8 +9,8 @@ import { readMemory } from './memory-file.ts'
  * none.
  */
 export async function acceptedRecoveries({ flags, env }: Io): Promise<readonly Checkpoint[]> {
-  // Loaded here because it loads the table of features, which a feature's index must not import.
-  const { loadConfig } = await import('../../../configuration.ts')
+  // The schemas of the configuration are slow to load, and most verbs that import this file do not need them.
+  const { loadConfig } = await import('../../../base/config/node-config.ts')
   try {
     const paths = resolvePaths({ path: flags.path, env })
     const { data } = applyConfiguredPaths(paths, (await loadConfig({ path: paths.config, env })).config)

@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { KEYS, getKey, loadConfig, configSchema } from '../../../../node/configuration.ts'
-import { editDistance } from '../../../../node/base/config/keys.ts'
+import { KEYS, loadConfig, configSchema } from '../../../../node/configuration.ts'
+import { editDistance, valueOfKey } from '../../../../node/base/config/keys.ts'
 import type { LoadOptions } from '../../../../node/base/config/load.ts'
 import { variableOf } from '../../../../node/base/config/text.ts'
 import { caught } from './caught.ts'
@@ -143,12 +143,14 @@ describe('configuration', () => {
       const config = configSchema.parse({})
       for (const { key, type, default: initial } of KEYS.values()) {
         if (type === 'section' || key.includes('[]')) continue
-        expect(getKey(config, key), key).to.deep.equal(initial)
+        expect(valueOfKey(KEYS, config, key), key).to.deep.equal(initial)
       }
     })
 
     it('getKey refuses a key that is not there', () => {
-      expect(caught(() => getKey(configSchema.parse({}), 'api.prot'))).to.include({ hint: 'did you mean api.port?' })
+      expect(caught(() => valueOfKey(KEYS, configSchema.parse({}), 'api.prot'))).to.include({
+        hint: 'did you mean api.port?',
+      })
     })
 
     it('editDistance counts insertions, deletions and replacements', () => {
