@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 
 const MIB = 2 ** 20
 /** The least that is set aside for the node. Where a quarter of all memory is more, the node gets that. */
@@ -24,9 +25,8 @@ export class ProgramMemory {
   readonly totalBytes: number
   readonly #limitBytes: number
   readonly #nodeBytes: () => number
-  readonly #waiting = new Set<{ bytes: number; admit(): void }>()
+  readonly #reserved = new Semaphore((bytes) => bytes <= this.freeBytes)
   readonly #listeners = new Set<() => void>()
-  #reservedBytes = 0
 
   /** @param nodeBytes - measures the node, which may outgrow what is set aside for it */
   constructor(limitBytes: number, nodeBytes: () => number) {
@@ -37,7 +37,7 @@ export class ProgramMemory {
 
   get freeBytes(): number {
     const left = Math.min(this.totalBytes, this.#limitBytes - this.#nodeBytes() - RUNNERS_BYTES)
-    return Math.max(0, left - this.#reservedBytes)
+    return Math.max(0, left - this.#reserved.used)
   }
 
   /**
@@ -46,38 +46,15 @@ export class ProgramMemory {
    * @returns the function that gives the bytes back
    */
   async reserve(bytes: number, signal: AbortSignal): Promise<() => void> {
-    signal.throwIfAborted()
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const request = { bytes, admit: resolve }
-    const abort = (): void => {
-      if (!this.#waiting.delete(request)) return
-      reject(signal.reason)
-      this.#admit()
-    }
-    signal.addEventListener('abort', abort)
-    this.#waiting.add(request)
-    this.#admit()
-    await promise.finally(() => signal.removeEventListener('abort', abort))
-    return () => {
-      this.#reservedBytes -= bytes
-      this.#admit()
-    }
+    await this.#reserved.take(signal, bytes)
+    for (const listener of this.#listeners) listener()
+    return () => this.#reserved.give(bytes)
   }
 
   /** Calls the listener after each reservation. @returns the function that removes the listener */
   onReserved(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
-  }
-
-  #admit(): void {
-    for (const request of this.#waiting) {
-      if (this.#reservedBytes > 0 && request.bytes > this.freeBytes) return
-      this.#waiting.delete(request)
-      this.#reservedBytes += request.bytes
-      for (const listener of this.#listeners) listener()
-      request.admit()
-    }
   }
 }
 

@@ -1,4 +1,5 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { programMemory } from '../../base/host/memory.ts'
 import { Runner, type Script } from '../sandbox/index.ts'
 import { Lane, type Lost } from './lane.ts'
@@ -52,9 +53,8 @@ export class Engine {
   /** In the order of their last use. */
   readonly #awake = new Map<Guest, Instance>()
   readonly #overran = new Map<string, number>()
-  readonly #waiting: (() => void)[] = []
+  readonly #steps = new Semaphore((_, running) => running < maxRunning())
   readonly #unwatch = programMemory().onReserved(() => this.#trim())
-  #running = 0
   #lastId = 0
   #isStopped = false
 
@@ -76,8 +76,7 @@ export class Engine {
 
   /** The caller must not overlap steps of one guest. @throws {CodedError} E_AGENT_FAILED, E_STOPPING */
   async run(guest: Guest, message: Message): Promise<Outcome> {
-    if (this.#running < maxRunning()) this.#running += 1
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    await this.#steps.take()
     try {
       for (let accidents = 0; ;) {
         const result = await this.#attempt(guest, message)
@@ -90,9 +89,7 @@ export class Engine {
       if (messageOf(error).includes('processor time')) this.#overran.set(guest.code, performance.now())
       throw error
     } finally {
-      const next = this.#running > maxRunning() ? undefined : this.#waiting.shift()
-      if (next === undefined) this.#running -= 1
-      else next()
+      this.#steps.give()
     }
   }
 
@@ -109,7 +106,7 @@ export class Engine {
     for (const [guest, { isBusy, usedAt }] of this.#awake)
       if (!isBusy && now - usedAt > SLEEP_AFTER_MS) this.discard(guest)
     for (const [code, at] of this.#overran) if (now - at > APART_MS) this.#overran.delete(code)
-    if (this.#awake.size + this.#running === 0) await this.#endRunner()
+    if (this.#awake.size + this.#steps.used === 0) await this.#endRunner()
   }
 
   stop(): Promise<void> {

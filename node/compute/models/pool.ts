@@ -1,15 +1,16 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { Copy } from './disk.ts'
 import type { Engine, Message } from './engines/engine.ts'
 import { CHAT_SLOTS } from './engines/llama.ts'
 import { sizeOf } from './manifest.ts'
-import { Queue } from './queue.ts'
 import type { Job, LoadedModel } from './schemas.ts'
 import type { Model } from './types.ts'
 
 const MAX_CRASHES = 3
+const MAX_WAITING = 32
 const CRASH_WINDOW_MS = 60_000
 const MAX_LOADED = 64
 
@@ -23,7 +24,7 @@ interface PoolInit {
 
 interface Entry {
   model: Model
-  queue: Queue
+  queue: Semaphore
   loading: Promise<Engine>
   engine?: Engine
   /** Aborts when the model is unloaded. */
@@ -51,7 +52,7 @@ export class Pool {
 
   list(): LoadedModel[] {
     const loaded = [...this.#entries.values()].map(({ model: { name, cid, manifest }, queue, engine }): LoadedModel => {
-      const [state, { running, waiting }] = [engine ? ('loaded' as const) : ('loading' as const), queue]
+      const [state, { used: running, waiting }] = [engine ? ('loaded' as const) : ('loading' as const), queue]
       return { name, cid, state, bytes: sizeOf(manifest), running, waiting, pid: engine?.pid ?? null }
     })
     const idle = { state: 'failing', bytes: 0, running: 0, waiting: 0, pid: null } as const
@@ -73,7 +74,11 @@ export class Pool {
     signal.throwIfAborted()
     const entry = this.#entries.get(model.cid) ?? this.#load(model)
     clearTimeout(entry.idle)
-    await entry.queue.enter(model.name, signal)
+    if (entry.queue.waiting >= MAX_WAITING)
+      throw new CodedError('E_MODEL_BUSY', `${MAX_WAITING} requests are already waiting for ${model.name}`, {
+        hint: 'try again later, or install an engine on more members',
+      })
+    await entry.queue.take(signal)
     let hasLeft = false
     const leave = (): void => {
       if (!hasLeft) this.#leave(entry)
@@ -91,7 +96,7 @@ export class Pool {
 
   /** Unloads the idle models for which the test is true. */
   unloadIdle(isUnwanted: (cid: string) => boolean): void {
-    for (const [cid, entry] of this.#entries) if (entry.queue.running === 0 && isUnwanted(cid)) this.#unload(entry)
+    for (const [cid, entry] of this.#entries) if (entry.queue.used === 0 && isUnwanted(cid)) this.#unload(entry)
   }
 
   async stop(): Promise<void> {
@@ -101,9 +106,9 @@ export class Pool {
   }
 
   #leave(entry: Entry): void {
-    entry.queue.leave()
+    entry.queue.give()
     entry.usedAt = performance.now()
-    if (entry.queue.running === 0 && !entry.unloaded.signal.aborted)
+    if (entry.queue.used === 0 && !entry.unloaded.signal.aborted)
       entry.idle = setTimeout(() => this.#unload(entry), this.#init.idleMs).unref()
   }
 
@@ -115,7 +120,7 @@ export class Pool {
         hint: 'it is tried again within a minute; check the free memory, and that the engine is recent enough for the model',
       })
     this.#makeRoom(model)
-    const queue = new Queue(model.manifest.task === 'embedding' ? 1 : CHAT_SLOTS)
+    const queue = new Semaphore(model.manifest.task === 'embedding' ? 1 : CHAT_SLOTS)
     const entry = { model, queue, unloaded: new AbortController(), usedAt: performance.now() } as Entry
     this.#entries.set(model.cid, entry)
     entry.loading = this.#start(entry)
@@ -171,9 +176,7 @@ export class Pool {
           hint: 'raise models.memory_bytes, or use a smaller version from `kairos model quantize`',
         },
       )
-    const idle = [...this.#entries.values()]
-      .filter(({ queue }) => queue.running === 0)
-      .sort((a, b) => a.usedAt - b.usedAt)
+    const idle = [...this.#entries.values()].filter(({ queue }) => queue.used === 0).sort((a, b) => a.usedAt - b.usedAt)
     const reachable = idle.reduce((sum, { model }) => sum + sizeOf(model.manifest), this.freeBytes)
     if (reachable < bytes || this.#entries.size - idle.length >= MAX_LOADED)
       throw new CodedError('E_MODEL_BUSY', `models that are in use leave no memory for ${name}`, {

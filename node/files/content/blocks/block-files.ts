@@ -4,9 +4,9 @@ import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
-import { Budget } from './budget.ts'
 import { DirectorySyncs } from './directory-syncs.ts'
 import { markIfEmpty } from './records-mark.ts'
 
@@ -29,7 +29,7 @@ const OLD_UNFINISHED = /^\..*\.tmp$/
 export class BlockFiles {
   readonly #path: string
   readonly #syncs = new DirectorySyncs()
-  readonly #writes = new Budget(MAX_WRITES)
+  readonly #writes = new Semaphore(MAX_WRITES)
   readonly #directories = new Map<string, Promise<void>>()
   readonly #settled = new Map<string, Promise<void>>()
   #unfinished = 0
@@ -64,7 +64,7 @@ export class BlockFiles {
    */
   async write(multihash: MultihashDigest, bytes: Uint8Array): Promise<void> {
     const { directory, file } = this.#place(multihash)
-    await this.#writes.run(1, async () => {
+    await this.#writes.run(async () => {
       try {
         await this.#directory(directory)
         await this.#writeFile(file, bytes)

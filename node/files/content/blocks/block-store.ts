@@ -3,7 +3,7 @@ import type { Blockstore, InputPair, Pair } from 'interface-blockstore'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
-import { Budget } from './budget.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
 import { pipelined } from './pipelined.ts'
@@ -34,7 +34,7 @@ const PAGE = 256
 export class BlockStore implements Blockstore {
   readonly #init: BlockStoreInit
   readonly #shelf: BlockStorage
-  readonly #inFlight = new Budget(IN_FLIGHT_BYTES)
+  readonly #inFlight = new Semaphore(IN_FLIGHT_BYTES)
   /** how many blocks were asked for */
   reads = 0
 
@@ -168,7 +168,7 @@ export class BlockStore implements Blockstore {
   /** Puts and deletes wait in one line, so that none overtakes an earlier one of the same block. */
   async #inOrder(bytes: number, task: () => Promise<void>): Promise<void> {
     await this.#shelf.counted()
-    await this.#inFlight.run(bytes, task)
+    await this.#inFlight.run(task, undefined, bytes)
   }
 }
 

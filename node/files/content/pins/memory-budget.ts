@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { PIN_ROOM_BYTES, PIN_ROOM_STALL_MS } from './constants.ts'
 
 /** One block's reservation in the budget. */
@@ -16,28 +17,21 @@ export interface MemoryBudgetInit {
 /** The memory budget for blocks in flight, shared by all pins. Callers queue in order when it is full. */
 export class MemoryBudget {
   readonly #stallMs: number
-  readonly #waiting = new Set<{ bytes: number; admit: () => void }>()
-  #free: number
+  readonly #room: Semaphore
 
   constructor({ bytes = PIN_ROOM_BYTES, stallMs = PIN_ROOM_STALL_MS }: Partial<MemoryBudgetInit> = {}) {
-    this.#free = bytes
+    // A block may overdraw the budget, because its size is only a guess.
+    this.#room = new Semaphore((_, used) => used < bytes)
     this.#stallMs = stallMs
   }
 
-  /** @param bytes - as many as the block is likely to have */
-  async take(bytes: number, signal: AbortSignal): Promise<Place> {
-    signal.throwIfAborted()
-    if (this.#free > 0 && this.#waiting.size === 0) this.#free -= bytes
-    else await this.#turn(bytes, signal)
-    return this.#place(bytes)
-  }
-
-  #place(taken: number): Place {
-    let bytes = taken
+  /** @param likely - as many bytes as the block is likely to have */
+  async take(likely: number, signal: AbortSignal): Promise<Place> {
+    await this.#room.take(signal, likely)
+    let bytes = likely
     const set = (now: number): void => {
-      this.#free += bytes - now
+      this.#room.give(bytes - now)
       bytes = now
-      this.#admit()
     }
     const stalled = setTimeout(() => set(0), this.#stallMs).unref()
     const resize = (now: number): void => {
@@ -45,30 +39,5 @@ export class MemoryBudget {
       set(now)
     }
     return { resize, release: () => resize(0) }
-  }
-
-  #turn(bytes: number, signal: AbortSignal): Promise<void> {
-    return new Promise<void>((resolve, reject) => {
-      const leave = (): void => {
-        this.#waiting.delete(waiting)
-        reject(signal.reason as Error)
-      }
-      const admit = (): void => {
-        signal.removeEventListener('abort', leave)
-        resolve()
-      }
-      const waiting = { bytes, admit }
-      this.#waiting.add(waiting)
-      signal.addEventListener('abort', leave, { once: true })
-    })
-  }
-
-  #admit(): void {
-    for (const waiting of this.#waiting) {
-      if (this.#free <= 0) return
-      this.#waiting.delete(waiting)
-      this.#free -= waiting.bytes
-      waiting.admit()
-    }
   }
 }

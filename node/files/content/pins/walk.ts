@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { GetBlock } from '../dag.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
-import { Semaphore } from '../semaphore.ts'
 import {
   BACKGROUND_PIN_CONCURRENCY,
   BACKGROUND_PIN_REST_MS,

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { Semaphore } from '../../../../node/files/content/semaphore.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { SharedTasks } from '../../../../node/files/content/shared-tasks.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 

@@ -1,22 +1,26 @@
 import { expect } from 'chai'
-import { Budget } from '../../../../../node/files/content/blocks/budget.ts'
 import { DirectorySyncs } from '../../../../../node/files/content/blocks/directory-syncs.ts'
 import { KeyQueue } from '../../../../../protocols/shared/key-queue.ts'
 import { pipelined } from '../../../../../node/files/content/blocks/pipelined.ts'
+import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { codeThrown, collectAll } from '../../../../helpers/content-node.ts'
 
 const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 describe('queues of the block store', () => {
   it('a budget runs what fits in order, and alone what is heavier than all of it', async () => {
-    const budget = new Budget(10)
+    const budget = new Semaphore(10)
     const ends: (() => void)[] = []
     const begun: string[] = []
     const run = (name: string, weight: number): Promise<void> =>
-      budget.run(weight, () => {
-        begun.push(name)
-        return new Promise((resolve) => ends.push(resolve))
-      })
+      budget.run(
+        () => {
+          begun.push(name)
+          return new Promise((resolve) => ends.push(resolve))
+        },
+        undefined,
+        weight,
+      )
     const all = [run('a', 6), run('b', 6), run('c', 1), run('giant', 99)]
     await tick()
     // c would fit, but nobody overtakes.
