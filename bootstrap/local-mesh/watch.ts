@@ -1,5 +1,5 @@
 import { relative } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
+import { rest } from '../../protocols/shared/pause.ts'
 import { pageOf } from './client.ts'
 import { endOf, type LocalMesh } from './mesh.ts'
 import { Changes, LEGEND, Screen, table } from './view.ts'
@@ -31,7 +31,7 @@ export async function watch(mesh: LocalMesh, seconds: number | undefined, stop: 
         [table(mesh), ...LEGEND, ...(alertNews === undefined ? [] : [alertNews]), whatToTry(mesh, page)].join('\n'),
       )
     else for (const line of news) process.stdout.write(`${line}\n`)
-    await delay(REFRESH_MS, undefined, { signal: end }).catch(() => undefined)
+    await rest(REFRESH_MS, end)
   }
 }
 

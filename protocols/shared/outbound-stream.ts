@@ -1,8 +1,10 @@
 import type { Stream } from '@libp2p/interface'
 import { concat } from 'uint8arrays/concat'
+import { backoffMs, jittered } from './backoff.ts'
 import { drained } from './drain.ts'
 import { asError, CodedError, codeOf } from './errors.ts'
 import { readFrames, writeFrame } from './frames.ts'
+import { Pause } from './pause.ts'
 
 /** Dialling, negotiating and the first frame. */
 const OPEN_TIMEOUT_MS = 5_000
@@ -48,7 +50,7 @@ export class OutboundStream {
   #failures = 0
   #notBefore = 0
   #running = false
-  #wake: (() => void) | undefined
+  readonly #pause = new Pause()
   #later: NodeJS.Timeout | undefined
 
   constructor(init: OutboundStreamInit) {
@@ -70,7 +72,7 @@ export class OutboundStream {
   connected(): void {
     this.#failures = 0
     this.#notBefore = 0
-    this.#wake?.()
+    this.#pause.end()
   }
 
   stop(): void {
@@ -79,7 +81,7 @@ export class OutboundStream {
     clearTimeout(this.#later)
     this.#init.queue.clear()
     this.#stream?.abort(reason)
-    this.#wake?.()
+    this.#pause.end()
   }
 
   #start(): void {
@@ -158,22 +160,13 @@ export class OutboundStream {
     this.#init.queue.clear()
     const now = performance.now()
     if (now - this.#openedAt > 2 * BACKOFF_LAST_MS) this.#failures = 0
-    const longest = Math.min(BACKOFF_FIRST_MS * 2 ** Math.min(this.#failures++, 16), BACKOFF_LAST_MS)
-    this.#notBefore = now + longest * (0.5 + Math.random() / 2)
+    this.#notBefore = now + jittered(backoffMs(this.#failures++, BACKOFF_FIRST_MS, BACKOFF_LAST_MS))
     this.#init.onLost(codeOf(error))
   }
 
   async #backoff(): Promise<void> {
     const ms = this.#stream === undefined ? this.#notBefore - performance.now() : 0
-    if (ms <= 0 || this.isStopped) return
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, ms)
-      this.#wake = () => {
-        clearTimeout(timer)
-        resolve()
-      }
-    })
-    this.#wake = undefined
+    if (ms > 0 && !this.isStopped) await this.#pause.for(ms)
   }
 
   #within(ms: number): AbortSignal {

@@ -6,15 +6,13 @@
  *
  * @throws the signal's reason, or what the work failed with
  */
-export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  const { promise, resolve, reject } = Promise.withResolvers<T>()
-  const onAbort = (): void => reject(signal.reason)
-  work.then(resolve, reject)
-  signal.addEventListener('abort', onAbort, { once: true })
-  if (signal.aborted) onAbort()
-  try {
-    return await promise
-  } finally {
-    signal.removeEventListener('abort', onAbort)
-  }
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  // The client library uses this too, in runtimes that may lack `Promise.withResolvers`.
+  let onAbort: () => void
+  return new Promise<T>((resolve, reject) => {
+    onAbort = () => reject(signal.reason)
+    work.then(resolve, reject)
+    signal.addEventListener('abort', onAbort, { once: true })
+    if (signal.aborted) onAbort()
+  }).finally(() => signal.removeEventListener('abort', onAbort))
 }

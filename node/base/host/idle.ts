@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks'
-import { setImmediate, setTimeout as delay } from 'node:timers/promises'
+import { setImmediate } from 'node:timers/promises'
+import { rest } from '../../../protocols/shared/pause.ts'
 
 /** The node counts as idle while its event loop is busy for less than this share of the time. */
 const IDLE_UTILISATION = 0.3
@@ -21,7 +22,7 @@ export async function untilIdle(signal: AbortSignal, withinMs: number, since?: U
     before = performance.eventLoopUtilization()
     // The deadline may have passed just now, and Node prints a warning for a negative delay.
     const leftMs = Math.max(0, deadline - performance.now())
-    await delay(Math.min(LOOK_MS, leftMs), undefined, { signal }).catch(() => undefined)
+    await rest(Math.min(LOOK_MS, leftMs), signal)
   }
 }
 

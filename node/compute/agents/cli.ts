@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -134,7 +134,7 @@ function registerLogs(parent: Command, io: Io): void {
           after = line.cursor
         }
         if (!follow) return
-        await delay(FOLLOW_MS, undefined, { signal: io.signal }).catch(() => io.signal.throwIfAborted())
+        await sleep(FOLLOW_MS, io.signal)
       }
     })
   examples(logs, 'kairos agent logs watch --follow')

@@ -1,4 +1,5 @@
 // Decides whether a failure is the script's, and when its input is tried again.
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { kindOf } from '../../base/host/errors.ts'
@@ -70,7 +71,7 @@ export class Retries {
     for (const [other, { notBefore }] of this.#byInput) if (notBefore + PATIENCE_MS < now) this.forget(other)
     if (blame === 'outage') attempts.since = now
     const counts = blame === 'script' || now - attempts.since > PATIENCE_MS
-    const pauseMs = counts ? RETRY_MS[attempts.tries++] : Math.min(250 * 2 ** attempts.waits++, MAX_PAUSE_MS[blame])
+    const pauseMs = counts ? RETRY_MS[attempts.tries++] : backoffMs(attempts.waits++, 250, MAX_PAUSE_MS[blame])
     if (pauseMs === undefined) this.forget(input)
     else this.#byInput.set(input, { ...attempts, notBefore: now + pauseMs })
     return pauseMs !== undefined

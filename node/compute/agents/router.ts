@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { AGENTS_PROTOCOL, CallSender } from '../../../protocols/agents/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -87,7 +88,7 @@ export class Router {
         const isOver = performance.now() >= deadline
         if (isOver && (code === 'E_TIMEOUT' || mayBeHandled)) throw late(call.agent, timeoutMs)
         if (isOver || isAlone || (mayBeHandled && !isRepeatable)) throw mayBeHandled ? unknown(error) : error
-        await delay(Math.min(10 * 2 ** tries, POLL_MS), undefined, { signal })
+        await delay(backoffMs(tries, 10, POLL_MS), undefined, { signal })
       }
     }
   }

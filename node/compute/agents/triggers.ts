@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
-import { setTimeout as delay } from 'node:timers/promises'
 import { prefixRange } from '../../../consensus/kv/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { EventLog } from '../../base/host/events.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -101,7 +101,7 @@ function keep(subscriber: Subscriber, watch: typeof watchKeys, what: string): Pr
       })
       wasInterrupted = true
       first.resolve()
-      await delay(1000, undefined, { signal }).catch(() => undefined)
+      await rest(1000, signal)
     }
   }
   void run()

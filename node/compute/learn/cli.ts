@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { parseDocument, visit } from 'yaml'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { advise, widthOf, type Io } from '../../base/cli/io.ts'
@@ -142,7 +142,7 @@ function addStatus(learn: Command, io: Io): void {
       let { plans } = await client.ask(listPlans, { plan })
       const watched = new Set(plans.filter((one) => isBusy(one) || plans.length === 1).map(({ cid }) => cid))
       while (wait && plans.some(isBusy)) {
-        await delay(200, undefined, { signal: io.signal }).catch(() => io.signal.throwIfAborted())
+        await sleep(200, io.signal)
         plans = (await client.ask(listPlans, { plan })).plans
       }
       if (wait && plans.some(({ cid, state }) => watched.has(cid) && state !== 'done')) io.exitCode = EXIT.error

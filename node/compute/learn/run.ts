@@ -3,8 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { cidOf, parametersOf, type Plan, type Post } from '../../../protocols/learn/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { addInto, bytesOf, conceal, isUsableKey, publicKeyOf, sigmaOf } from './masking.ts'
@@ -147,7 +149,7 @@ export class Run {
     const isOver = ({ ending, round, result, refund }: RunRecord) =>
       ending !== null && refund?.state !== 'due' && (round === 0 || result !== null)
     this.#sinceMs = this.#ports.now()
-    for (let retryMs = RETRY_MS; !signal.aborted && !isOver(this.record);) {
+    for (let failures = 0; !signal.aborted && !isOver(this.record);) {
       try {
         await this.#step(signal).catch(async (error: unknown) => {
           const isFinal = codeOf(error) === 'E_PLAN_ENDED' || this.#isLate()
@@ -155,13 +157,12 @@ export class Run {
           await this.#end(false, messageOf(error))
         })
         this.problem = undefined
-        retryMs = RETRY_MS
+        failures = 0
         this.#sinceMs = this.#ports.now()
       } catch (error) {
         if (signal.aborted) return
         this.problem = messageOf(error)
-        await delay(retryMs, undefined, { signal }).catch(() => {})
-        retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs)
+        await rest(backoffMs(failures++, RETRY_MS, MAX_RETRY_MS), signal)
       }
     }
   }

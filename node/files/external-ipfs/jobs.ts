@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { pinOf, requestOf, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import {
   changesMarks,
@@ -136,12 +137,8 @@ export class Jobs {
       return false
     }
     try {
-      for (
-        let ms = FIRST_RETRY_MS;
-        !(await this.#inTurn(job, signal).catch(failed));
-        ms = Math.min(2 * ms, LAST_RETRY_MS)
-      )
-        await delay(ms, undefined, { signal })
+      for (let attempt = 0; !(await this.#inTurn(job, signal).catch(failed)); attempt++)
+        await delay(backoffMs(attempt, FIRST_RETRY_MS, LAST_RETRY_MS), undefined, { signal })
       // Holders that gave up while the sources were slow would otherwise wait for their next retry.
       await node.operations.pins.recover(cid, { local: false }, signal).catch(() => undefined)
       if (!pin.allocations.includes(this.#self)) await delay(LINGER_MS, undefined, { signal })

@@ -1,6 +1,7 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ipfs } from '../external-ipfs/index.ts'
 import { names } from '../names/index.ts'
@@ -9,7 +10,7 @@ import { markedPin, markedStatus } from './marked-documents.ts'
 import { cellForMarks, isPublicPin, isWhollyPublic, outsideMarkOf, publishWhole, setMarks } from './public-marks.ts'
 import { doubtAbout, requirePublishable } from './publishable.ts'
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from './schemas.ts'
-import { pause, untilPinned } from './wait.ts'
+import { untilPinned } from './wait.ts'
 
 const LOOK_MS = 20
 
@@ -102,7 +103,7 @@ export async function* waitForMarked(
   let last: PinStatusDocument | undefined
   for await (last of untilPinned(look, wait, signal, node.pins?.doneSignal?.(cid))) yield last
   while (last?.outside?.state === 'fetching' && performance.now() < deadline) {
-    await pause(LOOK_MS, signal)
+    await sleep(LOOK_MS, signal)
     const { outside: _before, ...rest } = last
     last = markedStatus(node, rest)
     if (last.outside?.state !== 'fetching') yield last

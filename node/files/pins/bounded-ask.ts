@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { Semaphores } from '../../../protocols/shared/semaphore.ts'
 import type { PinMesh } from './ports.ts'
@@ -22,7 +23,7 @@ export function boundedAsk(ask: PinMesh['ask']): PinMesh['ask'] {
 }
 
 async function* untilNotBusy(ask: () => AsyncIterable<unknown>, signal: AbortSignal): AsyncGenerator<unknown> {
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(2 * waitMs, LAST_WAIT_MS)) {
+  for (let attempt = 0; ; attempt++) {
     try {
       yield* ask()
       return
@@ -30,6 +31,6 @@ async function* untilNotBusy(ask: () => AsyncIterable<unknown>, signal: AbortSig
       // The refusal comes instead of an answer, so a retry repeats no row.
       if (codeOf(error) !== 'E_QUERY_BUSY') throw error
     }
-    await delay(waitMs, undefined, { signal })
+    await delay(backoffMs(attempt, FIRST_WAIT_MS, LAST_WAIT_MS), undefined, { signal })
   }
 }

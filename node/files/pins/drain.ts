@@ -1,9 +1,9 @@
 import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinCell, PinMesh } from './ports.ts'
 import { findShort } from './health.ts'
-import { pause } from './wait.ts'
 
 const LOOK_MS = 500
 const STALL_MS = 600_000
@@ -53,7 +53,7 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
 
 async function* untilNone({ cell, mesh }: DrainInit, stallMs: number, signal: AbortSignal): AsyncGenerator<number> {
   let last: number | undefined
-  for (let since = performance.now(); ; await pause(LOOK_MS, signal)) {
+  for (let since = performance.now(); ; await sleep(LOOK_MS, signal)) {
     const left = pinsHeldBy(cell.tree, mesh.self)
     if (left === 0) return
     if (left !== last) {

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
 import type { PinCopy, PinStatusDocument, PinWait } from './schemas.ts'
 import { isForGood } from './tracker/index.ts'
 
@@ -43,7 +44,7 @@ export async function* untilPinned(
     const stuckMs = stuckSince === undefined ? 0 : now() - stuckSince
     if (stuckMs >= SPARE_HOLDER_MS && copies === undefined && hasMinimum(status)) return
     if (now() + ms > deadline) throw late(status, copies)
-    await pause(ms, wake).catch(() => signal.throwIfAborted())
+    await sleep(ms, wake).catch(() => signal.throwIfAborted())
   }
 }
 
@@ -107,21 +108,5 @@ function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length
         : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. To use other holders, run ` +
           `\`kairos pin add ${cid} --replication N --allocations NAME,NAME\`. ` +
           'To wait for fewer copies, give --wait-limit; to wait longer, give --wait-timeout.',
-  })
-}
-
-/** @throws the reason of the signal, as soon as it has one */
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => {
-      clearTimeout(timer)
-      reject(signal.reason as Error)
-    }
-    const timer = setTimeout(() => {
-      signal.removeEventListener('abort', stop)
-      resolve()
-    }, ms)
-    signal.addEventListener('abort', stop, { once: true })
-    if (signal.aborted) stop()
   })
 }

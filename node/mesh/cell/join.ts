@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { requestJoin, type OpenStream } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 
 const RETRY_MS = 500
@@ -40,7 +40,7 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
         init.onProblem(new CodedError(codeOf(error), `no member answers the request to join: ${messageOf(error)}`))
       }
     }
-    await delay(RETRY_MS, undefined, { signal }).catch(() => undefined)
+    await rest(RETRY_MS, signal)
   }
   return undefined
 }

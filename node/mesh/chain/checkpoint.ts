@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { checkCertificate } from '../../../consensus/chain/certificate.ts'
 import {
@@ -17,6 +16,7 @@ import {
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { cidText, type Checkpoint } from '../../../consensus/light/text.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { SyncClient, SyncEpoch } from '../../../protocols/sync/index.ts'
 import type { ChainStore, StoredEpoch } from './chain.ts'
 
@@ -61,7 +61,7 @@ export async function fetchCheckpoint(init: FetchCheckpointInit): Promise<Beginn
         onProblem(notThere(init.checkpoint, error))
       }
     }
-    await delay(RETRY_MS, undefined, { signal }).catch(() => undefined)
+    await rest(RETRY_MS, signal)
   }
   return undefined
 }

@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { SyncEpoch } from '../../../protocols/sync/index.ts'
-import { delay, type Source, type SyncRun } from './sync-peers.ts'
+import { type Source, type SyncRun } from './sync-peers.ts'
 
 /** The number of other peers that each check asks, to see whether the followed peer keeps up. */
 const ASKED_AT_CHECK = 2
@@ -69,7 +70,7 @@ async function accept(
 /** Resolves when an epoch that others had at one check is still missing here at the next. */
 async function watch({ chain, peers, options }: SyncRun, source: Source, signal: AbortSignal): Promise<void> {
   for (let said = 0; ;) {
-    await delay(options.checkMs, signal)
+    await rest(options.checkMs, signal)
     if (signal.aborted) return
     if (chain.height < said) {
       return peers.failed(

@@ -1,5 +1,5 @@
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { ChainSync } from './sync.ts'
-import { delay } from './sync-peers.ts'
 
 /** The wait is extended while epochs arrive. A peer that lies about its height causes no longer delay than this. */
 const PATIENCE_MS = 10_000
@@ -47,7 +47,7 @@ export async function hearOthers(
   patienceMs: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const isTooLate = (ms: number): Promise<boolean> => delay(ms, signal).then(() => true)
+  const isTooLate = (ms: number): Promise<boolean> => rest(ms, signal).then(() => true)
   if (await Promise.race([follow.answered.then(() => false), isTooLate(patienceMs)])) return
   for (let height = -1; height < follow.progress.height && !signal.aborted;) {
     height = follow.progress.height

@@ -1,4 +1,6 @@
 import type { Logger, PeerId } from '@libp2p/interface'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { SyncClient, SyncEpoch, SyncHead } from '../../../protocols/sync/index.ts'
 import { type Verdict, ignore, reject } from '../../../protocols/shared/verdict.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -145,7 +147,7 @@ export class FollowPeers {
       found.push({ peer, ...head })
       first.resolve()
     })
-    await Promise.race([Promise.all(asked), first.promise.then(() => delay(this.#options.moreHeadsMs, signal))])
+    await Promise.race([Promise.all(asked), first.promise.then(() => rest(this.#options.moreHeadsMs, signal))])
     return [...found]
   }
 
@@ -203,20 +205,9 @@ export class FollowPeers {
   #pause(peer: PeerId): void {
     const { pauseMs, maxPauseMs } = this.#options
     const times = (this.#pauses.get(peer.toString())?.times ?? 0) + 1
-    const ms = Math.min(pauseMs * 2 ** (times - 1), maxPauseMs)
+    const ms = backoffMs(times - 1, pauseMs, maxPauseMs)
     this.#pauses.set(peer.toString(), { times, untilMs: performance.now() + ms })
   }
 }
 
-/** Resolves after `ms`, or when the signal aborts. */
-export function delay(ms: number, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  const timer = setTimeout(resolve, ms)
-  const stop = (): void => resolve()
-  signal.addEventListener('abort', stop, { once: true })
-  if (signal.aborted) resolve()
-  return promise.finally(() => {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', stop)
-  })
-}
+export { rest as delay }

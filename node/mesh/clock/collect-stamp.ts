@@ -1,8 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { totalPower } from '../../../consensus/chain/validators.ts'
 import { decodeExport } from '../../../consensus/light/file.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { peerIdOf, peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { TimeLink, type SignedTime } from '../../../protocols/time/index.ts'
 import { isOutdated } from '../cell/index.ts'
@@ -70,7 +70,7 @@ async function askUntilSigned(
   while (!signal.aborted) {
     const signed = await ask(node, key, sha256, signal).catch(() => null)
     if (signed !== null) return signed
-    await delay(RETRY_MS, undefined, { signal }).catch(() => undefined)
+    await rest(RETRY_MS, signal)
   }
   return undefined
 }

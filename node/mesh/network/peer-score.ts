@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { BAN_MS, MAX_BAN_MS, MAX_LEDGER_ENTRIES, SCORE_HALF_LIFE_MS } from './limits.ts'
 
 /** Times are Unix milliseconds. */
@@ -45,7 +46,7 @@ export class PeerScores {
   ban(peerId: string, owner: string | undefined): Ban {
     const now = this.#now()
     const times = (this.#bans.get(peerId)?.times ?? 0) + 1
-    const until = now + Math.min(BAN_MS * 2 ** (times - 1), MAX_BAN_MS)
+    const until = now + backoffMs(times - 1, BAN_MS, MAX_BAN_MS)
     const ban: Ban = { peerId, until, times, ...(owner === undefined ? {} : { owner }) }
     this.#bans.delete(peerId)
     this.#bans.set(peerId, ban)

@@ -5,7 +5,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
-import { backoffMs } from './backoff.ts'
+import { redialMs } from './backoff.ts'
 import { DIAL_TIMEOUT_MS, LOW_POWER_PEERS, LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { GoodPeer } from './peer-memory.ts'
 
@@ -234,7 +234,7 @@ function failuresOf({ kind, attempt }: Target): number {
 
 function postpone(target: Target, attempt: number): void {
   target.attempt = attempt
-  target.dueMs = machineTime() + backoffMs(attempt, Math.random())
+  target.dueMs = machineTime() + redialMs(attempt, Math.random())
 }
 
 function peerIdOf(address: string): PeerId | undefined {

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Envelope } from './formats.ts'
@@ -137,7 +138,7 @@ export class Queue {
       const pause = (line.pause = new AbortController())
       const failure = await deliver(entry.message, signal)
       if (failure === undefined || failure.isFinal === true) return failure?.problem
-      const pauseMs = Math.max(failure.retryAfterMs ?? 0, Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt))
+      const pauseMs = Math.max(failure.retryAfterMs ?? 0, backoffMs(attempt, FIRST_PAUSE_MS, MAX_PAUSE_MS))
       const options = { signal: AbortSignal.any([signal, pause.signal]), ref: false }
       await delay(Math.max(0, Math.min(pauseMs, leftMs())), undefined, options).catch(() => undefined)
     }

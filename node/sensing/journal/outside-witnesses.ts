@@ -5,6 +5,7 @@ import {
   type Checkpoint,
   type NoteKey,
 } from '../../../consensus/tlog/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Log } from '../../base/telemetry/log.ts'
@@ -134,7 +135,7 @@ export class OutsideWitnesses {
       witness.old = cosignatures.sizeOf(witness.id)
       if (witness.failures === 0) witness.since = now
       witness.problem = error instanceof CodedError ? error : new CodedError('E_JOURNAL_UNSIGNED', messageOf(error))
-      witness.dueAt = now + Math.min(AGAIN_MS * 2 ** witness.failures++, LONGEST_MS)
+      witness.dueAt = now + backoffMs(witness.failures++, AGAIN_MS, LONGEST_MS)
       const { code, message: reason } = witness.problem
       this.#init.log.debug('a witness did not sign the journal', { witness: witness.key.name, code, reason })
       // A node is restored only while it is stopped. Once the witness has signed in this run, a conflict has another

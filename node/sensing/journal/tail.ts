@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { rowOf } from './entry-row.ts'
 import { beginOf, entriesFrom, type Listing } from './reader.ts'
 import type { JournalRow } from './schemas.ts'
@@ -25,6 +25,6 @@ export async function* tailEntries(
     for await (const [index, entry] of entriesFrom(store, next, { end, kind: listing.kind, signal }))
       yield rowOf(index, entry)
     next = end
-    await delay(LOOK_MS, undefined, { signal }).catch(() => undefined)
+    await rest(LOOK_MS, signal)
   }
 }

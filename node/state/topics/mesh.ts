@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { RateLimit } from '../../../protocols/shared/rate-limit.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
@@ -86,7 +86,7 @@ export class TopicMesh {
     const { signal } = this.#stopped
     for (const { topic, bytes } of frames) {
       const waitMs = this.#sent.take('', bytes.length + FRAME_COST, performance.now())
-      if (waitMs > 0) await delay(waitMs, undefined, { signal }).catch(() => undefined)
+      if (waitMs > 0) await rest(waitMs, signal)
       if (signal.aborted) throw new CodedError('E_STOPPING', 'the node stopped before it had sent all messages')
       await this.#network.publish(topic, bytes)
     }

@@ -1,6 +1,8 @@
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { Lost, WINDOW, type Connection, type Inbox, type Item } from './connection.ts'
-import { pause, unlessAborted, type Session } from './session.ts'
+import type { Session } from './session.ts'
 import type { CallOptions, MethodInfo, Stream } from './types.ts'
 
 /** A call is given up when this many attempts in a row have brought nothing. */
@@ -86,7 +88,7 @@ export class Call {
         signal.removeEventListener('abort', onAbort)
         connection.cancel(inbox)
       }
-      await pause(RETRY_PAUSE_MS * this.#attempts, signal)
+      await sleep(RETRY_PAUSE_MS * this.#attempts, signal)
     }
   }
 

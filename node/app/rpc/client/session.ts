@@ -1,4 +1,6 @@
+import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { sleep } from '../../../../protocols/shared/pause.ts'
 import { Connection, NodeError, WINDOW } from './connection.ts'
 import type { ConnectOptions, Dial } from './types.ts'
 
@@ -63,15 +65,14 @@ export class Session {
   async #reconnect(): Promise<Connection> {
     const { reconnectMs = RECONNECT_MS, mayBeOutdated = false } = this.#options
     const deadline = performance.now() + reconnectMs
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let attempt = 0; ; attempt++) {
       try {
         return await this.open()
       } catch (error) {
         const isWorthRetrying = isTransient(error) || (mayBeOutdated && codeOf(error) === 'E_UNAUTHORIZED')
         if (!isWorthRetrying || performance.now() >= deadline) throw error
       }
-      // The jitter keeps the clients of a restarted node from all arriving at once.
-      await pause(pauseMs * (0.5 + Math.random() / 2), this.closed)
+      await sleep(jittered(backoffMs(attempt, FIRST_PAUSE_MS, LONGEST_PAUSE_MS)), this.closed)
     }
   }
 
@@ -107,20 +108,4 @@ export class Session {
 
 function isTransient(error: unknown): boolean {
   return error instanceof NodeError ? error.status >= 500 : codeOf(error) !== 'E_ABORTED'
-}
-
-export async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined
-  await unlessAborted(new Promise((resolve) => (timer = setTimeout(resolve, ms))), signal).finally(() =>
-    clearTimeout(timer),
-  )
-}
-
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason)
-    signal.addEventListener('abort', onAbort)
-    if (signal.aborted) onAbort()
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
-  })
 }

@@ -4,12 +4,12 @@ import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import { spanText, TOLERATED_AHEAD_MS } from '../../clock/index.ts'
 import { operatorOf } from '../attestation-proposer.ts'
 import { missingQuorum, problemOf, type Naming } from '../documents.ts'
 import type { EpochRecord } from '../epoch-record.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
-import { delay } from '../sync-peers.ts'
 import type { MeshServiceInit } from '../types.ts'
 import { entryOf, isUnrecorded } from './own-cell.ts'
 import * as problems from './problems.ts'
@@ -325,7 +325,7 @@ export class RecoveryOperations {
   async #until(holds: () => boolean): Promise<void> {
     const { signal } = this.#init
     const deadline = performance.now() + PATIENCE_MS
-    while (!holds() && performance.now() < deadline && !signal.aborted) await delay(POLL_MS, signal)
+    while (!holds() && performance.now() < deadline && !signal.aborted) await rest(POLL_MS, signal)
   }
 }
 

@@ -13,6 +13,7 @@ import {
 import { parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
 import { MAX_FOLLOWED, RecoveryWire } from '../../../../protocols/recovery/index.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { EpochRecord } from '../epoch-record.ts'
@@ -20,7 +21,6 @@ import { patienceOf } from '../hear-others.ts'
 import { keepers } from '../keepers.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync.ts'
-import { delay } from '../sync-peers.ts'
 import type { MeshServiceInit } from '../types.ts'
 import type { Validating } from '../validating.ts'
 import { writeMemory } from './memory-file.ts'
@@ -168,7 +168,7 @@ export class ChainRecovery {
     await this.recoverer.step()
     while (!signal.aborted && this.recoverer.isActive) {
       await this.round()
-      await delay(this.recoverer.without === undefined ? TOLD_ROUND_MS : PLEDGED_ROUND_MS, signal)
+      await rest(this.recoverer.without === undefined ? TOLD_ROUND_MS : PLEDGED_ROUND_MS, signal)
     }
   }
 

@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
 import { isIPv4 } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { ComponentLogger } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { hostOf } from '../address-range.ts'
 import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../address-scope.ts'
@@ -74,7 +74,7 @@ export class PortMapping implements Service {
         this.state = { state: 'failed', reason: messageOf(error) }
         this.#init.onMapped([])
       }
-      await delay(this.state.state === 'mapped' ? RENEW_MS : RETRY_MS, undefined, { signal }).catch(() => undefined)
+      await rest(this.state.state === 'mapped' ? RENEW_MS : RETRY_MS, signal)
     }
   }
 

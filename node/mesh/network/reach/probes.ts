@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { randomBytes } from 'node:crypto'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -11,6 +10,7 @@ import {
   NONCE_BYTES,
   readDialBackLine,
 } from '../../../../protocols/reach/index.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import { AddressRanges, hostOf } from '../address-range.ts'
 import { scopeOf, scopeOfHost, tcpAddress, tcpPortOf } from '../address-scope.ts'
 import { dialBackHostOf, isDialBackPort } from './dial-back.ts'
@@ -141,7 +141,7 @@ export class Probes {
     probe.host = answer.host
     confirm(probe)
     this.#init.onChange()
-    await delay(DIAL_BACK_TIMEOUT_MS, undefined, { signal: this.#init.signal }).catch(() => undefined)
+    await rest(DIAL_BACK_TIMEOUT_MS, this.#init.signal)
     if (probe.arrived.size === 0) {
       probe.confirmed = []
       probe.outcome = this.#isVouchedFor(probe) ? 'reached' : 'failed'

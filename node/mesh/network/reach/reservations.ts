@@ -3,7 +3,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { isDiallable, isRelayed } from '../address-range.ts'
 import { scopeOf, tcpPortOf, withoutPeer } from '../address-scope.ts'
-import { backoffMs } from '../backoff.ts'
+import { redialMs } from '../backoff.ts'
 import { MAX_ADDRESS_BYTES } from '../limits.ts'
 import { componentsOf } from './internals.ts'
 
@@ -77,7 +77,7 @@ export class Reservations {
       this.#failures.delete(connection)
     } catch (error) {
       const count = (this.#failures.get(connection)?.count ?? 0) + 1
-      this.#failures.set(connection, { count, retryMs: performance.now() + backoffMs(count, Math.random()) })
+      this.#failures.set(connection, { count, retryMs: performance.now() + redialMs(count, Math.random()) })
       connection.log('no reservation at this relay: %s', messageOf(error))
     } finally {
       this.#asking.delete(connection)

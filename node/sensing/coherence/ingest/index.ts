@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { pipe } from 'it-pipe'
+import { rest } from '../../../../protocols/shared/pause.ts'
 import { kernelSource } from '../kernels.ts'
 import type { Sample } from '../transducer.ts'
 import type { SignalConfig } from './config.ts'
@@ -16,7 +16,7 @@ export { gaussian, mulberry32 } from './random.ts'
 
 export const systemClock: Clock = {
   now: () => performance.now(),
-  sleep: (ms, signal) => delay(ms, undefined, { signal }).catch(() => undefined),
+  sleep: rest,
 }
 
 /**

@@ -9,7 +9,7 @@ import {
   LOOPBACK_RANGES,
   ownerOf,
 } from '../../../../node/mesh/network/address-range.ts'
-import { backoffMs } from '../../../../node/mesh/network/backoff.ts'
+import { redialMs } from '../../../../node/mesh/network/backoff.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 
 describe('token buckets', () => {
@@ -76,9 +76,9 @@ describe('address ranges', () => {
 
 describe('backoff', () => {
   it('grows, is jittered by half and capped at 30 s', () => {
-    expect(backoffMs(0, 0)).to.equal(250)
-    expect(backoffMs(0, 0.999)).to.be.closeTo(500, 1)
-    expect(backoffMs(3, 0.5)).to.be.greaterThan(backoffMs(2, 0.5))
-    expect(backoffMs(1_000_000, 0)).to.equal(15_000)
+    expect(redialMs(0, 0)).to.equal(250)
+    expect(redialMs(0, 0.999)).to.be.closeTo(500, 1)
+    expect(redialMs(3, 0.5)).to.be.greaterThan(redialMs(2, 0.5))
+    expect(redialMs(1_000_000, 0)).to.equal(15_000)
   })
 })
