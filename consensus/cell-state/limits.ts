@@ -25,7 +25,8 @@ export const INITIAL_MAX_ENTRIES = 1_310_720
  */
 export const DIVIDER = '~'
 export const MAX_ANNEX_KEY_CHARS = 3136
-export const MAX_ANNEX_ENTRIES = 4_194_304
+/** Ten million keys, each with rows for its value, its lease and its deadline. */
+export const MAX_ANNEX_ENTRIES = 67_108_864
 
 export const MAX_COMMAND_BYTES = 65_536
 /** The encoded value that a command returns. */

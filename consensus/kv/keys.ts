@@ -20,7 +20,14 @@ export function isWithin({ from, to }: Span, key: string): boolean {
 }
 
 export function isSingle({ from, to }: Span): boolean {
-  return to === `${from}\0`
+  return to?.length === from.length + 1 && to === `${from}\0`
+}
+
+/** The keys that both spans have, or undefined if there can be none. */
+export function overlapOf(a: Span, b: Span): Span | undefined {
+  const from = a.from > b.from ? a.from : b.from
+  const to = a.to === undefined || (b.to !== undefined && b.to < a.to) ? b.to : a.to
+  return to === undefined || from < to ? { from, to } : undefined
 }
 
 export function bytesOfKey(key: string): Uint8Array {

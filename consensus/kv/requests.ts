@@ -2,33 +2,38 @@ import { z } from 'zod'
 import { decodeBounded } from '../../protocols/shared/codec.ts'
 import { bytes } from '../../protocols/shared/fields.ts'
 import { parserOf } from '../../protocols/shared/schema-parser.ts'
-import { MAX_KEY_BYTES, MAX_OPERATIONS, MAX_TTL_SECONDS, MAX_VALUE_BYTES } from './limits.ts'
+import { LIMITS, LIMITS_V5, MAX_KEY_BYTES, MAX_OPERATIONS, MAX_TTL_SECONDS, type Limits } from './limits.ts'
 import type { Request } from './types.ts'
 
-let parse: ((value: unknown) => z.ZodSafeParseResult<unknown>) | undefined
+type Parse = (value: unknown) => z.ZodSafeParseResult<unknown>
+/** The schemas are built on first use, because most nodes never need them. */
+const parsers = new Map<number, Parse>()
 
-/** Checks the shape and the sizes of a request. The schema is built on first use, because most nodes never need it. */
-export function parseRequest(value: unknown): z.ZodSafeParseResult<Request> {
-  return (parse ??= requestParser())(value) as z.ZodSafeParseResult<Request>
+/** Checks the shape and the sizes of a request. */
+export function parseRequest(value: unknown, { valueBytes }: Limits = LIMITS): z.ZodSafeParseResult<Request> {
+  if (!parsers.has(valueBytes)) parsers.set(valueBytes, requestParser(valueBytes))
+  return parsers.get(valueBytes)!(value) as z.ZodSafeParseResult<Request>
 }
 
-/** @returns undefined for bytes that are no request */
-export function decodeRequest(body: Uint8Array): Request | undefined {
+/** @returns undefined for bytes that are no request within these limits */
+export function decodeRequest(body: Uint8Array, limits: Limits): Request | undefined {
+  if (body.length > limits.requestBytes) return undefined
   try {
-    return parseRequest(decodeBounded('kv request', body)).data
+    const request = parseRequest(decodeBounded('kv request', body), limits).data
+    return limits === LIMITS_V5 && request?.type === 'checkpoint' ? undefined : request
   } catch {
     return undefined
   }
 }
 
-function requestParser(): NonNullable<typeof parse> {
+function requestParser(valueBytes: number): Parse {
   const of = <Shape extends z.ZodRawShape>(type: string, shape: Shape) =>
     z.strictObject({ type: z.literal(type), ...shape })
   const [flag, number] = [z.boolean().optional(), z.int().optional()]
   const id = z.string().regex(/^(?!0{16})[0-9a-f]{16}$/)
   const lease = z.union([z.literal(''), id])
   const ttl = z.int().min(1).max(MAX_TTL_SECONDS)
-  const value = bytes(0, MAX_VALUE_BYTES)
+  const value = bytes(0, valueBytes)
   // A bound may be one byte longer than a key, so that a page can begin right after any key.
   const keys = { key: bytes(1, MAX_KEY_BYTES + 1), rangeEnd: bytes(0, MAX_KEY_BYTES + 1).optional() }
   const compared = { ...keys, result: z.enum(['equal', 'greater', 'less', 'notEqual']) }
@@ -71,6 +76,7 @@ function requestParser(): NonNullable<typeof parse> {
     of('grant', { id, ttl }),
     of('renew', { id }),
     of('revoke', { id, renewed: number }),
+    of('checkpoint', { id, renewed: z.int(), remainingMs: z.int().min(0) }),
     of('sweep', {}),
   ])
   // Every member checks every put. Zod cannot compile the whole schema, because transactions make it recursive.

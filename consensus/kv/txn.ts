@@ -1,7 +1,7 @@
 import { keyOf } from '../../protocols/shared/key-of.ts'
 import { spanOf } from './keys.ts'
-import { MAX_DELETED_KEYS, MAX_KEPT_BYTES, MAX_TOUCHED_KEYS } from './limits.ts'
-import type { Compare, LeaseId, Operation, PutRequest, RangeRequest } from './types.ts'
+import { MAX_KEPT_BYTES, MAX_TOUCHED_KEYS } from './limits.ts'
+import type { Compare, KeyRange, LeaseId, Operation, PutRequest, RangeRequest } from './types.ts'
 import { sizeOf, type KeyRecord, type KeyView, type LeaseRecord } from './view.ts'
 import { Refusal, type KeyWriter } from './writer.ts'
 
@@ -14,10 +14,14 @@ export type Step = { readonly view: KeyView } & (
   | {
       readonly type: 'put' | 'deleteRange'
       readonly wantsPrevious: boolean
-      readonly previous: readonly (readonly [key: string, record: KeyRecord])[]
+      /** The keys that were replaced or deleted, and their number. */
+      readonly previous: Iterable<Found>
+      readonly count: number
     }
   | { readonly type: 'txn'; readonly succeeded: boolean; readonly steps: readonly Step[] }
 )
+
+export type Found = readonly [key: string, record: KeyRecord]
 
 const NO_VALUE = new Uint8Array(0)
 const ABSENT: KeyRecord = [0, 0, 0, '', 0, NO_VALUE]
@@ -57,13 +61,15 @@ export class Transaction {
       const steps = (succeeded ? operation.success : operation.failure).map((inner) => this.run(inner, true))
       return { type, succeeded, steps, view: this.#view }
     }
-    const previous = type === 'put' ? this.#put(operation) : this.#delete(operation)
-    return { type, previous, wantsPrevious: operation.prevKv === true, view: this.#view }
+    const wantsPrevious = operation.prevKv === true
+    if (type === 'deleteRange') return { type, wantsPrevious, ...this.#delete(operation), view: this.#view }
+    const previous = this.#put(operation)
+    return { type, wantsPrevious, previous, count: previous.length, view: this.#view }
   }
 
-  #put(request: PutRequest): [string, KeyRecord][] {
+  #put(request: PutRequest): Found[] {
     const { ignoreValue, ignoreLease, ttl, lease = '' } = request
-    const [writer, view, key] = [this.#writer!, this.#view, keyOf(request.key)]
+    const [writer, view, key] = [this.#writer!, this.#writer!.present, keyOf(request.key)]
     const old = ignoreValue || ignoreLease ? view.record(key) : ABSENT
     if (old === undefined) throw new Refusal('E_KV_KEY_NOT_FOUND')
     if (lease !== '') ownLease(view, lease, this.#subject)
@@ -76,13 +82,15 @@ export class Transaction {
     return replaced === undefined ? [] : [[key, replaced]]
   }
 
-  #delete(request: Extract<Operation, { type: 'deleteRange' }>): (readonly [string, KeyRecord])[] {
-    const [view, span] = [this.#view, spanOf(request)]
-    this.#deleted += view.count(span)
-    if (this.#deleted > MAX_DELETED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
-    const found = [...view.records(span)]
-    for (const [key, record] of found) this.#writer!.delete(key, record)
-    return found
+  #delete(request: KeyRange): { previous: Iterable<Found>; count: number } {
+    const [writer, view, span] = [this.#writer!, this.#view, spanOf(request)]
+    const count = view.count(span)
+    if (this.#deleted + count <= writer.limits.deletedAtOnce) {
+      this.#deleted += count
+      for (const [key, record] of view.records(span)) writer.delete(key, record)
+    } else if (writer.limits.hidesKeys) writer.hide(span)
+    else throw new Refusal('E_KV_TOO_MANY_KEYS')
+    return { previous: { [Symbol.iterator]: () => view.records(span) }, count }
   }
 
   #holds(compare: Compare): boolean {

@@ -61,7 +61,9 @@ export type Request =
   | { readonly type: 'renew'; readonly id: LeaseId }
   /** The leader expires a lease by naming the renewal that it has seen. A later renewal then keeps the lease. */
   | { readonly type: 'revoke'; readonly id: LeaseId; readonly renewed?: number | undefined }
-  /** Deletes expired keys, compacted history and abandoned parts. */
+  /** The leader records the time that a lease has left, unless the lease was renewed again. */
+  | { readonly type: 'checkpoint'; readonly id: LeaseId; readonly renewed: number; readonly remainingMs: number }
+  /** Deletes hidden and expired keys, compacted history and abandoned parts. */
   | { readonly type: 'sweep' }
 
 export interface KeyValue {

@@ -1,7 +1,7 @@
 import { decodeBounded } from '../../protocols/shared/codec.ts'
 import { keyOf } from '../../protocols/shared/key-of.ts'
 import { DIVIDER, entries, generationOf, get, rank, type Tree, type TreeEntry } from '../cell-state/index.ts'
-import { bytesOfKey, escapeKey, isSingle, unescapeKey, type Span } from './keys.ts'
+import { bytesOfKey, escapeKey, isSingle, overlapOf, unescapeKey, type Span } from './keys.ts'
 import type { KeyValue, LeaseId } from './types.ts'
 
 export const META_KEY = `${DIVIDER}meta`
@@ -21,9 +21,25 @@ export type KeyRecord = readonly [
   expires: number,
   value: StoredValue,
 ]
-/** `renewed` is the log index of the grant or of the last renewal. `owner` is a token's subject, or empty. */
-export type LeaseRecord = readonly [ttl: number, owner: string, renewed: number, keys: number]
+/**
+ * `renewed` is the log index of the grant, or of the last renewal or checkpoint. `remainingMs` is the time that was left at
+ * that checkpoint. `owner` is a token's subject, or empty.
+ */
+export type LeaseRecord = readonly [ttl: number, owner: string, renewed: number, keys: number, remainingMs?: number]
 export type HistoryRecord = readonly [key: Uint8Array, after: KeyRecord | null, before: KeyRecord | null]
+export type HiddenRecord = readonly [from: Uint8Array, to: Uint8Array | null, position: string, offset: number]
+
+/**
+ * A span whose keys have been deleted, but whose rows are still stored. The deletion of its first row belongs in history at
+ * `position` and `offset`, and each further row has the next offset.
+ */
+export interface Hidden extends Span {
+  readonly position: string
+  readonly offset: number
+}
+
+export const ALL_KEYS: Span = { from: '', to: undefined }
+export const NO_KEYS: Span = { from: '', to: '' }
 
 export interface Change {
   readonly revision: number
@@ -47,19 +63,22 @@ export interface Meta {
   leases: number
   events: number
   eventBytes: number
+  /** The number of hidden spans. It is absent if there is none. */
+  hidden?: number
 }
 
 /**
  * The tables of the store, each under a prefix of its own in the annex of the state:
  *
  * - `k` KEY: the present record of a key
- * - `h` POSITION: one change, with the records before and after it
+ * - `h` POSITION: one change, with the records before and after it, or the place of a hidden span's changes
+ * - `d` END: a hidden span
  * - `v` POSITION OFFSET: a chunk of a long value
  * - `l` LEASE, `a` LEASE KEY: a lease, and a key that is attached to it
  * - `e` TIME KEY: a key that expires
  * - `p` UPLOAD OFFSET: a chunk of a staged request
  */
-type Table = 'k' | 'h' | 'v' | 'l' | 'a' | 'e' | 'p'
+type Table = 'k' | 'h' | 'd' | 'v' | 'l' | 'a' | 'e' | 'p'
 
 /** Reads the keys of one state. The state never changes, so a view can be read at leisure. */
 export class KeyView {
@@ -81,6 +100,11 @@ export class KeyView {
   }
 
   record(key: string): KeyRecord | undefined {
+    return this.hiddenAt(key) === undefined ? this.storedRecord(key) : undefined
+  }
+
+  /** Finds hidden keys too. */
+  storedRecord(key: string): KeyRecord | undefined {
     const bytes = get(this.tree, this.table('k') + escapeKey(key))
     return bytes && decode<KeyRecord>(bytes)
   }
@@ -89,8 +113,10 @@ export class KeyView {
     if (isSingle(span)) {
       const record = this.record(span.from)
       if (record !== undefined) yield [span.from, record]
-      return
-    }
+    } else for (const part of this.visible(span)) yield* this.storedRecords(part)
+  }
+
+  *storedRecords(span: Span): Generator<readonly [key: string, record: KeyRecord]> {
     const prefix = this.table('k')
     const [from, to] = this.#bounds(span)
     for (const [name, bytes] of entries(this.tree, { prefix, from })) {
@@ -99,9 +125,47 @@ export class KeyView {
     }
   }
 
+  /** Counts keys without visiting them. */
   count(span: Span): number {
+    return this.visible(span).reduce((sum, part) => sum + this.storedCount(part), 0)
+  }
+
+  storedCount(span: Span): number {
     const [from, to] = this.#bounds(span)
     return Math.max(0, rank(this.tree, to) - rank(this.tree, from))
+  }
+
+  /** The parts of a span that are not hidden, in order. */
+  visible(span: Span): Span[] {
+    if (this.meta.hidden === undefined) return [span]
+    const parts: Span[] = []
+    let { from } = span
+    for (const hidden of this.hidden(span)) {
+      if (from < hidden.from) parts.push({ from, to: hidden.from })
+      if (hidden.to === undefined) return parts
+      from = hidden.to
+    }
+    return span.to === undefined || from < span.to ? [...parts, { from, to: span.to }] : parts
+  }
+
+  /** The hidden spans that overlap a span, in order. */
+  *hidden(span: Span): Generator<Hidden, undefined> {
+    if (this.meta.hidden === undefined) return
+    const range = { prefix: this.table('d'), from: this.hiddenName(`${span.from}\0`) }
+    for (const [, bytes] of entries(this.tree, range)) {
+      const hidden = hiddenOf(decode<HiddenRecord>(bytes))
+      if (overlapOf(hidden, span) === undefined) return
+      yield hidden
+    }
+  }
+
+  hiddenAt(key: string): Hidden | undefined {
+    return this.meta.hidden === undefined ? undefined : this.hidden({ from: key, to: `${key}\0` }).next().value
+  }
+
+  /** The name of the row of a hidden span. `~~` sorts after every escaped key. */
+  hiddenName(end: string | undefined): string {
+    return this.table('d') + (end === undefined ? '~~' : escapeKey(end))
   }
 
   #bounds({ from, to }: Span): [string, string] {
@@ -134,12 +198,30 @@ export class KeyView {
     return { key: bytesOfKey(key), value, createRevision, modRevision, version, lease, expires }
   }
 
-  /** The changes from a revision on, in the order in which they were made. */
-  *changes(from: number): Generator<Change> {
+  /**
+   * The changes from a revision on, in the order in which they were made.
+   *
+   * @param wanted - the deletions of hidden keys outside this span are left out
+   */
+  *changes(from: number, wanted: Span): Generator<Change> {
     const prefix = this.table('h')
     for (const [name, bytes] of entries(this.tree, { prefix, from: prefix + sortable(Math.max(0, from)) })) {
-      const [key, after, before] = decode<HistoryRecord>(bytes)
-      yield { revision: numberAt(name, prefix.length), key: keyOf(key), after, before }
+      const [revision, row] = [numberAt(name, prefix.length), decode<HistoryRecord | HiddenRecord>(bytes)]
+      if (row.length === 3) yield { revision, key: keyOf(row[0]), after: row[1], before: row[2] }
+      else {
+        const span = overlapOf(hiddenOf(row), wanted)
+        for (const [key, before] of span ? this.storedRecords(span) : []) yield { revision, key, after: null, before }
+      }
+    }
+  }
+
+  /** The spans that were hidden from a revision on. */
+  *hiddenSince(revision: number): Generator<Span> {
+    if (this.meta.hidden === undefined) return
+    const prefix = this.table('h')
+    for (const [, bytes] of entries(this.tree, { prefix, from: prefix + sortable(revision) })) {
+      const row = decode<HistoryRecord | HiddenRecord>(bytes)
+      if (row.length !== 3) yield hiddenOf(row)
     }
   }
 
@@ -148,11 +230,14 @@ export class KeyView {
     return bytes && decode<LeaseRecord>(bytes)
   }
 
-  *leases(): Generator<readonly [LeaseId, LeaseRecord]> {
-    const start = this.table('l').length
-    for (const [name, bytes] of this.rows('l')) yield [name.slice(start), decode<LeaseRecord>(bytes)]
+  /** @param after - the last lease of the previous page */
+  *leases(after: LeaseId = ''): Generator<readonly [LeaseId, LeaseRecord]> {
+    const prefix = this.table('l')
+    for (const [name, bytes] of entries(this.tree, { prefix, from: `${prefix}${after}\0` }))
+      yield [name.slice(prefix.length), decode<LeaseRecord>(bytes)]
   }
 
+  /** Lists hidden keys too. */
   keysOfLease(id: LeaseId): string[] {
     const start = this.table('a').length + id.length
     return Array.from(this.rows('a', id), ([name]) => unescapeKey(name.slice(start)))
@@ -166,6 +251,10 @@ export class KeyView {
       yield unescapeKey(name.slice(start + NUMBER_CHARS))
     }
   }
+}
+
+function hiddenOf([from, to, position, offset]: HiddenRecord): Hidden {
+  return { from: keyOf(from), to: to === null ? undefined : keyOf(to), position, offset }
 }
 
 export function sizeOf([, , , , , stored]: KeyRecord): number {

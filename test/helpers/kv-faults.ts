@@ -48,19 +48,24 @@ export function itStaysLinearizable(disrupt): void {
   const watched = { a: [], b: [], c: [] }
   let isWriting = true
 
+  /** The calls of a client start together, so their writes share commands, and some lose a comparison to a neighbour. */
   async function client(node, id) {
     const seen = {}
     for (let n = 0; isWriting; n++) {
-      const key = `k${(n >> 2) % 2}`
-      // Some values are long, so that snapshots carry chunks too.
-      const value = n % 2 === 0 ? undefined : `${id}.${n}`.padEnd(n % 5 === 0 ? 5000 : 0)
-      const body = value && { key, value, ifRevision: n % 4 === 1 ? seen[key] : undefined }
-      const began = performance.now()
-      const answer = await cell.call(node, body ? 'kv/put' : `kv/list?key=${key}`, { body, timeoutMs: 5000 })
-      history.push({ key, node, ...body, answer, began, ended: performance.now() })
-      if (answer.ok && !body) seen[key] = answer.data.entries[0]?.modRevision ?? 0
+      await Promise.all(['x', 'y', 'z'].map((lane) => act(node, id + lane, n, seen)))
       await delay(PAUSE_MS)
     }
+  }
+
+  async function act(node, id, n, seen) {
+    const key = `k${(n >> 2) % 2}`
+    // Some values are long, so that snapshots carry chunks too.
+    const value = n % 2 === 0 ? undefined : `${id}.${n}`.padEnd(n % 5 === 0 ? 5000 : 0)
+    const body = value && { key, value, ifRevision: n % 4 === 1 ? seen[key] : undefined }
+    const began = performance.now()
+    const answer = await cell.call(node, body ? 'kv/put' : `kv/list?key=${key}`, { body, timeoutMs: 5000 })
+    history.push({ key, node, ...body, answer, began, ended: performance.now() })
+    if (answer.ok && !body) seen[key] = answer.data.entries[0]?.modRevision ?? 0
   }
 
   /** Resumes after the last change whenever the stream breaks. */
@@ -84,7 +89,7 @@ export function itStaysLinearizable(disrupt): void {
     const since = performance.now()
     const count = (node) =>
       history.filter((one) => one.node === node && one.began > since && one.value && one.answer.ok)
-    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 3), 90_000)
+    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 6), 90_000)
   }
 
   before(async () => {
@@ -107,7 +112,7 @@ export function itStaysLinearizable(disrupt): void {
 
   it('keeps its history linearizable, and no watcher loses or repeats an event', async () => {
     NAMES.forEach(watch)
-    const clients = [...NAMES, ...NAMES].map(client)
+    const clients = NAMES.map(client)
     await writesThrough(NAMES)
     await disrupt({ cell, wires, writesThrough })
     isWriting = false

@@ -159,10 +159,25 @@ const rare = fc.oneof(
   of('grant', { id: oneOf(...LEASES), ttl: oneOf(60) }),
   of('revoke', { id: oneOf(...LEASES) }),
   of('snapshot', {}),
+  of('sweep', {}),
 )
-const calls = fc.array(fc.oneof(simple, simple, simple, txnOf(fc.oneof(simple, simple, txnOf(simple))), rare), {
-  minLength: 40,
-  maxLength: 80,
+const call = fc.oneof(simple, simple, simple, txnOf(fc.oneof(simple, simple, txnOf(simple))), rare)
+const calls = fc.array(call, { minLength: 40, maxLength: 80 })
+const writing = (txn) => ({
+  ...txn,
+  failure: [...txn.failure, { type: 'deleteRange', key: Uint8Array.of(1), prevKv: true }],
+})
+/** These take the same path to the log, so they reach it in the order in which they were made. */
+const together = of('together', {
+  calls: fc.array(fc.oneof(put, keep, txnOf(simple).map(writing)), { minLength: 2, maxLength: 8 }),
+})
+const steps = fc
+  .tuple(calls, fc.array(fc.tuple(fc.nat(40), together), { maxLength: 6 }))
+  .map(([calls, groups]) => groups.reduce((all, [at, group]) => all.toSpliced(at, 0, group), calls))
+const setting = fc.record({
+  repeats: fc.boolean(),
+  version: oneOf(5, 6, 6, 6),
+  deletedAtOnce: oneOf(1, 1, 2, undefined),
 })
 
 function plain(item) {
@@ -182,7 +197,8 @@ async function outcome(run) {
 async function eventsUntil(watch, revision) {
   const events = []
   watch.requestProgress()
-  for await (const response of watch.responses) {
+  for (;;) {
+    const { value: response } = await watch.responses.next()
     events.push(...response.events)
     if (response.events.length === 0 && response.revision === revision) return plain(events)
   }
@@ -196,26 +212,40 @@ async function installOwnSnapshot(cell) {
 }
 
 describe('keys, against a model of etcd', () => {
-  it('gives the same answers, revisions and watch events, with retried commands and snapshots', async () => {
-    const property = fc.asyncProperty(calls, fc.record(keys), fc.boolean(), async (calls, watched, repeats) => {
-      const [cell, model] = [Object.assign(new KvCell(), { repeats }), new Model()]
+  it('gives the same answers, revisions and watch events, with shared and retried commands, hidden keys and snapshots', async () => {
+    const property = fc.asyncProperty(steps, fc.record(keys), setting, async (calls, watched, setting) => {
+      const [cell, model] = [Object.assign(new KvCell(setting), setting), new Model()]
       const watch = (request) => cell.store.watch({ ...request, prevKv: true }, new AbortController().signal)
       const live = watch(watched)
       await live.responses.next()
+      const received = []
       for (const call of calls) {
+        // A watcher reads the deletion of hidden keys from history, so it must not be left behind a compaction.
+        if (call.type === 'compact') received.push(...(await eventsUntil(live, model.revision)))
         if (call.type === 'snapshot') await installOwnSnapshot(cell).then(() => cell.maintain())
+        else if (call.type === 'sweep') await cell.store.call(call)
         else {
-          const actual = await outcome(() => cell.store.call(call))
-          if (actual !== 'E_KV_DUPLICATE_KEY') expect(actual).to.deep.equal(await outcome(() => model.call(call)))
+          const group = call.calls ?? [call]
+          const answers = await Promise.all(group.map((one) => outcome(() => cell.store.call(one))))
+          for (const [at, actual] of answers.entries())
+            if (actual !== 'E_KV_DUPLICATE_KEY')
+              expect(actual).to.deep.equal(await outcome(() => model.call(group[at])))
+          expect(cell.store.view.meta.keys).to.equal(model.states.at(-1).size)
         }
       }
       const seen = model.events.filter(({ kv }) => covers(watched, kv.key))
-      expect(await eventsUntil(live, model.revision)).to.deep.equal(seen)
-      await cell.maintain()
-      const late = watch({ ...ALL, startRevision: Math.max(1, model.compacted) })
-      await late.responses.next()
-      const kept = model.events.filter(({ kv }) => kv.modRevision >= model.compacted)
-      expect(await eventsUntil(late, model.revision)).to.deep.equal(kept)
+      expect([...received, ...(await eventsUntil(live, model.revision))]).to.deep.equal(seen)
+      const kept = model.events
+        .filter(({ kv }) => kv.modRevision >= model.compacted)
+        .map(({ type, kv, ...rest }) => ({ type, kv, ...(kv.modRevision > model.compacted && rest) }))
+      // History is the same before and after the hidden keys are swept.
+      for (let pass = 0; pass < 2; pass++) {
+        const late = watch({ ...ALL, startRevision: Math.max(1, model.compacted) })
+        await late.responses.next()
+        expect(await eventsUntil(late, model.revision)).to.deep.equal(kept)
+        await cell.maintain()
+      }
+      expect(cell.store.view.meta.hidden).to.equal(undefined)
       const present = [...model.states.at(-1).values()]
       const bytes = present.reduce((sum, kv) => sum + (kv.key.length + kv.value.length) / 2, 0)
       expect(cell.store.view.meta).to.include({ keys: present.length, bytes, events: kept.length })

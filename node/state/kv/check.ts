@@ -21,22 +21,17 @@ export function compactedError(compactRevision: number): CodedError {
 export function defined<T>(value: T): T {
   if (Array.isArray(value)) return value.map(defined) as T
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
-  return Object.fromEntries(fields.map(([name, field]) => [name, defined(field)])) as T
+  const copy = {} as T
+  for (const name in value) if (value[name] !== undefined) copy[name] = defined(value[name])
+  return copy
 }
 
 /** Checks everything that does not depend on the state, with etcd's rules. */
 export function checkRequest(request: kv.Request): void {
-  if (isOperation(request)) {
-    if (
-      leavesOf(request)
-        .take(MAX_TOTAL_OPERATIONS + 1)
-        .toArray().length > MAX_TOTAL_OPERATIONS
-    )
-      throw kvError('E_KV_TOO_MANY_OPERATIONS')
-    checkOperation(request, kv.MAX_OPERATIONS)
-    if (request.type === 'txn') changesOf([request])
-  }
+  if (request.type === 'txn' && !leavesOf(request).drop(MAX_TOTAL_OPERATIONS).next().done)
+    throw kvError('E_KV_TOO_MANY_OPERATIONS')
+  if (isOperation(request)) checkOperation(request, kv.MAX_OPERATIONS)
+  if (request.type === 'txn') changesOf([request])
   if ('ttl' in request && (request.ttl ?? 0) > kv.MAX_TTL_SECONDS) throw kvError('E_KV_TTL_TOO_LARGE')
   const [issue] = kv.parseRequest(request).error?.issues ?? []
   if (issue !== undefined) throw new CodedError('E_INVALID_INPUT', `${issue.path.join('.')}: ${issue.message}`)
@@ -48,8 +43,15 @@ export function encodeRequest(request: object): Uint8Array {
   return body
 }
 
+/** Whether a request or one of its values is too large for the commands of version 5. */
+export function needsVersion6(request: object, body: Uint8Array): boolean {
+  const { valueBytes, requestBytes } = kv.LIMITS_V5
+  return body.length > requestBytes || (body.length > valueBytes && !kv.parseRequest(request, kv.LIMITS_V5).success)
+}
+
 export function isOperation(request: { type: string }): request is kv.Operation {
-  return ['range', 'put', 'deleteRange', 'txn'].includes(request.type)
+  const { type } = request
+  return type === 'range' || type === 'put' || type === 'deleteRange' || type === 'txn'
 }
 
 /** Lists the comparisons and the simple operations of all branches. */

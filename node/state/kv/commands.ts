@@ -1,3 +1,3 @@
-import { kvStage, kvWrite } from '../../../consensus/kv/index.ts'
+import { kvBatch, kvStage, kvWrite } from '../../../consensus/kv/index.ts'
 
-export const COMMANDS = [kvWrite, kvStage]
+export const COMMANDS = [kvBatch, kvWrite, kvStage]

@@ -20,8 +20,10 @@ export const ERRORS: ErrorTable = {
   E_KV_CHANGED: refused('The key does not have the expected value or revision, so nothing was changed.'),
   E_KV_COMPACTED: refused('The revision has been compacted.'),
   E_KV_FUTURE_REVISION: refused('The store has not reached this revision.'),
-  E_KV_TOO_MANY_KEYS: refused('The request touches too many keys: a deletion or a lease may have at most 16,384.'),
-  E_KV_FULL: refused('The store is full: it holds at most 500,000 keys, 2 GiB and 100,000 leases.', 507),
+  E_KV_TOO_MANY_KEYS: refused(
+    'The request touches too many keys: a lease may have 16,384, and comparisons may visit 32,768.',
+  ),
+  E_KV_FULL: refused('The store is full: it holds at most ten million keys, 100,000 leases and `kv.quota_bytes`.', 507),
   E_KV_SHARED_FULL: refused('The store already has 10,000 keys under shared/.', 507),
   E_KV_LEASE_NOT_FOUND: refused('The lease does not exist; it may have expired.', 404),
   E_KV_LEASE_EXISTS: refused('A lease with this id already exists.'),

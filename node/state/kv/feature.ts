@@ -9,6 +9,7 @@ export const kv = defineFeature<KeyService>({
   verbs: { kv: () => import('./cli.ts'), lock: () => import('./cli-lock.ts') },
   otherNames: { put: 'kv set KEY VALUE', del: 'kv rm KEY', txn: 'kv txn', lease: 'kv lease ls' },
   errors: ERRORS,
+  config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   queries: {

@@ -1,50 +1,126 @@
-import type { KeyView, LeaseId } from '../../../consensus/kv/index.ts'
+import type { KeyView, LeaseId, LeaseRecord, Request } from '../../../consensus/kv/index.ts'
 
-interface Timer {
-  /** The log index of the grant or renewal that started the timer. */
-  readonly renewed: number
-  readonly ttlMs: number
-  /** Monotonic time. */
-  started: number
+/** The remaining time of a lease is recorded after each tenth of its TTL, but within these bounds. */
+const MIN_CHECKPOINT_MS = 5_000
+const MAX_CHECKPOINT_MS = 300_000
+/** A shorter lease, or one with less time left, is not checkpointed, so its holder can renew it after an election. */
+const LONG_LEASE_MS = 30_000
+const MIN_REMAINING_MS = 10_000
+/** The leader reads all leases this often, a page at a time, and remembers those that are due within twice this time. */
+const SCAN_MS = 30_000
+const SCANNED_AT_ONCE = 2048
+/** Renewals within this time share one mark, so a lease may last that much longer. */
+const MARK_MS = 50
+const MAX_MARKS = 16_384
+
+/** All entries up to this index had been applied at this monotonic time. */
+interface Mark {
+  index: number
+  time: number
 }
 
 /**
- * Measures the time of each lease from when this node applied its last renewal, so no clocks need to agree. Every
- * member measures, but only the leader expires leases.
+ * Measures the time of each lease from when this node applied its last renewal or checkpoint, so no clocks need to agree.
+ * A lease names the log index of that entry, so it is enough to know when each index was applied.
  */
 export class LeaseTimers {
-  readonly #timers = new Map<LeaseId, Timer>()
   readonly #now: () => number
+  #marks: Mark[] = []
+  /** On the leader, when to look at each lease that is due soon. */
+  readonly #soon = new Map<LeaseId, number>()
+  #scan: { began: number; after: LeaseId | undefined } | undefined
 
   constructor(now = (): number => performance.now()) {
     this.#now = now
   }
 
-  /** @param names - the keys of the state that have changed; omit them to read all leases */
-  update(view: KeyView, names?: readonly string[]): void {
+  /** @param names - the keys of the state that have changed; omit them if a snapshot has replaced it */
+  update(view: KeyView, applied: number, names?: readonly string[]): void {
     const table = view.table('l')
-    const changed = names?.filter((name) => name.startsWith(table)).map((name) => name.slice(table.length))
-    for (const id of changed ?? [...this.#timers.keys(), ...view.leases().map(([id]) => id)]) {
-      const [ttl, , renewed] = view.lease(id) ?? []
-      if (ttl === undefined || renewed === undefined) this.#timers.delete(id)
-      else if (this.#timers.get(id)?.renewed !== renewed)
-        this.#timers.set(id, { renewed, ttlMs: ttl * 1000, started: this.#now() })
+    const changed = names?.filter((name) => name.startsWith(table))
+    if (changed?.length === 0) return
+    this.#mark(applied)
+    if (changed === undefined) this.#scan = undefined
+    else if (this.#scan !== undefined)
+      for (const id of changed.map((name) => name.slice(table.length))) this.#schedule(id, view.lease(id))
+  }
+
+  /** Nobody can renew a lease without a leader, so under a new one each lease starts from its last renewal or checkpoint. */
+  restart(applied: number): void {
+    this.#marks = [{ index: applied, time: this.#now() }]
+    this.#scan = undefined
+    this.#soon.clear()
+  }
+
+  remainingMs(lease: LeaseRecord): number {
+    return Math.max(0, this.#startOf(lease) + (lease[4] ?? lease[0] * 1000) - this.#now())
+  }
+
+  /** The revocations and checkpoints that the leader must propose now. */
+  *due(view: KeyView): Generator<Request> {
+    this.#scanPage(view)
+    const now = this.#now()
+    for (const [id, time] of this.#soon) {
+      if (time > now) continue
+      const lease = view.lease(id)
+      if (lease === undefined || this.#dueAt(lease) > now) {
+        this.#schedule(id, lease)
+        continue
+      }
+      const [renewed, remainingMs] = [lease[2], Math.ceil(this.remainingMs(lease))]
+      if (remainingMs === 0) yield { type: 'revoke', id, renewed }
+      else {
+        // A half-upgraded cell refuses the checkpoint, and the lease must still expire in time.
+        this.#soon.set(id, now + Math.min(remainingMs, intervalOf(lease)))
+        if (remainingMs >= MIN_REMAINING_MS) yield { type: 'checkpoint', id, renewed, remainingMs }
+      }
     }
   }
 
-  /** Nobody can renew a lease without a leader, so each lease gets its whole TTL again under a new one. */
-  restart(): void {
+  #scanPage(view: KeyView): void {
     const now = this.#now()
-    for (const timer of this.#timers.values()) timer.started = now
+    if (this.#scan === undefined || (this.#scan.after === undefined && now - this.#scan.began >= SCAN_MS))
+      this.#scan = { began: now, after: '' }
+    if (this.#scan.after === undefined) return
+    const page = view.leases(this.#scan.after).take(SCANNED_AT_ONCE).toArray()
+    for (const [id, lease] of page) if (!this.#soon.has(id)) this.#schedule(id, lease)
+    this.#scan.after = page[SCANNED_AT_ONCE - 1]?.[0]
   }
 
-  remainingSeconds(id: LeaseId): number | undefined {
-    const timer = this.#timers.get(id)
-    return timer && Math.max(0, Math.floor((timer.started + timer.ttlMs - this.#now()) / 1000))
+  #schedule(id: LeaseId, lease: LeaseRecord | undefined): void {
+    const time = lease === undefined ? Infinity : this.#dueAt(lease)
+    if (time <= this.#now() + 2 * SCAN_MS) this.#soon.set(id, time)
+    else this.#soon.delete(id)
   }
 
-  *expired(): Generator<{ id: LeaseId; renewed: number }> {
-    const now = this.#now()
-    for (const [id, { renewed, started, ttlMs }] of this.#timers) if (started + ttlMs <= now) yield { id, renewed }
+  #dueAt(lease: LeaseRecord): number {
+    return this.#startOf(lease) + Math.min(lease[4] ?? lease[0] * 1000, intervalOf(lease))
   }
+
+  #startOf([, , renewed]: LeaseRecord): number {
+    let [low, high] = [0, this.#marks.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#marks[middle]!.index < renewed) low = middle + 1
+      else high = middle
+    }
+    return this.#marks[low]?.time ?? this.#now()
+  }
+
+  #mark(index: number): void {
+    const [time, last] = [this.#now(), this.#marks.at(-1)]
+    if (last !== undefined && Math.floor(last.time / MARK_MS) === Math.floor(time / MARK_MS)) this.#marks.pop()
+    this.#marks.push({ index, time })
+    if (this.#marks.length <= MAX_MARKS) return
+    // A lease whose mark is dropped takes the next one, so it never ends early, and at most a 512th of its age late.
+    const kept = [this.#marks.pop()!]
+    for (const mark of this.#marks.reverse())
+      if (kept.at(-1)!.time - mark.time >= (time - mark.time) / 512) kept.push(mark)
+    this.#marks = kept.reverse()
+  }
+}
+
+function intervalOf([ttl]: LeaseRecord): number {
+  if (ttl * 1000 < LONG_LEASE_MS) return Infinity
+  return Math.min(Math.max(ttl * 100, MIN_CHECKPOINT_MS), MAX_CHECKPOINT_MS)
 }

@@ -1,5 +1,5 @@
 import * as kv from '../../../consensus/kv/index.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
+import { codeOf, type CodedError } from '../../../protocols/shared/errors.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import { checkRange, checkRequest, compactedError, isOperation, kvError, leavesOf } from './check.ts'
 import { LeaseTimers } from './lease-timers.ts'
@@ -8,11 +8,14 @@ import { Responder } from './responses.ts'
 import type { Answers, Call, LeaseState, Store, StoreStatus, Watch, WatchRequest } from './types.ts'
 import { WatchHub } from './watch-hub.ts'
 
-const EXPIRED_AT_ONCE = 64
+const EXPIRED_AT_ONCE = 256
 
 /** Throws to refuse values before they are proposed. */
-type Validate = (puts: { key: Uint8Array; value: Uint8Array }[]) => Promise<void>
-type Cell = Pick<AttestingState, 'tree' | 'read' | 'submit' | 'subscribe' | 'isLeader' | 'leadership'>
+export type Validate = (puts: { key: Uint8Array; value: Uint8Array }[]) => Promise<void>
+type Cell = Pick<
+  AttestingState,
+  'tree' | 'applied' | 'read' | 'submit' | 'requireKnown' | 'subscribe' | 'isLeader' | 'leadership'
+>
 
 /** The keys of the cell on a full node. */
 export class LocalStore implements Store {
@@ -22,26 +25,29 @@ export class LocalStore implements Store {
   readonly #validate: Validate
   readonly #proposer: Proposer
   readonly #timers: LeaseTimers
+  #view: kv.KeyView
   #leadership = ''
   #hadLeader = true
   #unsubscribe = (): void => undefined
 
-  constructor(cell: Cell, now: () => number, validate: Validate, timers = new LeaseTimers()) {
+  constructor(cell: Cell, now: () => number, validate: Validate, quotaBytes: number, timers = new LeaseTimers()) {
     this.#cell = cell
     this.#now = now
     this.#validate = validate
     this.#timers = timers
-    this.#proposer = new Proposer(cell, now)
-    this.hub = new WatchHub(() => cell.tree)
+    this.#proposer = new Proposer(cell, now, quotaBytes)
+    this.#view = new kv.KeyView(cell.tree)
+    this.hub = new WatchHub(() => this.view)
   }
 
   get view(): kv.KeyView {
-    return new kv.KeyView(this.#cell.tree)
+    const { tree } = this.#cell
+    return this.#view.tree === tree ? this.#view : (this.#view = new kv.KeyView(tree))
   }
 
   start(): void {
     const changed = (names?: readonly string[]): void => {
-      this.#timers.update(this.view, names)
+      this.#timers.update(this.view, this.#cell.applied, names)
       this.hub.advance(names === undefined)
     }
     this.#unsubscribe = this.#cell.subscribe(changed, changed)
@@ -57,7 +63,9 @@ export class LocalStore implements Store {
     try {
       return (await this.#answer(call, subject)) as Answers[C['type']]
     } catch (error) {
-      if (codeOf(error) === 'E_KV_COMPACTED') throw compactedError(this.view.meta.compacted)
+      // The state machine gives only the code.
+      if (codeOf(error) === 'E_KV_COMPACTED' && (error as CodedError).hint === undefined)
+        throw compactedError(this.view.meta.compacted)
       throw error instanceof kv.Refusal ? kvError(error.code) : error
     }
   }
@@ -67,24 +75,27 @@ export class LocalStore implements Store {
     return this.hub.watch(request, signal)
   }
 
-  status(): StoreStatus {
-    const { revision, compacted, keys, bytes, eventBytes, leases } = this.view.meta
-    const isFull = keys >= kv.MAX_KEYS || bytes > kv.MAX_STORE_BYTES - kv.MAX_VALUE_BYTES
-    return { revision, compactRevision: Math.max(0, compacted), keys, bytes, historyBytes: eventBytes, leases, isFull }
+  status(): Required<StoreStatus> {
+    const { revision, compacted, keys, bytes, eventBytes: historyBytes, leases } = this.view.meta
+    const { keys: maxKeys, storeBytes: quotaBytes, valueBytes } = this.#proposer.limits
+    const isFull = keys >= maxKeys || bytes > quotaBytes - Math.min(valueBytes, quotaBytes / 100)
+    const compactRevision = Math.max(0, compacted)
+    return { revision, compactRevision, keys, bytes, historyBytes, leases, isFull, maxKeys, quotaBytes }
   }
 
-  /** On the leader, expires leases and keys and removes compacted history. Call this several times a second. */
+  /** On the leader, checkpoints and expires leases, and sweeps keys and history. Call this several times a second. */
   async maintain(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const { term, leader } = this.#cell.leadership
-      if (this.#leadership !== `${term}/${leader}` || leader === 0) this.#timers.restart()
+      if (this.#leadership !== `${term}/${leader}` || leader === 0) this.#timers.restart(this.#cell.applied)
       this.#leadership = `${term}/${leader}`
       if (!this.#cell.isLeader) return
-      const expired = this.#timers.expired().take(EXPIRED_AT_ONCE)
-      const requests = Array.from(expired, (lease): kv.Request => ({ type: 'revoke', ...lease }))
+      const requests = this.#timers.due(this.view).take(EXPIRED_AT_ONCE).toArray()
       if (kv.needsSweep(this.view, this.#now())) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
-      await Promise.all(requests.map((request) => this.#proposer.propose(request).catch(unlessRevoked)))
+      await Promise.all(
+        requests.map((request) => this.#proposer.propose(request).catch((error) => unlessHarmless(request, error))),
+      )
     }
   }
 
@@ -111,7 +122,7 @@ export class LocalStore implements Store {
   }
 
   async #operate(operation: kv.Operation, subject: string | undefined): Promise<kv.Step> {
-    const leaves = [...leavesOf(operation)]
+    const leaves = operation.type === 'txn' ? [...leavesOf(operation)] : [operation]
     if (leaves.some(({ type }) => type === 'put' || type === 'deleteRange')) {
       const puts = leaves.filter((leaf) => leaf.type === 'put').filter(({ ignoreValue }) => !ignoreValue)
       await this.#validate(puts.map(({ key, value = new Uint8Array(0) }) => ({ key, value })))
@@ -123,18 +134,20 @@ export class LocalStore implements Store {
   }
 
   #timeToLive(view: kv.KeyView, { id, keys }: Call & { type: 'timeToLive' }, subject?: string): LeaseState {
-    const [ttl] = kv.ownLease(view, id, subject)
+    const lease = kv.ownLease(view, id, subject)
+    const present = keys ? view.keysOfLease(id).filter((key) => view.hiddenAt(key) === undefined) : []
     return {
       ...leaseState(view, id),
-      ttl: this.#timers.remainingSeconds(id) ?? ttl,
-      keys: keys ? view.keysOfLease(id).map(kv.bytesOfKey) : [],
+      ttl: Math.floor(this.#timers.remainingMs(lease) / 1000),
+      keys: present.map(kv.bytesOfKey),
     }
   }
 }
 
-/** A client may revoke a lease just as it expires. */
-function unlessRevoked(error: unknown): void {
-  if (codeOf(error) !== 'E_KV_LEASE_NOT_FOUND') throw error
+/** A client may revoke a lease just as it expires, and a half-upgraded cell does without checkpoints. */
+function unlessHarmless({ type }: kv.Request, error: unknown): void {
+  const code = codeOf(error)
+  if (code !== 'E_KV_LEASE_NOT_FOUND' && !(code === 'E_MEMBER_OUTDATED' && type === 'checkpoint')) throw error
 }
 
 function leaseState(view: kv.KeyView, id: kv.LeaseId): LeaseState {

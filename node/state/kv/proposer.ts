@@ -1,15 +1,29 @@
 import { randomBytes } from 'node:crypto'
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
-import { kvStage, kvWrite, PART_BYTES, sortable, type Answer, type Request } from '../../../consensus/kv/index.ts'
-import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import * as kv from '../../../consensus/kv/index.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { encodeRequest } from './check.ts'
+import { encodeRequest, isOperation, kvError, leavesOf, needsVersion6 } from './check.ts'
+import { ERRORS } from './errors.ts'
 
 /** Half of what a node may have in flight, so that keys cannot starve pins and membership. */
 const MAX_IN_FLIGHT = 128
 /** More staged requests would overflow the queue to the leader. */
 const MAX_LARGE = 2
 const MAX_WAIT_MS = 10_000
+const MAX_PENDING = 4096 + MAX_IN_FLIGHT
+/** While this many commands are under way, further requests gather for the next one, but for `GATHER_MS` at most. */
+const PIPELINE = 2
+const GATHER_MS = 10
+/** A command is proposed when it has this size. With one more request it still fits into 256 KiB. */
+const BATCH_BYTES = 131_072
+/** What a request takes in a command beside its body and its subject. */
+const WRITE_BYTES = 64
+
+interface Pending extends PromiseWithResolvers<kv.Answer> {
+  readonly request: kv.Request
+  readonly write: kv.Write
+}
 
 /** Lets a limited number of tasks run, and a limited number wait. */
 class Slots {
@@ -44,25 +58,121 @@ function busy(): CodedError {
   })
 }
 
-/** Proposes requests to the cell, in several commands if they are large. */
+/** Proposes requests to the cell. Concurrent requests share a command, and a large one takes several. */
 export class Proposer {
-  readonly #cell: Pick<CellState, 'submit'>
+  /** The limits that held for the last command. They are those of version 5 while a member knows no later one. */
+  limits: kv.Limits
+  readonly #current: kv.Limits
+  readonly #cell: Pick<CellState, 'submit' | 'requireKnown'>
   readonly #now: () => number
   readonly #salt = randomBytes(6).toString('base64url')
-  readonly #commands = new Slots(MAX_IN_FLIGHT, 4096)
+  readonly #commands = new Slots(MAX_IN_FLIGHT, MAX_PENDING)
   readonly #large = new Slots(MAX_LARGE, 128)
+  #gathered: Pending[] = []
+  #gatheredBytes = 0
+  #pending = 0
+  #batches = 0
+  #timer: NodeJS.Timeout | undefined
 
-  constructor(cell: Pick<CellState, 'submit'>, now: () => number) {
+  constructor(cell: Pick<CellState, 'submit' | 'requireKnown'>, now: () => number, quotaBytes: number) {
     this.#cell = cell
     this.#now = now
+    this.limits = this.#current = { ...kv.LIMITS, storeBytes: quotaBytes }
   }
 
-  async propose(request: Request, subject?: string): Promise<Answer> {
+  propose(request: kv.Request, subject?: string): Promise<kv.Answer> {
     const body = encodeRequest(request)
-    const fields = { salt: this.#salt, ...(subject !== undefined && { subject }) }
-    const { answer } = await (body.length <= PART_BYTES
-      ? this.#submit(requestOf(kvWrite, { ...fields, body }))
-      : this.#large.run(async () => this.#submit(requestOf(kvWrite, { ...fields, ...(await this.#stage(body)) }))))
+    if (body.length <= kv.PART_BYTES) return this.#gather(request, subject === undefined ? { body } : { body, subject })
+    return this.#large.run(async () => {
+      if (needsVersion6(request, body)) await this.#cell.requireKnown(kv.kvBatch.type).catch(explainSize)
+      return this.#gather(request, { ...(await this.#stage(body)), ...(subject !== undefined && { subject }) })
+    })
+  }
+
+  #gather(request: kv.Request, write: kv.Write): Promise<kv.Answer> {
+    if (this.#pending >= MAX_PENDING) return Promise.reject(busy())
+    const pending = { request, write, ...Promise.withResolvers<kv.Answer>() }
+    this.#add(pending)
+    return pending.promise
+  }
+
+  #add(pending: Pending): void {
+    const { body, subject = '' } = pending.write
+    this.#pending += 1
+    this.#gatheredBytes += WRITE_BYTES + body.length + 3 * subject.length
+    const count = this.#gathered.push(pending)
+    if (count === kv.MAX_BATCH || this.#gatheredBytes >= BATCH_BYTES) this.#flush()
+    else if (count === 1 && this.#batches < PIPELINE) setImmediate(this.#flush)
+    else if (count === 1) this.#timer = setTimeout(this.#flush, GATHER_MS)
+  }
+
+  readonly #flush = (): void => {
+    const batch = this.#gathered
+    clearTimeout(this.#timer)
+    if (batch.length === 0) return
+    this.#gathered = []
+    this.#gatheredBytes = 0
+    this.#batches += 1
+    void this.#proposeBatch(batch).then(() => {
+      this.#pending -= batch.length
+      if (--this.#batches < PIPELINE && this.#gathered.length > 0) setImmediate(this.#flush)
+    })
+  }
+
+  /** Settles every request of the batch or gathers it again, and never rejects. */
+  async #proposeBatch(batch: readonly Pending[]): Promise<void> {
+    try {
+      const fields = { salt: this.#salt, quota: this.#current.storeBytes, writes: batch.map(({ write }) => write) }
+      const outcomes = await this.#answerTo<kv.Outcome[]>(requestOf(kv.kvBatch, fields))
+      this.limits = this.#current
+      for (const [at, pending] of batch.entries()) {
+        const outcome = outcomes[at]
+        if (outcome === undefined) this.#add(pending)
+        else if (typeof outcome === 'string') pending.reject(refusalOf(outcome))
+        else pending.resolve(outcome)
+      }
+    } catch (error) {
+      if (codeOf(error) !== 'E_MEMBER_OUTDATED') return batch.forEach(({ reject }) => reject(error))
+      this.limits = kv.LIMITS_V5
+      await Promise.all(batch.map((one) => this.#proposeAlone(one, error as CodedError).then(one.resolve, one.reject)))
+    }
+  }
+
+  /** Uses the command of version 5. If only its limits refuse the request, the error names the member to upgrade. */
+  async #proposeAlone({ request, write }: Pending, outdated: CodedError): Promise<kv.Answer> {
+    if (request.type === 'checkpoint') throw outdated
+    try {
+      return await this.#answerTo<kv.Answer>(requestOf(kv.kvWrite, { salt: this.#salt, ...write }))
+    } catch (error) {
+      const code = codeOf(error)
+      if (code === 'E_COMMAND_MALFORMED') explainSize(outdated)
+      const leaves = isOperation(request) ? [...leavesOf(request)] : []
+      if (code === 'E_KV_FULL' && leaves.length > 0)
+        throw untilUpgraded(code, 'the store holds at most 500,000 keys and 2 GiB', outdated)
+      if (code === 'E_KV_TOO_MANY_KEYS' && leaves.some(({ type }) => type === 'deleteRange'))
+        throw untilUpgraded(code, 'a request may delete at most 16,384 keys', outdated)
+      throw error
+    }
+  }
+
+  /** Stages all parts but the last. */
+  async #stage(body: Uint8Array): Promise<kv.Write> {
+    const upload = kv.sortable(Math.floor(this.#now())) + randomBytes(6).toString('hex')
+    const count = Math.ceil(body.length / kv.PART_BYTES) - 1
+    const parts = Array.from({ length: count }, (_, index) => {
+      const offset = index * kv.PART_BYTES
+      const part = body.subarray(offset, offset + kv.PART_BYTES)
+      return this.#submit(requestOf(kv.kvStage, { salt: this.#salt, upload, offset, part }))
+    })
+    await Promise.all(parts).catch((cause: unknown) => {
+      if (codeOf(cause) !== 'E_OUTCOME_UNKNOWN') throw cause
+      throw new CodedError('E_NO_QUORUM', 'the cell did not answer in time; the request was not applied', { cause })
+    })
+    return { body: body.subarray(count * kv.PART_BYTES), staged: [upload, count * kv.PART_BYTES] }
+  }
+
+  async #answerTo<T>(request: FeatureRequest): Promise<T> {
+    const { answer } = (await this.#submit(request)) as { answer?: T }
     if (answer !== undefined) return answer
     // This node skipped the command by installing a snapshot, and saw only its retry.
     throw new CodedError('E_OUTCOME_UNKNOWN', 'the cell applied the request, but this node has missed its answer', {
@@ -70,23 +180,22 @@ export class Proposer {
     })
   }
 
-  /** Stages all parts but the last. */
-  async #stage(body: Uint8Array): Promise<{ body: Uint8Array; staged: [string, number] }> {
-    const upload = sortable(Math.floor(this.#now())) + randomBytes(6).toString('hex')
-    const count = Math.ceil(body.length / PART_BYTES) - 1
-    const parts = Array.from({ length: count }, (_, index) => {
-      const offset = index * PART_BYTES
-      const part = body.subarray(offset, offset + PART_BYTES)
-      return this.#submit(requestOf(kvStage, { salt: this.#salt, upload, offset, part }))
-    })
-    await Promise.all(parts).catch((cause: unknown) => {
-      if (codeOf(cause) !== 'E_OUTCOME_UNKNOWN') throw cause
-      throw new CodedError('E_NO_QUORUM', 'the cell did not answer in time; the request was not applied', { cause })
-    })
-    return { body: body.subarray(count * PART_BYTES), staged: [upload, count * PART_BYTES] }
+  #submit(request: FeatureRequest): Promise<unknown> {
+    return this.#commands.run(() => this.#cell.submit(request))
   }
+}
 
-  #submit(request: FeatureRequest): Promise<{ answer?: Answer }> {
-    return this.#commands.run(() => this.#cell.submit(request) as Promise<{ answer?: Answer }>)
-  }
+function refusalOf(code: string): CodedError {
+  if (code === 'E_CELL_BUSY') return busy()
+  return kvError(code, ERRORS[code]?.meaning ?? 'the cell refused the request')
+}
+
+/** Keeps the code that programs know from the earlier release. */
+function untilUpgraded(code: string, limit: string, outdated: CodedError): CodedError {
+  return kvError(code, `${limit} until every member is upgraded: ${messageOf(outdated)}`, outdated.hint)
+}
+
+function explainSize(error: unknown): never {
+  if (codeOf(error) !== 'E_MEMBER_OUTDATED') throw error
+  throw untilUpgraded('E_KV_TOO_LARGE', 'a value may have at most 1 MiB and a request 1.5 MiB', error as CodedError)
 }

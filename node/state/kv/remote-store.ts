@@ -2,7 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import type { Stream } from '@libp2p/interface'
 import { askKeys } from '../../../protocols/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { checkRange, checkRequest, encodeRequest, isOperation, kvError } from './check.ts'
+import { checkRange, checkRequest, encodeRequest, isOperation, kvError, needsVersion6 } from './check.ts'
 import { fullNodesOf, openKeyStream, type PeerNode } from './peers.ts'
 import { MAX_ANSWER_BYTES } from './responses.ts'
 import type { Answers, Call, Store, Watch, WatchRequest, WatchResponse } from './types.ts'
@@ -82,9 +82,16 @@ export class RemoteStore implements Store {
       for await (const message of askKeys((ended) => this.#open(asked, ended), question, options))
         yield dagCbor.decode<T>(message)
     } catch (error) {
+      if (codeOf(error) === 'E_INVALID_INPUT' && needsVersion6(call, question.body)) throw this.#tooLargeFor(asked.peer)
       if (BROKEN.has(codeOf(error)) || /^E_(NO_QUORUM|OUTCOME_UNKNOWN)$/.test(codeOf(error))) this.#failed = asked.peer
       throw error
     }
+  }
+
+  /** A full node of an earlier release takes a larger value for an invalid request. */
+  #tooLargeFor(peer: string): CodedError {
+    const name = this.#node.membership.member(peer)?.name ?? peer
+    return kvError('E_KV_TOO_LARGE', `${name} accepts values of at most 1 MiB`, `upgrade ${name}, and try again`)
   }
 
   async #open(asked: { peer: string }, signal: AbortSignal): Promise<Stream> {

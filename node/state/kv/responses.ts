@@ -1,14 +1,18 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as kv from '../../../consensus/kv/index.ts'
-import { kvError } from './check.ts'
+import { compactedError, kvError } from './check.ts'
 
 /** A long read pauses after this many keys, so that it does not delay Raft's heartbeats. */
 const KEYS_PER_TURN = 4096
+/** A long value counts as one more key for each this many bytes. */
+const BYTES_PER_STEP = 1024
 export const MAX_ANSWER_BYTES = 268_435_456
+/** Only a large deletion puts more changes into history. Its revision counts as compacted, so that memory is bounded. */
+export const MAX_CHANGES = kv.MAX_HISTORY_EVENTS + kv.MAX_TOUCHED_KEYS
 /** What an entry of an answer costs beside its key and value. */
 export const ENTRY_BYTES = 100
 
-type Found = readonly [key: string, record: kv.KeyRecord]
+type Found = kv.Found
 
 /** Builds the answer to one request from the states that its operations left. */
 export class Responder {
@@ -25,13 +29,22 @@ export class Responder {
       return { type, revision, succeeded: step.succeeded, responses }
     }
     const prevKvs = step.wantsPrevious ? await this.#keyValues(view, step.previous) : []
-    if (type === 'deleteRange') return { type, revision, deleted: step.previous.length, prevKvs }
+    if (type === 'deleteRange') return { type, revision, deleted: step.count, prevKvs }
     return { type, revision, ...(prevKvs[0] && { prevKv: prevKvs[0] }) }
   }
 
   async range(view: kv.KeyView, request: kv.RangeRequest): Promise<kv.RangeResponse> {
     const { revision } = view.meta
     const span = kv.spanOf(request)
+    if (kv.isSingle(span)) {
+      // One lookup is enough, unless the key has changed since the revision that is asked for.
+      const [record, wanted] = [view.record(span.from), (request.revision ?? 0) > 0 ? request.revision! : revision]
+      if (wanted >= (record?.[1] ?? revision)) {
+        const found: Found[] = record && !request.countOnly && passes(record, request) ? [[span.from, record]] : []
+        const kvs = found.map((one) => this.#keyValue(view, one, request.keysOnly))
+        return { revision, kvs, more: false, count: record === undefined ? 0 : 1 }
+      }
+    }
     const { past, difference } = await this.#undo(view, span, request.revision ?? 0)
     const count = view.count(span) + difference
     if (request.countOnly) return { revision, kvs: [], more: false, count }
@@ -43,6 +56,7 @@ export class Responder {
       if (this.#isPauseDue()) await nextTurn()
       if (!passes(one[1], request)) continue
       found.push(one)
+      if (Math.min(found.length, limit) * ENTRY_BYTES > MAX_ANSWER_BYTES) throw tooLarge()
       if (endsAtLimit && found.length > limit) break
       if (order !== undefined && found.length > 2 * limit + KEYS_PER_TURN) found = found.sort(order).slice(0, limit + 1)
     }
@@ -56,32 +70,42 @@ export class Responder {
     const past = new Map<string, kv.KeyRecord | null>()
     let difference = 0
     if (revision <= 0) return { past, difference }
-    for (const { key, before, after } of view.changes(revision + 1)) {
+    for (const { key, before, after, revision: changed } of view.changes(revision + 1, span)) {
       if (this.#isPauseDue()) await nextTurn()
       if (!kv.isWithin(span, key)) continue
-      if (!past.has(key)) past.set(key, before)
+      if (!past.has(key) && past.set(key, before).size > MAX_CHANGES) throw compactedError(changed)
       difference += Number(before !== null) - Number(after !== null)
     }
     return { past, difference }
   }
 
-  async #keyValues(view: kv.KeyView, found: readonly Found[], keysOnly = false): Promise<kv.KeyValue[]> {
-    for (const [key, record] of found) this.#bytes += ENTRY_BYTES + key.length + (keysOnly ? 0 : kv.sizeOf(record))
-    if (this.#bytes > MAX_ANSWER_BYTES) {
-      const hint = 'read the keys in pages, with a limit; the changes of this request, if any, were applied'
-      throw kvError('E_KV_TOO_LARGE', 'the answer would be larger than 256 MiB', hint)
-    }
+  async #keyValues(view: kv.KeyView, found: Iterable<Found>, keysOnly = false): Promise<kv.KeyValue[]> {
     const kvs: kv.KeyValue[] = []
-    for (const [key, record] of found) {
+    for (const one of found) {
       if (this.#isPauseDue()) await nextTurn()
-      kvs.push(view.keyValue(key, record, keysOnly))
+      kvs.push(this.#keyValue(view, one, keysOnly))
     }
     return kvs
   }
 
-  #isPauseDue(): boolean {
-    return ++this.#steps % KEYS_PER_TURN === 0
+  #keyValue(view: kv.KeyView, [key, record]: Found, keysOnly = false): kv.KeyValue {
+    const valueBytes = keysOnly ? 0 : kv.sizeOf(record)
+    this.#bytes += ENTRY_BYTES + key.length + valueBytes
+    if (this.#bytes > MAX_ANSWER_BYTES) throw tooLarge()
+    this.#steps += Math.floor(valueBytes / BYTES_PER_STEP)
+    return view.keyValue(key, record, keysOnly)
   }
+
+  #isPauseDue(): boolean {
+    if (++this.#steps < KEYS_PER_TURN) return false
+    this.#steps = 0
+    return true
+  }
+}
+
+function tooLarge(): Error {
+  const hint = 'read the keys in pages, with a limit; the changes of this request, if any, were applied'
+  return kvError('E_KV_TOO_LARGE', 'the answer would be larger than 256 MiB', hint)
 }
 
 /** Replaces the present records with those of the past, keeping the order of the keys. */

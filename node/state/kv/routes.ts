@@ -7,8 +7,10 @@ import { Translator } from './translate.ts'
 
 const { encoding, flag, leaseId, revision } = shape
 const reading = { method: 'GET', policy: 'read', action: READ } as const
-/** Applications write keys too often for the journal. The body has room for the largest request in base64. */
-const writing = { method: 'POST', policy: 'admin', action: WRITE, isUnnoted: true, maxBodyBytes: 4_194_304 } as const
+/** JSON may take six characters for one byte of a value. */
+const maxBodyBytes = 10_485_760
+/** Applications write keys too often for the journal. */
+const writing = { method: 'POST', policy: 'admin', action: WRITE, isUnnoted: true, maxBodyBytes } as const
 const anyKey = { resources: () => [] }
 const expected = {
   was: z.string().nullable().exactOptional().describe('Only if the key has this value; null if it must not exist'),

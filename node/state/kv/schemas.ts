@@ -24,7 +24,7 @@ export const selection = {
 
 export const putFields = {
   key,
-  value: z.string().describe('The value, at most 1 MiB'),
+  value: z.string().describe('The value, at most 1.5 MiB'),
   lease: leaseId.exactOptional().describe('Delete the key when this lease ends'),
   ttl: z.int().min(1).max(9e9).exactOptional().describe('Delete the key after this many seconds'),
   previous: flag('Return the entry that was replaced'),
@@ -133,4 +133,6 @@ export const statusDocument = z.object({
   historyBytes: count,
   leases: count,
   isFull: z.boolean(),
+  maxKeys: count.exactOptional(),
+  quotaBytes: count.exactOptional(),
 })

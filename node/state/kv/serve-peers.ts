@@ -48,7 +48,8 @@ export function servePeers(node: NodeContext, store: LocalStore, signal: AbortSi
   ): AsyncGenerator<Uint8Array> {
     const decoded = decodeBounded('kv call', body)
     const call = otherCall.safeParse(decoded).data ?? parseRequest(decoded).data
-    if (call === undefined || call.type === 'sweep') throw new CodedError('E_INVALID_INPUT', 'the request is not valid')
+    if (call === undefined || call.type === 'sweep' || call.type === 'checkpoint')
+      throw new CodedError('E_INVALID_INPUT', 'the request is not valid')
     if (call.type === 'prove') return yield dagCbor.encode(await prove(store.view, call, node.use(names).proveEntry))
     if (!isOfCell) throw new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its keys')
     if (call.type !== 'watch') return yield dagCbor.encode(await store.call(call, subject))

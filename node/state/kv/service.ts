@@ -3,18 +3,19 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkValues } from '../schemas/index.ts'
+import type { KeysConfig } from './config.ts'
 import { guard } from './guard.ts'
 import { createHandlers } from './handlers.ts'
-import { LocalStore } from './local-store.ts'
+import { LocalStore, type Validate } from './local-store.ts'
 import { RemoteStore } from './remote-store.ts'
 import { checkRoom } from './room.ts'
 import { servePeers, usesKeys } from './serve-peers.ts'
 import type { KeyService } from './types.ts'
 
-export function create(node: NodeContext): RunningFeature<KeyService> {
+export function create(node: NodeContext, config: KeysConfig): RunningFeature<KeyService> {
   const stopping = new AbortController()
-  const local =
-    node.cellState && new LocalStore(node.cellState, node.clock.now, (puts) => checkValues(node, 'kv', puts))
+  const validate: Validate = (puts) => checkValues(node, 'kv', puts)
+  const local = node.cellState && new LocalStore(node.cellState, node.clock.now, validate, config.quota_bytes)
   const calls = node.metrics.counter('kairos_kv_requests_total', 'Requests for keys, by type', ['type'])
   const keys = guard(local ?? new RemoteStore(node, stopping.signal), (type) => calls.inc({ type }))
   const common = { provides: keys, handlers: createHandlers(node, keys) }

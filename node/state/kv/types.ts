@@ -58,11 +58,14 @@ export interface StoreStatus {
   readonly historyBytes: number
   readonly leases: number
   readonly isFull: boolean
+  /** The limits of `keys` and `bytes`. A full node of an earlier release does not tell them. */
+  readonly maxKeys?: number
+  readonly quotaBytes?: number
 }
 
 /** What a store can be asked, apart from watching. */
 export type Call =
-  | Exclude<kv.Request, { type: 'sweep' }>
+  | Exclude<kv.Request, { type: 'sweep' | 'checkpoint' }>
   | { readonly type: 'timeToLive'; readonly id: kv.LeaseId; readonly keys: boolean }
   | { readonly type: 'leases' }
   | { readonly type: 'status' }

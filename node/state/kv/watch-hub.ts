@@ -1,4 +1,3 @@
-import type { Tree } from '../../../consensus/cell-state/index.ts'
 import * as kv from '../../../consensus/kv/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Watch, WatchEvent, WatchRequest, WatchResponse } from './types.ts'
@@ -8,15 +7,15 @@ const MAX_WATCHERS = 16_384
 
 /** Hands each change of the store to the watchers that want it. The changes come from the agreed history. */
 export class WatchHub {
-  readonly #tree: () => Tree
+  readonly #current: () => kv.KeyView
   readonly #all = new Set<Watcher>()
   readonly #ofRanges = new Set<Watcher>()
   readonly #ofKeys = new Map<string, Set<Watcher>>()
   #view: kv.KeyView
 
-  constructor(tree: () => Tree) {
-    this.#tree = tree
-    this.#view = new kv.KeyView(tree())
+  constructor(current: () => kv.KeyView) {
+    this.#current = current
+    this.#view = current()
   }
 
   get size(): number {
@@ -26,10 +25,13 @@ export class WatchHub {
   /** @param isReplaced - a snapshot was installed, which may have brought more changes than a queue should hold */
   advance(isReplaced = false): void {
     const from = this.#view.meta.revision + 1
-    const view = (this.#view = new kv.KeyView(this.#tree()))
+    const view = (this.#view = this.#current())
     if (this.#all.size === 0 || view.meta.revision < from) return
     if (isReplaced || from < view.meta.kept) return this.#all.forEach((watcher) => watcher.fallBack(from))
-    for (const change of view.changes(from)) {
+    // A large deletion would block the event loop here, so the watchers that it concerns read it at their own pace.
+    for (const hidden of view.hiddenSince(from))
+      for (const watcher of this.#all) if (kv.overlapOf(hidden, watcher.span)) watcher.fallBack(from)
+    for (const change of view.changes(from, kv.NO_KEYS)) {
       const events: WatchEvent[] = []
       const event = (prevKv: boolean): WatchEvent => (events[Number(prevKv)] ??= eventOf(view, change, prevKv))
       for (const watcher of this.#ofKeys.get(change.key) ?? []) watcher.offer(view, change, event)

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as kv from '../../../consensus/kv/index.ts'
-import { ENTRY_BYTES, MAX_ANSWER_BYTES } from './responses.ts'
+import { ENTRY_BYTES, MAX_ANSWER_BYTES, MAX_CHANGES } from './responses.ts'
 import type { WatchEvent, WatchRequest, WatchResponse } from './types.ts'
 
 /** A watcher is cut off when new events find this much unread. */
@@ -98,7 +98,7 @@ export class Watcher {
       if (this.#queue.length > 0) yield this.#dequeue()
       else if (!this.#isLive) {
         if (this.#next < view.meta.kept) return yield { ...quiet, compactRevision: view.meta.compacted }
-        const response = this.#readHistory(view)
+        const response = await this.#readHistory(view, compacted)
         if (response.compactRevision !== undefined) return yield response
         if (response.events.length > 0) yield response
         else await nextTurn()
@@ -126,26 +126,28 @@ export class Watcher {
     return { revision, events: this.#queue.splice(0, count) }
   }
 
-  #readHistory(view: kv.KeyView): WatchResponse {
-    const prevKv = this.request.prevKv === true
-    const wanted: kv.Change[] = []
-    const events = (): WatchEvent[] => wanted.map((change) => eventOf(view, change, prevKv))
+  /** @param compacted - as in etcd, an event of this revision has no previous value, because that has been compacted */
+  async #readHistory(view: kv.KeyView, compacted: number): Promise<WatchResponse> {
+    const events: WatchEvent[] = []
     let [seen, bytes, revision] = [0, 0, 0]
-    for (const change of view.changes(this.#next)) {
+    for (const change of view.changes(this.#next, this.span)) {
       if ((bytes >= RESPONSE_BYTES || seen >= CHANGES_PER_TURN) && change.revision > revision) {
         this.#next = change.revision
-        return { revision, events: events() }
+        return { revision, events }
       }
       revision = change.revision
-      seen += 1
+      if (++seen % CHANGES_PER_TURN === 0) await nextTurn()
+      if (this.#failure !== undefined) throw this.#failure.cause
       if (!this.#wants(change)) continue
-      wanted.push(change)
+      const prevKv = this.request.prevKv === true && revision > compacted
       bytes += weightOfChange(change, prevKv)
       // Such a revision exceeds the limit of history too, so the next write compacts it anyway.
-      if (bytes > MAX_ANSWER_BYTES + RESPONSE_BYTES) return { revision, events: [], compactRevision: revision + 1 }
+      if (bytes > MAX_ANSWER_BYTES + RESPONSE_BYTES || events.length > MAX_CHANGES)
+        return { revision, events: [], compactRevision: revision + 1 }
+      events.push(eventOf(view, change, prevKv))
     }
     this.#next = Math.max(this.#next, view.meta.revision + 1)
-    this.#isLive = true
-    return { revision: view.meta.revision, events: events() }
+    this.#isLive = this.#next > this.#current().meta.revision
+    return { revision: view.meta.revision, events }
   }
 }

@@ -76,7 +76,7 @@ describe('the store of keys', () => {
   it('refuses requests past the limits before it proposes them', async () => {
     const many = (count) => Array.from({ length: count }, (_, n) => putting(`k${n}`))
     const nested = (depth) => (depth === 0 ? putting('a') : txn([nested(depth - 1)]))
-    const half = 'x'.repeat(800_000)
+    const half = 'x'.repeat(820_000)
     const refused = [
       [putting(''), 'E_KV_EMPTY_KEY'],
       [putting('k'.repeat(1025)), 'E_KV_TOO_LARGE'],
@@ -102,7 +102,7 @@ describe('the store of keys', () => {
     await put('b')
   })
 
-  it('holds 16,384 keys in one lease or deletion, and compares at most 32,768', async function () {
+  it('holds 16,384 keys in one lease, compares at most 32,768, and deletes more only when all members can', async function () {
     this.timeout(120_000)
     await call({ type: 'grant', id: LEASE, ttl: 10 })
     for (let high = 0; high < 128; high++)
@@ -111,13 +111,70 @@ describe('the store of keys', () => {
     const { revision } = await put('k')
     const all = kv.prefixRange(b('k'))
     const compare = { ...all, target: 'version', result: 'equal', number: 1 }
-    for (const request of [
-      { type: 'deleteRange', ...all },
-      { ...txn([]), compare: [compare, compare] },
-    ])
-      expect(await codeOf(call(request))).to.equal('E_KV_TOO_MANY_KEYS')
+    expect(await codeOf(call({ ...txn([]), compare: [compare, compare] }))).to.equal('E_KV_TOO_MANY_KEYS')
+    const full = cell.state
     await call({ type: 'revoke', id: LEASE })
     expect(cell.store.status()).to.include({ revision: revision + 1, keys: 1, leases: 0 })
+
+    cell = Object.assign(new KvCell(), { version: 5 })
+    cell.install(full)
+    const refusal = await call({ type: 'deleteRange', ...all }).catch((error) => error)
+    expect([refusal.code, refusal.message.includes('old-1')]).to.deep.equal(['E_KV_TOO_MANY_KEYS', true])
+    cell.version = 6
+    const [next, nextOther] = [await watch(), await watch({ key: b('other'), rangeEnd: undefined })]
+    expect(await call({ type: 'deleteRange', ...all })).to.include({ deleted: 16_385, revision: revision + 1 })
+    await put('k64/64', 'again')
+    await put('other')
+    expect((await call({ type: 'range', ...all })).kvs.map(({ version }) => version)).to.deep.equal([1])
+    expect((await call({ type: 'timeToLive', id: LEASE, keys: true })).keys).to.deep.equal([])
+    const [{ events }] = await Promise.all([next(), cell.maintain()])
+    expect(events.filter((event) => event.kv.modRevision === revision + 1)).to.have.length(16_385)
+    expect((await nextOther()).events).to.have.length(1)
+    expect(cell.store.status()).to.include({ revision: revision + 3, keys: 2, bytes: 17 })
+  })
+
+  it('hides shared and expiring keys at once, and sweeps them without touching their successors', async () => {
+    cell = new KvCell({ deletedAtOnce: 1 })
+    for (const key of ['shared/a', 'shared/b', 'shared/c']) await put(key, 'v', { ttl: 10 })
+    await call({ type: 'deleteRange', ...kv.prefixRange(b('s')) })
+    expect(kv.sharedKeys.use(cell.tree).keys).to.equal(0)
+    const { revision } = await put('shared/b', 'new')
+    cell.time += 10_000
+    await cell.maintain()
+    expect([await valueOf('shared/b'), kv.sharedKeys.use(cell.tree).keys]).to.deep.equal(['new', 1])
+    expect(cell.store.status()).to.include({ revision, keys: 1 })
+  })
+
+  it('gives concurrent writes one command, and each its own revision or refusal', async () => {
+    const refused = txn([putting('b'), putting('c', 'v', { lease: LEASE })])
+    const answers = await Promise.all([put('a'), codeOf(call(refused)), put('a')])
+    expect([answers[0].revision, answers[1], answers[2].revision]).to.deep.equal([2, 'E_KV_LEASE_NOT_FOUND', 3])
+    expect([cell.applied, await valueOf('b')]).to.deep.equal([1, undefined])
+    await Promise.all(Array.from({ length: 600 }, (_, n) => put(`k${n}`, 'x'.repeat(n % 50 ? 1 : 61_000))))
+    expect(cell.store.status().keys).to.equal(601)
+  })
+
+  it('leaves the rest of a batch to the next command when it has changed many keys', async () => {
+    const prefixes = [...'abcd']
+    const filling = (prefix) => txn(Array.from({ length: 128 }, (_, n) => putting(`${prefix}/${n}`)))
+    for (const prefix of prefixes) for (let n = 0; n < 11; n++) await call(filling(prefix + n))
+    const { applied } = cell
+    const answers = await Promise.all(prefixes.map((key) => call({ type: 'deleteRange', ...kv.prefixRange(b(key)) })))
+    expect(answers.map(({ deleted }) => deleted)).to.deep.equal([1408, 1408, 1408, 1408])
+    expect([cell.applied - applied, cell.store.status().keys]).to.deep.equal([2, 0])
+  })
+
+  it('keeps the earlier limits in a half-upgraded cell, and names the member to upgrade', async () => {
+    cell.version = 5
+    await Promise.all([put('a', 'x'.repeat(1_048_576)), put('b')])
+    const tooLarge = await put('a', 'x'.repeat(1_048_577)).catch((error) => error)
+    setCounters({ keys: 500_000 })
+    const full = await put('c').catch((error) => error)
+    expect([tooLarge.code, full.code, cell.store.status().isFull]).to.deep.equal(['E_KV_TOO_LARGE', 'E_KV_FULL', true])
+    for (const { message } of [tooLarge, full]) expect(message).to.include('old-1')
+    cell.version = 6
+    await put('c', 'x'.repeat(1_048_577))
+    expect(cell.store.status().isFull).to.equal(false)
   })
 
   it('holds 10,000 shared keys and 100,000 leases', async () => {
@@ -133,13 +190,13 @@ describe('the store of keys', () => {
 
   it('bounds what one command copies of long values, and what it frees of their history', async () => {
     const keys = [...'abcdef']
-    for (const key of keys) await put(key, 'x'.repeat(kv.MAX_VALUE_BYTES))
+    for (const key of keys) await put(key, 'x'.repeat(1_048_576))
     const keeping = (count) => txn(keys.slice(0, count).map((key) => putting(key, '', { ignoreValue: true })))
     expect([await codeOf(call(keeping(5))), await codeOf(call(keeping(4)))]).to.deep.equal(['E_KV_TOO_LARGE', 'ok'])
     await call({ type: 'deleteRange', ...kv.prefixRange(b('')) })
     await call({ type: 'compact', revision: (await put('a')).revision })
     await call({ type: 'sweep' })
-    expect(cell.store.status().historyBytes).to.be.within(kv.MAX_VALUE_BYTES, 3 * kv.MAX_VALUE_BYTES)
+    expect(cell.store.status().historyBytes).to.be.within(1_048_576, 3 * 1_048_576)
     await cell.maintain()
     expect(cell.store.status().historyBytes).to.be.below(100)
   })
@@ -162,6 +219,7 @@ describe('the store of keys', () => {
   })
 
   it('tells a watcher to read again when the previous values of one revision exceed 256 MiB', async () => {
+    cell = new KvCell({ deletedAtOnce: 0 })
     await put('a')
     const claimed = encode([2, 2, 1, '', 0, ['none', 300_000_000]])
     cell.install({ ...cell.state, tree: set(cell.tree, `${cell.store.view.table('k')}a`, claimed) })
@@ -170,11 +228,24 @@ describe('the store of keys', () => {
     expect((await (await watch({ startRevision: 3 }))()).events).to.have.length(1)
   })
 
-  it('warns when the machine has too little memory for its keys', () => {
-    const status = { ...cell.store.status(), keys: 1000, bytes: 1_073_741_824 }
-    expect(checkRoom(status, 2e9).message).to.include('of memory')
-    expect(checkRoom(status, 4e9).message).not.to.include('of memory')
-    expect(checkRoom(cell.store.status(), 5e8).message).not.to.include('of memory')
+  it('warns before its quota is reached, and then still deletes, compacts and revokes', async () => {
+    cell = new KvCell({ quotaBytes: 1000 })
+    await call({ type: 'grant', id: LEASE, ttl: 10 })
+    await put('a', 'x'.repeat(900), { lease: LEASE })
+    expect(checkRoom(cell.store.status()).message).to.include('nearly full')
+    const { revision } = await put('b', 'x'.repeat(98))
+    expect([await codeOf(put('c')), cell.store.status().isFull]).to.deep.equal(['E_KV_FULL', true])
+    await call({ type: 'compact', revision })
+    await call({ type: 'revoke', id: LEASE })
+    await call({ type: 'deleteRange', key: b('b') })
+    expect(cell.store.status()).to.include({ bytes: 0, isFull: false })
+  })
+
+  it('gives no previous value with an event of the compacted revision, as etcd does', async () => {
+    for (const value of ['1', '2', '3']) await put('a', value)
+    await call({ type: 'compact', revision: 3 })
+    const { events } = await (await watch({ startRevision: 3, prevKv: true }))()
+    expect(events.map(({ prevKv }) => prevKv?.modRevision)).to.deep.equal([undefined, 3])
   })
 
   it('compacts history that is 100,000 revisions old', async () => {
@@ -207,6 +278,37 @@ describe('the store of keys', () => {
     expect(await after(9_000)).to.equal('v')
     cell.leadership = { term: 2, leader: 1 }
     expect([await after(5_000), await after(9_000), await after(1_000)]).to.deep.equal(['v', 'v', undefined])
+  })
+
+  for (const [version, seconds] of [
+    [6, 300],
+    [5, 600],
+  ])
+    it(`leaves a long lease ${seconds} of 600 seconds after an election at half time, with version ${version}`, async () => {
+      cell.version = version
+      const pass = async (seconds) => {
+        for (let n = 0; n < seconds; n++) await ((cell.time += 1000), cell.maintain())
+      }
+      await cell.maintain()
+      await call({ type: 'grant', id: LEASE, ttl: 600 })
+      await pass(200)
+      await call({ type: 'renew', id: LEASE })
+      await pass(305)
+      await put('a', 'v', { lease: LEASE })
+      cell.leadership = { term: 2, leader: 1 }
+      await cell.maintain()
+      expect(await call({ type: 'timeToLive', id: LEASE })).to.include({ ttl: seconds, grantedTtl: 600 })
+      await pass(seconds - 1)
+      expect(await valueOf('a')).to.equal('v')
+      await pass(1)
+      expect(await valueOf('a')).to.equal(undefined)
+    })
+
+  it('expires more leases than it reads at once', async () => {
+    const ids = Array.from({ length: 2100 }, (_, n) => `${n + 1}`.padStart(16, '0'))
+    await Promise.all(ids.map((id) => call({ type: 'grant', id, ttl: 2 })))
+    for (const ms of [0, 2000, 0]) await ((cell.time += ms), cell.maintain())
+    expect(cell.store.status().leases).to.equal(0)
   })
 
   it('keeps a subject from the leases of others', async () => {
