@@ -69,7 +69,7 @@ function registerAdd(parent: Command, io: Io): void {
     .command('add')
     .description('add a schema, or a new version that is compatible with the earlier ones')
     .argument('<name>', 'the name of the schema')
-    .argument('<file>', 'a JSON Schema, draft 2020-12; - reads stdin')
+    .argument('<file>', 'a JSON Schema, 2020-12 or draft-07; - reads stdin')
     .option('--bind <target>', 'kv:PREFIX, reg:PREFIX or topic:PREFIX; may be repeated', repeatedArgument)
     .addOption(modeOption())
     .action(async (name: string, file: string, flags: { bind?: string[]; compatibility?: routes.Compatibility }) => {

@@ -28,36 +28,41 @@ export const parts = defineFeatureMap('schema-parts', bytes(1, PART_BYTES), { ma
 export const bindings = defineFeatureMap('schema-bindings', name, { maxKeys: 1024, maxBytes: 524_288 })
 
 /** Makes a version the newest. `was` is the newest version that the proposer checked it against. */
-export const schemaAdd = defineCommand({
-  type: 'schema-add',
-  since: 5,
-  schema: {
-    name,
-    cid,
-    was: cid.nullable(),
-    compatibility,
-    packed: bytes(1, MAX_PACKED_BYTES),
-    bind: z.array(target).max(MAX_BINDINGS_AT_ONCE),
-  },
-  grows: 1 + MAX_PACKED_BYTES / PART_BYTES + MAX_BINDINGS_AT_ONCE,
-  apply(draft, { name, cid, was, compatibility, packed, bind }) {
-    const before = subjects.get(draft.tree, name)?.versions ?? []
-    if ((before.at(-1) ?? null) !== was) return { ok: false, code: 'E_SCHEMA_CHANGED' }
-    if (bind.some((one) => (bindings.get(draft.tree, one) ?? name) !== name))
-      return { ok: false, code: 'E_SCHEMA_BOUND' }
-    // A refusal does not undo earlier writes, so there must be room for all of them.
-    const [used, bound] = [parts.use(draft.tree), bindings.use(draft.tree)]
-    if (used.keys > 65_000 || used.bytes > 16_700_000 || bound.keys + bind.length > 1024)
-      return { ok: false, code: 'E_FEATURE_FULL' }
-    let result = subjects.set(draft, name, { compatibility, versions: was === cid ? before : [...before, cid] })
-    for (let at = 0; result.ok && !before.includes(cid) && at < packed.length; at += PART_BYTES) {
-      const key = `${name}/${cid}/${(at / PART_BYTES).toString(16)}`
-      result = parts.set(draft, key, packed.subarray(at, at + PART_BYTES))
-    }
-    for (const one of bind) if (result.ok) result = bindings.set(draft, one, name)
-    return result
-  },
-})
+const defineAdd = (type: string, since: number) =>
+  defineCommand({
+    type,
+    since,
+    schema: {
+      name,
+      cid,
+      was: cid.nullable(),
+      compatibility,
+      packed: bytes(1, MAX_PACKED_BYTES),
+      bind: z.array(target).max(MAX_BINDINGS_AT_ONCE),
+    },
+    grows: 1 + MAX_PACKED_BYTES / PART_BYTES + MAX_BINDINGS_AT_ONCE,
+    apply(draft, { name, cid, was, compatibility, packed, bind }) {
+      const before = subjects.get(draft.tree, name)?.versions ?? []
+      if ((before.at(-1) ?? null) !== was) return { ok: false, code: 'E_SCHEMA_CHANGED' }
+      if (bind.some((one) => (bindings.get(draft.tree, one) ?? name) !== name))
+        return { ok: false, code: 'E_SCHEMA_BOUND' }
+      // A refusal does not undo earlier writes, so there must be room for all of them.
+      const [used, bound] = [parts.use(draft.tree), bindings.use(draft.tree)]
+      if (used.keys > 65_000 || used.bytes > 16_700_000 || bound.keys + bind.length > 1024)
+        return { ok: false, code: 'E_FEATURE_FULL' }
+      let result = subjects.set(draft, name, { compatibility, versions: was === cid ? before : [...before, cid] })
+      for (let at = 0; result.ok && !before.includes(cid) && at < packed.length; at += PART_BYTES) {
+        const key = `${name}/${cid}/${(at / PART_BYTES).toString(16)}`
+        result = parts.set(draft, key, packed.subarray(at, at + PART_BYTES))
+      }
+      for (const one of bind) if (result.ok) result = bindings.set(draft, one, name)
+      return result
+    },
+  })
+
+export const schemaAdd = defineAdd('schema-add', 5)
+/** Adds a version that members of earlier releases could not check. */
+export const schemaAddExtended = defineAdd('schema-add-extended', 6)
 
 export const schemaBind = defineCommand({
   type: 'schema-bind',
@@ -96,4 +101,4 @@ export const schemaRemove = defineCommand({
   },
 })
 
-export const COMMANDS = [schemaAdd, schemaBind, schemaUnbind, schemaRemove]
+export const COMMANDS = [schemaAdd, schemaAddExtended, schemaBind, schemaUnbind, schemaRemove]

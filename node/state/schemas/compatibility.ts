@@ -1,10 +1,13 @@
 import { canonicalJson } from '../../../protocols/shared/canonical-json.ts'
+import { resolved, textOf } from './definition.ts'
 import type { Schema } from './types.ts'
 import { compile } from './validator.ts'
 
 type Keywords = Exclude<Schema, boolean>
 type Problem = string | undefined
 
+const NARROWED = new WeakMap<Keywords, Record<string, Keywords>>()
+const ANYTHING = { additionalProperties: true }
 const TYPES = ['null', 'boolean', 'object', 'array', 'number', 'string']
 /** The keywords that constrain only values of one type. */
 const OF_TYPE: Readonly<Record<string, RegExp>> = {
@@ -19,8 +22,9 @@ const GROUPS = [
   ['contains', 'minContains', 'maxContains'],
 ]
 
+const canonical = (part: unknown): string => canonicalJson(JSON.parse(textOf(part)))
 const isSame = (a: unknown, b: unknown): boolean =>
-  a === b || (a !== undefined && b !== undefined && canonicalJson(a) === canonicalJson(b))
+  a === b || (a !== undefined && b !== undefined && canonical(a) === canonical(b))
 const typesOf = ({ type = TYPES }: Keywords): string[] => [type].flat()
 const undecided = (path: string): string => `${path} has changed in a way that cannot be decided`
 
@@ -30,17 +34,37 @@ const undecided = (path: string): string => `${path} has changed in a way that c
  *
  * @returns the first difference that breaks this or that cannot be decided, with its path
  */
-export function whyUnreadable(writer: Schema, reader: Schema, path = '#'): Problem {
+export function whyUnreadable(writer: Schema, reader: Schema): Problem {
+  return new Assumptions().compare(writer, reader)
+}
+
+/** A comparison of recursive schemas meets the same pair again, and then assumes that the pair is readable. */
+class Assumptions {
+  readonly #pairs: (readonly [writer: Schema, reader: Schema])[] = []
+
+  compare(givenWriter: Schema, givenReader: Schema, path = '#'): Problem {
+    const [writer, reader] = [resolved(givenWriter), resolved(givenReader)]
+    if (writer === givenWriter && reader === givenReader) return ofSchemas(this, writer, reader, path)
+    if (this.#pairs.some(([one, other]) => one === writer && other === reader)) return undefined
+    const before = this.#pairs.push([writer, reader]) - 1
+    const problem = ofSchemas(this, writer, reader, path)
+    // The pairs that were found readable since then may rest on this one.
+    if (problem !== undefined) this.#pairs.length = before
+    return problem
+  }
+}
+
+function ofSchemas(assumed: Assumptions, writer: Schema, reader: Schema, path: string): Problem {
   if (writer === false || reader === true || isSame(writer, reader)) return undefined
   if (reader === false) return `${path} is not allowed by the reader`
-  if (writer === true) return whyUnreadable({ additionalProperties: true }, reader, path)
+  if (writer === true) return assumed.compare(ANYTHING, reader, path)
   if ('const' in writer || 'enum' in writer) return ofValues(writer, reader, path)
   const { anyOf, ...rest } = writer
   if (anyOf !== undefined && Object.keys(rest).length === 0)
-    return first(anyOf as Schema[], (branch) => whyUnreadable(branch, reader, path))
+    return first(anyOf as Schema[], (branch) => assumed.compare(branch, reader, path))
   return first(typesOf(writer), (type) =>
     first(Object.keys(reader), (keyword) =>
-      appliesTo(keyword, type) ? ofKeyword(keyword, type, writer, reader, path) : undefined,
+      appliesTo(keyword, type) ? ofKeyword(assumed, keyword, type, writer, reader, path) : undefined,
     ),
   )
 }
@@ -68,7 +92,14 @@ function ofValues(writer: Keywords, reader: Keywords, path: string): Problem {
   )
 }
 
-function ofKeyword(keyword: string, type: string, writer: Keywords, reader: Keywords, path: string): Problem {
+function ofKeyword(
+  assumed: Assumptions,
+  keyword: string,
+  type: string,
+  writer: Keywords,
+  reader: Keywords,
+  path: string,
+): Problem {
   const [written, read] = [writer[keyword], reader[keyword]]
   const here = `${path}/${keyword}`
   const unless = (holds: boolean): Problem => (holds ? undefined : `${here} is stricter in the reader`)
@@ -93,19 +124,27 @@ function ofKeyword(keyword: string, type: string, writer: Keywords, reader: Keyw
       )
     case 'properties':
     case 'additionalProperties':
-      return ofProperties(writer, reader, path)
+      return ofProperties(assumed, writer, reader, path)
     case 'items':
     case 'prefixItems':
-      return ofItems(writer, reader, path)
+      return ofItems(assumed, writer, reader, path)
     case 'allOf':
     case 'anyOf':
-      return isSame(written, read) ? undefined : ofBranches(keyword, { ...writer, type }, read, here)
+      return isSame(written, read) ? undefined : ofBranches(assumed, keyword, narrowed(writer, type), read, here)
     default: {
       const group = GROUPS.find((keywords) => keywords.includes(keyword)) ?? [keyword]
       const isKept = !keyword.startsWith('unevaluated') && group.every((one) => isSame(writer[one], reader[one]))
       return isKept ? undefined : undecided(here)
     }
   }
+}
+
+/** Returns the same object each time, so that `Assumptions` recognises it. */
+function narrowed(writer: Keywords, type: string): Keywords {
+  if (writer['type'] === type) return writer
+  const byType = NARROWED.get(writer) ?? {}
+  NARROWED.set(writer, byType)
+  return (byType[type] ??= { ...writer, type })
 }
 
 function keepsBound(keyword: string, writer: Keywords, bound: number): boolean {
@@ -117,12 +156,18 @@ function keepsBound(keyword: string, writer: Keywords, bound: number): boolean {
   return exclusive >= limit || inclusive > limit || (inclusive === limit && !keyword.startsWith('exclusive'))
 }
 
-function ofBranches(keyword: string, writer: Keywords, branches: Schema[], path: string): Problem {
-  if (keyword === 'allOf') return first(branches, (branch, at) => whyUnreadable(writer, branch, `${path}/${at}`))
-  return branches.some((branch) => whyUnreadable(writer, branch) === undefined) ? undefined : undecided(path)
+function ofBranches(
+  assumed: Assumptions,
+  keyword: string,
+  writer: Keywords,
+  branches: Schema[],
+  path: string,
+): Problem {
+  if (keyword === 'allOf') return first(branches, (branch, at) => assumed.compare(writer, branch, `${path}/${at}`))
+  return branches.some((branch) => assumed.compare(writer, branch) === undefined) ? undefined : undecided(path)
 }
 
-function ofProperties(writer: Keywords, reader: Keywords, path: string): Problem {
+function ofProperties(assumed: Assumptions, writer: Keywords, reader: Keywords, path: string): Problem {
   const written = new Map<string, Schema>(Object.entries(writer['properties'] ?? {}))
   const read = new Map<string, Schema>(Object.entries(reader['properties'] ?? {}))
   const othersRead: Schema = reader['additionalProperties'] || true
@@ -132,24 +177,24 @@ function ofProperties(writer: Keywords, reader: Keywords, path: string): Problem
   )
   const problem = first([...new Set([...written.keys(), ...read.keys()])], (name) => {
     const here = `${path}/properties/${name}`
-    if (!written.has(name) && declaresMore !== undefined && JSON.stringify(writer[declaresMore]).includes(`"${name}"`))
+    if (!written.has(name) && declaresMore !== undefined && textOf(writer[declaresMore]).includes(`"${name}"`))
       return undecided(here)
     const mayAppear = 'patternProperties' in writer || writer['required']?.includes(name) === true
     const undeclared: Schema = 'patternProperties' in writer || (writer['additionalProperties'] ?? mayAppear)
-    return whyUnreadable(written.get(name) ?? undeclared, read.get(name) ?? othersRead, here)
+    return assumed.compare(written.get(name) ?? undeclared, read.get(name) ?? othersRead, here)
   })
   if (problem !== undefined || othersRead === true) return problem
   const here = `${path}/additionalProperties`
   const isKept =
     declaresMore === undefined ||
     (isSame(writer['patternProperties'], reader['patternProperties']) && 'additionalProperties' in writer)
-  return isKept ? whyUnreadable(writer['additionalProperties'] ?? false, othersRead, here) : undecided(here)
+  return isKept ? assumed.compare(writer['additionalProperties'] ?? false, othersRead, here) : undecided(here)
 }
 
-function ofItems(writer: Keywords, reader: Keywords, path: string): Problem {
+function ofItems(assumed: Assumptions, writer: Keywords, reader: Keywords, path: string): Problem {
   const item = (schema: Keywords, at: number): Schema => schema['prefixItems']?.[at] ?? schema['items'] ?? true
   const fixed = Math.max(writer['prefixItems']?.length ?? 0, reader['prefixItems']?.length ?? 0)
   return first(Array.from({ length: fixed + 1 }), (_, at) =>
-    whyUnreadable(item(writer, at), item(reader, at), at < fixed ? `${path}/prefixItems/${at}` : `${path}/items`),
+    assumed.compare(item(writer, at), item(reader, at), at < fixed ? `${path}/prefixItems/${at}` : `${path}/items`),
   )
 }

@@ -1,20 +1,25 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Definition } from './definition.ts'
+import { CURRENT_DRAFT, EARLIER_DRAFT, isObject, modernized } from './dialects.ts'
 import type { Schema } from './types.ts'
 
 const MAX_SUBSCHEMAS = 2000
 const MAX_DEPTH = 48
-const DIALECT = /^https:\/\/json-schema\.org\/draft\/2020-12\/schema#?$/
-const REFERENCE = /^(?:(?:ipfs:\/\/)?(b[a-z2-7]{58}))?(?:#(\/.*)?)?$/
+const REFERENCE = /^(?:(?:ipfs:\/\/)?(b[a-z2-7]{58}))?(?:#(\/.*)?|#([\w.:-]+))?$/
 
 const words = (text: string): Set<string> => new Set(text.split(/\s+/))
 const ANNOTATIONS = words(`$schema $comment $defs definitions title description default examples deprecated readOnly
   writeOnly format contentEncoding contentMediaType`)
+/** Nodes that know commands only up to version 5 refuse these. */
+const NEWER_ANNOTATIONS = words('$anchor contentSchema discriminator')
 const PLAIN = words(`type enum const multipleOf minimum maximum exclusiveMinimum exclusiveMaximum minLength maxLength
   pattern minItems maxItems uniqueItems minContains maxContains minProperties maxProperties required dependentRequired`)
 const WITH_SCHEMA = words(`items contains additionalProperties propertyNames not if then else unevaluatedItems
   unevaluatedProperties`)
 const WITH_LIST = words('allOf anyOf oneOf prefixItems')
 const WITH_MAP = words('properties patternProperties dependentSchemas')
+/** The subschemas of these keywords apply to the value itself, and not to a part of it. */
+const IN_PLACE = words('allOf anyOf oneOf not if then else dependentSchemas')
 
 export function invalidSchema(problem: string): CodedError {
   return new CodedError('E_SCHEMA_INVALID', `the schema cannot be used: ${problem}`, {
@@ -22,82 +27,187 @@ export function invalidSchema(problem: string): CodedError {
   })
 }
 
+export interface Expanded {
+  expanded: Schema
+  definitions: Definition[]
+  /** Whether nodes that know commands only up to version 5 would refuse the schema. */
+  isExtended: boolean
+}
+
+type Find = (cid: string) => unknown
+
+/** Where a subschema stands. */
+interface Place {
+  /** The document in which local references are resolved. */
+  root: unknown
+  path: string
+  depth: number
+  /** The definition that applies this subschema to its own value. */
+  owner?: Definition | undefined
+  /** `unevaluatedProperties` and `unevaluatedItems` must see through references, so those beneath them are expanded. */
+  isObserved?: boolean
+}
+
+class TooLarge extends Error {}
+
 /**
- * Replaces each reference with its target and removes annotations. The result is a finite tree of known keywords, so the
- * work of a validator is bounded by the size of the tree times the size of the value.
+ * Removes annotations, and replaces each reference with its target. If that tree would be too large, as that of a
+ * recursive schema is, the references become links to definitions instead. In both forms the work of a validator is
+ * bounded by the size of the schema times the size of the value.
  *
  * @param find - returns the schema with this CID, or undefined
  * @throws {CodedError} E_SCHEMA_INVALID
  */
-export function expand(root: unknown, find: (cid: string) => unknown): Schema {
-  return new Expansion(find).schema(root, root, '#')
+export function expand(root: unknown, find: Find, isLinked = false): Expanded {
+  try {
+    return new Expansion(find, isLinked).run(root)
+  } catch (error) {
+    if (!(error instanceof TooLarge)) throw error
+    if (isLinked) throw invalidSchema(error.message)
+    return expand(root, find, true)
+  }
 }
 
 class Expansion {
-  readonly #find: (cid: string) => unknown
-  /** The subschemas that lead to the present one. */
-  readonly #open = new Set<unknown>()
+  readonly #find: Find
+  readonly #isLinked: boolean
+  /** By the subschema as it was given. */
+  readonly #definitions = new Map<unknown, { definition: Definition; root: unknown }>()
+  /** The definitions that each definition applies to its own value. */
+  readonly #inPlace = new Map<Definition, Definition[]>()
   #count = 0
+  #isExtended: boolean
 
-  constructor(find: (cid: string) => unknown) {
+  constructor(find: Find, isLinked: boolean) {
     this.#find = find
+    this.#isLinked = isLinked
+    this.#isExtended = isLinked
   }
 
-  /** @param root - the document in which local references are resolved */
-  schema(given: unknown, root: unknown, path: string): Schema {
-    if (++this.#count > MAX_SUBSCHEMAS)
-      throw invalidSchema(`it has more than ${MAX_SUBSCHEMAS} subschemas when its references are expanded`)
+  run(document: unknown): Expanded {
+    const expanded = this.#schema(document, { root: document, path: '#', depth: 0 })
+    for (const [given, { definition, root }] of this.#definitions)
+      definition.schema = this.#schema(given, { root, path: definition.path, depth: 0, owner: definition })
+    const isDone = new Map<Definition, boolean>()
+    const visit = (definition: Definition): void => {
+      if (isDone.get(definition) === false)
+        throw invalidSchema(`${definition.path} refers to itself for the same value, so a check would never end`)
+      if (isDone.has(definition)) return
+      isDone.set(definition, false)
+      this.#inPlace.get(definition)!.forEach(visit)
+      isDone.set(definition, true)
+    }
+    const definitions = [...this.#inPlace.keys()]
+    definitions.forEach(visit)
+    return { expanded, definitions, isExtended: this.#isExtended }
+  }
+
+  #schema(given: unknown, place: Place): Schema {
+    const { root, path, depth } = place
+    if (++this.#count > MAX_SUBSCHEMAS) throw new TooLarge(`it has more than ${MAX_SUBSCHEMAS} subschemas`)
     if (typeof given === 'boolean') return given
     if (!isObject(given)) throw invalidSchema(`${path} must be an object or a boolean`)
-    if (this.#open.has(given)) throw invalidSchema(`${path} refers to itself, and cycles are not supported`)
-    if (this.#open.size >= MAX_DEPTH) throw invalidSchema(`it is nested more than ${MAX_DEPTH} levels deep`)
-    if ('$schema' in given && !DIALECT.test(String(given['$schema'])))
-      throw invalidSchema(`${path}/$schema must be https://json-schema.org/draft/2020-12/schema, or be left out`)
-    this.#open.add(given)
+    if (depth >= MAX_DEPTH) throw new TooLarge(`it is nested more than ${MAX_DEPTH} levels deep`)
+    const observes = 'unevaluatedProperties' in given || 'unevaluatedItems' in given
+    if (this.#isLinked && observes && depth > 0 && !place.isObserved) return this.#link(given, place)
+    const within = { ...place, depth: depth + 1, isObserved: observes || place.isObserved === true }
     const result: Record<string, unknown> = {}
-    for (const [keyword, value] of Object.entries(given)) {
-      const isIgnored = ANNOTATIONS.has(keyword) || keyword.startsWith('x-') || (keyword === '$id' && given === root)
-      if (!isIgnored && keyword !== '$ref') result[keyword] = this.#keyword(keyword, value, root, `${path}/${keyword}`)
-    }
-    const target = '$ref' in given ? this.#reference(given['$ref'], root, `${path}/$ref`) : undefined
-    this.#open.delete(given)
-    if (target === undefined) return result
+    for (const [keyword, value] of this.#effective(given, root, path))
+      result[keyword] = this.#keyword(keyword, value, {
+        ...(IN_PLACE.has(keyword) ? within : { root, depth: depth + 1 }),
+        path: `${path}/${keyword}`,
+      })
+    if (!('$ref' in given)) return result
+    const target = this.#reference(given['$ref'], { ...within, path: `${path}/$ref` })
     if (Object.keys(result).length === 0) return target
     return { ...result, allOf: [...((result['allOf'] ?? []) as Schema[]), target] }
   }
 
-  #keyword(keyword: string, value: unknown, root: unknown, path: string): unknown {
+  /** The keywords that constrain a value, apart from `$ref`. */
+  #effective(given: Record<string, unknown>, root: unknown, path: string): [string, unknown][] {
+    const isEarlier = isObject(root) && EARLIER_DRAFT.test(String(root['$schema']))
+    const draft = String(given['$schema'])
+    if ('$schema' in given && !CURRENT_DRAFT.test(draft) && !(isEarlier && EARLIER_DRAFT.test(draft)))
+      throw invalidSchema(`${path}/$schema must name the draft 2020-12, draft-07 or draft-06, or be left out`)
+    const modern = modernized(given)
+    this.#isExtended ||= isEarlier || modern !== given
+    if (isEarlier && '$ref' in given) return []
+    return Object.entries(modern).filter(([keyword, value]) => {
+      if (ANNOTATIONS.has(keyword) || keyword.startsWith('x-') || keyword === '$ref') return false
+      if (keyword === '$id' && given === root) return false
+      const isIgnored = NEWER_ANNOTATIONS.has(keyword) || (keyword === '$id' && String(value).startsWith('#'))
+      this.#isExtended ||= isIgnored
+      return !isIgnored
+    })
+  }
+
+  #keyword(keyword: string, value: unknown, place: Place): unknown {
+    const { path } = place
+    const inner = (item: unknown, name: string | number) => this.#schema(item, { ...place, path: `${path}/${name}` })
     if (PLAIN.has(keyword)) return value
-    if (WITH_SCHEMA.has(keyword)) return this.schema(value, root, path)
+    if (WITH_SCHEMA.has(keyword)) return this.#schema(value, place)
     if (WITH_LIST.has(keyword)) {
       if (!Array.isArray(value)) throw invalidSchema(`${path} must be an array`)
-      return value.map((item, at) => this.schema(item, root, `${path}/${at}`))
+      return value.map(inner)
     }
     if (!WITH_MAP.has(keyword)) throw invalidSchema(`the keyword at ${path} is not supported`)
     if (!isObject(value)) throw invalidSchema(`${path} must be an object`)
     // Ajv would skip this property without a word.
     if (Object.hasOwn(value, '__proto__')) throw invalidSchema(`${path}/__proto__ is not supported`)
-    const entries = Object.entries(value).map(([name, item]) => [name, this.schema(item, root, `${path}/${name}`)])
-    return Object.fromEntries(entries)
+    return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(item, name)]))
   }
 
-  #reference(reference: unknown, root: unknown, path: string): Schema {
+  #reference(given: unknown, place: Place): Schema {
+    const { path } = place
+    const own = isObject(place.root) ? place.root['$id'] : undefined
+    const isOwn = typeof own === 'string' && typeof given === 'string' && !REFERENCE.test(given)
+    const reference = isOwn ? given.replace(own.replace(/#$/, ''), '') : given
     const match = typeof reference === 'string' ? REFERENCE.exec(reference) : null
     if (match === null) throw invalidSchema(`${path} must be a local reference such as #/$defs/item, or a CID`)
-    const [, cid, pointer = ''] = match
-    const document = cid === undefined ? root : this.#find(cid)
-    if (document === undefined) throw invalidSchema(`${path} names ${cid}, which is not a schema of this cell`)
-    let target: unknown = document
-    for (const step of pointer.split('/').slice(1)) {
-      const name = decodeURIComponent(step).replaceAll('~1', '/').replaceAll('~0', '~')
-      if (target === null || typeof target !== 'object' || !Object.hasOwn(target, name))
-        throw invalidSchema(`${path} points to ${pointer}, which does not exist`)
-      target = Reflect.get(target, name)
+    const [, cid, pointer = '', anchor] = match
+    this.#isExtended ||= isOwn || anchor !== undefined
+    const root = cid === undefined ? place.root : this.#find(cid)
+    if (root === undefined) throw invalidSchema(`${path} names ${cid}, which is not a schema of this cell`)
+    const target = anchor === undefined ? pointedAt(root, pointer) : anchored(root, anchor)
+    if (target === undefined) throw invalidSchema(`${path} points to ${anchor ?? pointer}, which does not exist`)
+    if (!this.#isLinked || place.isObserved) return this.#schema(target, { ...place, root })
+    return this.#link(target, { ...place, root, path: `${cid ?? ''}#${anchor ?? pointer}` })
+  }
+
+  #link(given: unknown, { root, path, owner }: Place): Schema {
+    let { definition } = this.#definitions.get(given) ?? {}
+    if (definition === undefined) {
+      definition = new Definition(path)
+      this.#definitions.set(given, { definition, root })
+      this.#inPlace.set(definition, [])
     }
-    return this.schema(target, document, path)
+    if (owner !== undefined) this.#inPlace.get(owner)!.push(definition)
+    return { linked: definition }
   }
 }
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
+function pointedAt(document: unknown, pointer: string): unknown {
+  let target = document
+  for (const step of pointer.split('/').slice(1)) {
+    const name = decodeURIComponent(step).replaceAll('~1', '/').replaceAll('~0', '~')
+    if (target === null || typeof target !== 'object' || !Object.hasOwn(target, name)) return undefined
+    target = Reflect.get(target, name)
+  }
+  return target
+}
+
+const anchorsIn = new WeakMap<object, Map<unknown, unknown>>()
+
+function anchored(document: unknown, name: string): unknown {
+  if (!isObject(document)) return undefined
+  if (!anchorsIn.has(document)) {
+    const anchors = new Map<unknown, unknown>()
+    const parts: unknown[] = [document]
+    for (const part of parts) {
+      if (isObject(part)) anchors.set(typeof part['$anchor'] === 'string' ? `#${part['$anchor']}` : part['$id'], part)
+      if (part !== null && typeof part === 'object') for (const inner of Object.values(part)) parts.push(inner)
+    }
+    anchorsIn.set(document, anchors)
+  }
+  return anchorsIn.get(document)!.get(`#${name}`)
 }

@@ -6,6 +6,7 @@ import {
   MAX_VERSIONS,
   parts,
   schemaAdd,
+  schemaAddExtended,
   schemaBind,
   schemaRemove,
   schemaUnbind,
@@ -70,7 +71,8 @@ export class Registry {
   /** Checks a new version against all earlier ones, because values that were written under any of them may still exist. */
   review({ name, schema, compatibility }: Proposal): { version: Version; mode: Compatibility; problem?: string } {
     const version = createVersion(schema, (cid) => this.#documentsOf(cid))
-    validatorOf(version)
+    // Earlier releases refuse the patterns whose cost has no bound.
+    if (validatorOf(version).weight === Infinity) version.isExtended = true
     const known = subjects.get(this.#cell.tree, name)
     const mode = compatibility ?? known?.compatibility ?? 'backward'
     if (known === undefined || mode === 'none' || known.versions.at(-1) === version.cid) return { version, mode }
@@ -103,7 +105,7 @@ export class Registry {
       })
     for (const target of bind) this.#requireFree(target, name)
     const fields = { name, cid: version.cid, was, compatibility: mode, packed: pack(version), bind }
-    await this.#cell.submit(requestOf(schemaAdd, fields))
+    await this.#cell.submit(requestOf(version.isExtended ? schemaAddExtended : schemaAdd, fields))
   }
 
   async bind(name: string, given: string): Promise<void> {

@@ -6,7 +6,7 @@ import { compatibility, MAX_BINDINGS_AT_ONCE, NAME } from './commands.ts'
 const name = z.string().regex(NAME, 'must be 1 to 64 of a-z, 0-9, ".", "_" and "-"').describe('The name of the schema')
 const target = z.string().max(256).describe('kv:PREFIX, reg:PREFIX or topic:PREFIX')
 const version = z.string().max(64).exactOptional().describe('A number or a CID; the default is the newest version')
-const schema = z.union([z.boolean(), z.record(z.string(), z.unknown())]).describe('A JSON Schema, draft 2020-12')
+const schema = z.union([z.boolean(), z.record(z.string(), z.unknown())]).describe('A JSON Schema, 2020-12 or draft-07')
 const mode = compatibility.exactOptional().describe('The default is the last mode of this schema, or backward')
 
 const schemaRow = z

@@ -18,6 +18,6 @@ export interface Schemas {
   problems(kind: BindingKind, values: readonly Written[]): (string | undefined)[]
 }
 
-/** A JSON Schema whose references are expanded and whose annotations are removed. */
+/** A JSON Schema whose references are expanded or linked, and whose annotations are removed. */
 // oxlint-disable-next-line no-explicit-any -- the meta-schema has checked the value of each keyword
 export type Schema = boolean | Record<string, any>

@@ -1,7 +1,8 @@
-import { Ajv2020, type ErrorObject } from 'ajv/dist/2020.js'
+import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js'
 import { RE2JS } from 're2js'
 import { canonicalJson } from '../../../protocols/shared/canonical-json.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import type { Definition } from './definition.ts'
 import { invalidSchema } from './expand.ts'
 import type { Schema } from './types.ts'
 
@@ -12,7 +13,7 @@ const MAX_PROBLEM_CHARS = 300
 const OPTIONS = { strict: false, validateFormats: false, ownProperties: true, logger: false } as const
 
 export interface Validator {
-  /** An upper bound for the steps that one byte of a value can cost. */
+  /** An upper bound for the steps that one byte of a value can cost. It is infinite if there is no such bound. */
   weight: number
   /** @returns why the value does not match, or undefined */
   problem(value: unknown): string | undefined
@@ -21,14 +22,14 @@ export interface Validator {
 let metaValidator: Ajv2020 | undefined
 
 /** Checks the values of the keywords. @throws {CodedError} E_SCHEMA_INVALID */
-export function checkKeywords(schema: Schema): void {
+export function checkKeywords(schema: Schema, path: string): void {
   metaValidator ??= new Ajv2020(OPTIONS)
   if (metaValidator.validateSchema(schema) === true) return
   const [first] = metaValidator.errors ?? []
-  throw invalidSchema(`#${first?.instancePath} ${first?.message}`)
+  throw invalidSchema(`${path}${first?.instancePath} ${first?.message}`)
 }
 
-/** Patterns run in linear time on RE2. @throws {CodedError} E_SCHEMA_INVALID */
+/** Patterns run in linear time on RE2, unless they look ahead or behind. @throws {CodedError} E_SCHEMA_INVALID */
 export function compile(schema: Schema): Validator {
   const programs = new Map<string, RE2JS>()
   let instructions = 0
@@ -36,6 +37,10 @@ export function compile(schema: Schema): Validator {
   const regExp = (pattern: string) => {
     const known = programs.get(pattern)
     const program = known ?? compilePattern(pattern)
+    if (program instanceof RegExp) {
+      weight = Infinity
+      return program
+    }
     programs.set(pattern, program)
     weight += program.programSize()
     if (known === undefined) instructions += program.programSize()
@@ -54,20 +59,73 @@ export function compile(schema: Schema): Validator {
     validate: (isUnique: boolean, items: unknown[]) =>
       !isUnique || new Set(items.map((item) => canonicalJson(item))).size === items.length,
   })
+  const links = new Links(ajv)
   try {
     const validate = ajv.compile(schema)
-    return { weight, problem: (value) => (validate(value) ? undefined : describe(validate.errors!.at(-1)!)) }
+    const linked = links.compile()
+    // `uniqueItems` reads a whole array, and a recursive schema can repeat that on every level.
+    weight += linked.includes('"uniqueItems":true') ? Infinity : linked.length
+    const problem = (value: unknown): string | undefined => {
+      try {
+        return validate(value) ? undefined : describe(validate.errors!.at(-1)!)
+      } finally {
+        links.forget()
+      }
+    }
+    return { weight, problem }
   } catch (error) {
     throw error instanceof CodedError ? error : invalidSchema(messageOf(error))
   }
 }
 
-function compilePattern(pattern: string): RE2JS {
+/** Checks each part of a value only once against each definition. Otherwise a recursive `anyOf` takes exponential time. */
+class Links {
+  readonly #ajv: Ajv2020
+  readonly #validators = new Map<Definition, ValidateFunction | undefined>()
+  readonly #results = new Map<Definition, Map<unknown, ErrorObject | null>>()
+
+  constructor(ajv: Ajv2020) {
+    this.#ajv = ajv.addKeyword({ keyword: 'linked', compile: (definition: Definition) => this.#keyword(definition) })
+  }
+
+  /** Compiles the definitions that the schema reaches. @returns their text */
+  compile(): string {
+    let text = ''
+    for (const definition of this.#validators.keys()) {
+      this.#validators.set(definition, this.#ajv.compile(definition.schema))
+      text += JSON.stringify(definition.schema)
+    }
+    return text
+  }
+
+  forget(): void {
+    this.#results.clear()
+  }
+
+  #keyword(definition: Definition) {
+    if (!this.#validators.has(definition)) this.#validators.set(definition, undefined)
+    const check = (value: unknown, place?: { instancePath: string }): boolean => {
+      const results = this.#results.get(definition) ?? new Map<unknown, ErrorObject | null>()
+      this.#results.set(definition, results)
+      const validate = this.#validators.get(definition)!
+      if (!results.has(value)) results.set(value, validate(value) ? null : validate.errors!.at(-1)!)
+      const error = results.get(value)
+      if (error) check.errors = [{ ...error, instancePath: place!.instancePath + error.instancePath }]
+      return error === null
+    }
+    check.errors = [] as ErrorObject[]
+    return check
+  }
+}
+
+function compilePattern(pattern: string): RE2JS | RegExp {
   if (pattern.length > MAX_PATTERN_CHARS)
     throw invalidSchema(`a pattern is longer than ${MAX_PATTERN_CHARS} characters`)
   try {
     return RE2JS.compile(RE2JS.translateRegExp(pattern))
   } catch (error) {
+    // RE2 has no lookaround, which pydantic uses for decimals.
+    if (/\(\?<?[=!]/.test(pattern)) return new RegExp(pattern, 'u')
     throw invalidSchema(`the pattern ${pattern} is not valid in RE2 (${messageOf(error)})`)
   }
 }

@@ -7,7 +7,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import { MAX_PACKED_BYTES } from './commands.ts'
 import { withDeadline } from './deadline.ts'
-import { expand, invalidSchema } from './expand.ts'
+import { expand, invalidSchema, type Expanded } from './expand.ts'
 import type { Schema } from './types.ts'
 import { checkKeywords, compile, type Validator } from './validator.ts'
 
@@ -17,11 +17,10 @@ const COMPILE_MS = 2000
 const SHA2_256 = 0x12
 
 /** One version of a schema. It includes the schemas that it refers to, so that removing those does not break it. */
-export interface Version {
+export interface Version extends Expanded {
   cid: string
   /** The version itself and the schemas that it refers to, by CID. */
   documents: Record<string, unknown>
-  expanded: Schema
 }
 
 /**
@@ -38,7 +37,7 @@ export function createVersion(document: unknown, find: (cid: string) => Version[
       if (bytes > MAX_SCHEMA_BYTES) throw invalidSchema('it is larger than 64 KiB, with the schemas that it refers to')
     }
     checkSize()
-    const expanded = expand(documents[cid], (other) => {
+    const result = expand(documents[cid], (other) => {
       for (const [key, found] of Object.entries(other in documents ? {} : (find(other) ?? {}))) {
         if (!(key in documents)) bytes += Buffer.byteLength(JSON.stringify(found))
         documents[key] ??= found
@@ -46,19 +45,21 @@ export function createVersion(document: unknown, find: (cid: string) => Version[
       checkSize()
       return documents[other]
     })
-    if (withDeadline('expanding the schema', COMPILE_MS, () => isTooLong(expanded)))
+    const schemas = [result.expanded, ...result.definitions.map(({ schema }) => schema)]
+    if (withDeadline('expanding the schema', COMPILE_MS, () => isTooLong(schemas)))
       throw invalidSchema('it is larger than 512 KiB when its references are expanded')
-    checkKeywords(expanded)
-    return { cid, documents, expanded }
+    checkKeywords(result.expanded, '#')
+    for (const { schema, path } of result.definitions) checkKeywords(schema, path)
+    return { cid, documents, ...result }
   } catch (error) {
     throw error instanceof CodedError ? error : invalidSchema(messageOf(error))
   }
 }
 
 /** References can repeat a long `enum` two thousand times, so this stops at the limit instead of building the text. */
-function isTooLong(schema: Schema): boolean {
+function isTooLong(schemas: Schema[]): boolean {
   let chars = 0
-  JSON.stringify(schema, (key, value: unknown) => {
+  JSON.stringify(schemas, (key, value: unknown) => {
     chars += key.length + (typeof value === 'string' ? value.length : 1)
     return chars > MAX_EXPANDED_CHARS ? undefined : value
   })
@@ -81,5 +82,5 @@ export function pack({ documents }: Version): Uint8Array {
 export function unpack(cid: string, packed: Uint8Array): Version {
   const text = inflateRawSync(packed, { maxOutputLength: 4 * MAX_SCHEMA_BYTES }).toString()
   const documents = JSON.parse(text) as Version['documents']
-  return { cid, documents, expanded: expand(documents[cid], (other) => documents[other]) }
+  return { cid, documents, ...expand(documents[cid], (other) => documents[other]) }
 }

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { Checker } from '../../../../node/state/schemas/checker.ts'
 import { whyUnreadable } from '../../../../node/state/schemas/compatibility.ts'
@@ -28,22 +29,21 @@ describe('schemas', () => {
   })
 
   it('are refused if they are hostile or not understood', () => {
-    const doubling = Object.fromEntries(
-      Array.from({ length: 30 }, (_, n) => [n, { allOf: [0, 1].map(() => ({ $ref: `#/$defs/${n + 1}` })) }]),
-    )
     const repeated = {
       $defs: { e: { const: 'x'.repeat(30_000) } },
       anyOf: Array.from({ length: 900 }, () => ({ $ref: '#/$defs/e' })),
     }
     for (const [schema, reason] of [
-      [{ $defs: { ...doubling, 30: text }, $ref: '#/$defs/0' }, /2000 subschemas|levels deep/],
+      [{ anyOf: Array.from({ length: 2000 }, () => true) }, /2000 subschemas/],
       [repeated, /512 KiB/],
-      [{ items: { $ref: '#' } }, /cycles/],
+      [{ anyOf: [text, { $ref: '#' }] }, /never end/],
+      [{ items: { $ref: '#' }, not: { type: 'text' } }, /type/],
+      [{ $schema: 'http://json-schema.org/draft-04/schema#' }, /draft-07/],
       [{ $ref: 'https://example.org/s.json' }, /local reference/],
       [{ $ref: '#/$defs/constructor', $defs: {} }, /does not exist/],
       [{ requried: ['id'] }, /#\/requried is not supported/],
       [{ type: 'text' }, /#\/type/],
-      [{ pattern: '(?=a)' }, /RE2/],
+      [{ pattern: '(a' }, /RE2/],
       [{ allOf: Array.from({ length: 30 }, (_, n) => ({ pattern: `${n}a{1000}` })) }, /patterns are too large/],
       [{ description: 'x'.repeat(65_536) }, /64 KiB/],
       [JSON.parse(`${'{"not":'.repeat(500)}true${'}'.repeat(500)}`), /levels deep/],
@@ -51,6 +51,61 @@ describe('schemas', () => {
       expect(() => validatorOf(versionOf(schema)))
         .to.throw(reason)
         .with.property('code', 'E_SCHEMA_INVALID')
+  })
+
+  it('of draft-07 keep their meaning', () => {
+    const schema = {
+      $schema: 'http://json-schema.org/draft-07/schema#',
+      $id: 'https://example.org/pair',
+      definitions: { n: { $id: '#number', ...integer } },
+      items: [{ $ref: '#number', maximum: 1 }, { $ref: 'https://example.org/pair#/definitions/n' }],
+      additionalItems: false,
+      dependencies: { a: ['b'], c: { required: ['d'] } },
+    }
+    const values = [[5, 5], { a: 1, b: 1 }, ['x'], [1, 'x'], [1, 2, 3], { a: 1 }, { c: 1 }]
+    expect(values.filter((value) => problem(schema, value) === undefined)).to.deep.equal(values.slice(0, 2))
+    expect([schema, { items: [text] }, text].map((one) => versionOf(one).isExtended)).to.deep.equal([true, true, false])
+  })
+
+  it('may be recursive, and check each part of a value once', () => {
+    const tree = object({ id: integer, children: { items: { $ref: '#' } } })
+    expect(problem(tree, { children: [{}, { children: [{ id: 'x' }] }] })).to.equal(
+      '/children/1/children/0/id must be integer',
+    )
+    const closed = object({ next: { $ref: '#', unevaluatedProperties: false }, id: integer })
+    expect(problem(closed, { other: 1, next: { next: { id: 1 } } })).to.equal(undefined)
+    expect(problem(closed, { next: { next: { other: 1 } } })).to.match(/^\/next\/next .*other/)
+    const sum = { anyOf: [integer, ...['+', '*'].map((op) => object({ left: { $ref: '#' }, op: { const: op } }))] }
+    const nested = (leaf) => Array.from({ length: 200 }).reduce((left) => ({ left, op: '*' }), leaf)
+    expect([1, 'x'].map((leaf) => problem(sum, nested(leaf)) === undefined)).to.deep.equal([true, false])
+    const doubling = Array.from({ length: 60 }, (_, n) => ({ allOf: [0, 1].map(() => ({ $ref: `#/$defs/${n + 1}` })) }))
+    expect(problem({ $defs: { ...doubling, 60: text }, $ref: '#/$defs/0' }, 'x')).to.equal(undefined)
+  })
+
+  it('that are recursive are compared through their references', () => {
+    const node = (more) => object({ next: { anyOf: [{ $ref: '#/$defs/node' }, { type: 'null' }] }, ...more })
+    const list = (more) => versionOf({ $defs: { node: node(more) }, items: { $ref: '#/$defs/node' } }).expanded
+    expect(whyUnreadable(list({ id: integer }), list({ id: { type: 'number' }, name: text }))).to.equal(undefined)
+    expect(whyUnreadable(list({ id: integer }), list({ id: text }))).to.match(
+      /properties\/id may be of the type integer/,
+    )
+    expect(whyUnreadable(true, versionOf({ items: { anyOf: [{ $ref: '#' }] } }).expanded)).to.equal(undefined)
+  })
+
+  it('from pydantic accept what pydantic writes', () => {
+    expect(problem({ ge: 1, le: '2000-01-01', max_digits: 3 }, 0)).to.equal('the value must be >= 1')
+    const decimal = validatorOf(versionOf({ pattern: '^(?!^[-+.]*$)[+-]?\\d*\\.?\\d*$' }))
+    expect([decimal.problem('1.5'), decimal.weight]).to.deep.equal([undefined, Infinity])
+    expect(decimal.problem('-')).to.match(/must match pattern/)
+    const { schemas, value } = JSON.parse(readFileSync(new URL('pydantic.json', import.meta.url), 'utf8'))
+    for (const schema of schemas) {
+      expect(problem(schema, value)).to.equal(undefined)
+      for (const wrong of [{ price: [] }, { pet: { kind: 'cow' } }, { parts: [{}] }])
+        expect(problem(schema, { ...value, ...wrong })).to.include(`/${Object.keys(wrong)[0]}`)
+      expect(whyUnreadable(versionOf(schema).expanded, versionOf({ ...schema, title: 'x' }).expanded)).to.equal(
+        undefined,
+      )
+    }
   })
 
   it('check patterns and unique items in linear time', () => {
