@@ -45,12 +45,27 @@ export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
 export { takeOver } from './take-over.ts'
-export { blocks, linksOf, load, type Block } from './tree-blocks.ts'
+export { decodeNode } from './tree-block.ts'
+export {
+  blocks,
+  checkBlock,
+  checkSubtree,
+  linksOf,
+  load,
+  placeBelow,
+  placeOf,
+  spend,
+  type Block,
+  type Place,
+} from './tree-blocks.ts'
+export { DIVIDER_LAYER, TreeNode, type NodeRef } from './tree-node.ts'
+export { decodeLinks, encodeLinks, NodeCache, tagOf, unstored, unstoredBytes, type Link } from './tree-pages.ts'
 export {
   del,
   EMPTY,
   EMPTY_ROOT,
   entries,
+  EntryCount,
   fromSorted,
   get,
   pathTo,
@@ -59,6 +74,7 @@ export {
   set,
   size,
   TreeBuilder,
+  type Hold,
   type Tree,
   type TreeEntry,
 } from './tree.ts'

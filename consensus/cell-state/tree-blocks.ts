@@ -11,7 +11,7 @@ export interface Block {
 }
 
 /** Where a node stands: its keys lie between `after` and `before`, its layer is under `under`. */
-interface Place {
+export interface Place {
   readonly cid: CID
   readonly after: string
   readonly before: string | undefined
@@ -74,18 +74,19 @@ async function loadNode(
   return new TreeNode(node.layer, node.keys, node.values, children, block)
 }
 
-function spend(budget: EntryCount, node: NodeBlock): void {
+/** @throws {CodedError} E_TREE_TOO_LARGE */
+export function spend(budget: EntryCount, node: NodeBlock): void {
   for (const key of node.keys) {
     const exceeded = budget.add(key)
     if (exceeded !== undefined) throw new CodedError('E_TREE_TOO_LARGE', `state tree: more than ${exceeded} entries`)
   }
 }
 
-function placeOf(cid: CID): Place {
+export function placeOf(cid: CID): Place {
   return { cid, after: '', before: undefined, under: 65 }
 }
 
-function placeBelow(place: Place, node: NodeBlock, at: number): Place | undefined {
+export function placeBelow(place: Place, node: NodeBlock, at: number): Place | undefined {
   const link = node.links[at]
   if (link === undefined || link === null) return undefined
   return {
@@ -96,12 +97,23 @@ function placeBelow(place: Place, node: NodeBlock, at: number): Place | undefine
   }
 }
 
-function checkBlock(place: Place, bytes: Uint8Array): NodeBlock {
+/** @throws {CodedError} E_TREE_BLOCK */
+export function checkBlock(place: Place, bytes: Uint8Array): NodeBlock {
   if (!cidOf(bytes).equals(place.cid)) throw refused(place.cid, 'does not match its hash')
   const node = decoded(place, bytes)
   const fault = faultOf(node, place)
   if (fault !== undefined) throw refused(place.cid, fault)
   return node
+}
+
+/** Checks that a subtree, which is sound in itself, may stand at a place. @throws {CodedError} E_TREE_BLOCK */
+export function checkSubtree({ cid, after, before, under }: Place, top: TreeNode): void {
+  let [first, last] = [top, top]
+  for (let below = first.children[0]; below !== undefined; below = below.children[0]) first = below
+  for (let below = last.children.at(-1); below !== undefined; below = below.children.at(-1)) last = below
+  if (top.layer >= under) throw refused(cid, 'is not under the layer of its parent')
+  if (first.keys[0]! <= after || (before !== undefined && last.keys.at(-1)! >= before))
+    throw refused(cid, 'has keys out of its range')
 }
 
 function decoded({ cid }: Place, bytes: Uint8Array): NodeBlock {

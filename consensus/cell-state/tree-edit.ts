@@ -30,8 +30,9 @@ export function remove(node: Maybe, key: string): Maybe {
   if (node === undefined) return undefined
   const at = lowerBound(node.keys, key)
   if (node.keys[at] !== key) {
-    const child = remove(node.children[at], key)
-    return child === node.children[at] ? node : withChild(node, at, child)
+    const before = node.children[at]
+    const child = remove(before, key)
+    return child === before ? node : withChild(node, at, child)
   }
   const joined = merge(node.children[at], node.children[at + 1])
   if (node.keys.length === 1) return joined

@@ -6,10 +6,26 @@ import { decodeNode, encodeNode, lengthOf, type NodeBlock } from './tree-block.t
 
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
-const DIVIDER_LAYER = 64
-const NO_CHILDREN: readonly undefined[] = []
+export const DIVIDER_LAYER = 64
+const NONE: readonly never[] = []
 
 type Content = Pick<NodeBlock, 'keys' | 'values'>
+
+/** What a stored node consists of. */
+export interface NodeBody {
+  readonly block: Uint8Array
+  readonly children: readonly (TreeNode | undefined)[]
+  /** Decoded at the first use. */
+  content: Content | undefined
+}
+
+/** Supplies the bodies of stored nodes. */
+export interface NodeSource {
+  read(node: TreeNode): NodeBody
+}
+
+/** Describes a stored node without its contents. */
+export type NodeRef = Pick<TreeNode, 'id' | 'layer' | 'count' | 'digest'>
 
 /**
  * A fixed-size cache of decoded leaves, because a leaf that is read is usually read again to be written. Other leaves
@@ -21,14 +37,16 @@ let turn = 0
 /**
  * A node of a Merkle search tree: all keys of one layer within a range, and between them the nodes of what lies lower.
  * A child's layer is under its parent's, layers may be skipped, no node is without keys: so the same keys always give
- * the same nodes. Never changed once made; how it is kept changes when it is hashed.
+ * the same nodes. Never changed once made; how it is kept changes when it is hashed, and again when it is stored.
  */
 export class TreeNode {
   readonly layer: number
-  /** one more than keys; none at all in layer 0 */
-  readonly children: readonly (TreeNode | undefined)[]
   /** entries of the whole subtree */
-  readonly count: number
+  count: number
+  /** The number under which the node is stored; 0 while it is only in memory. */
+  id = 0
+  #source: NodeSource | undefined
+  #children: readonly (TreeNode | undefined)[]
   #content: Content | undefined
   #block: Uint8Array | undefined
   /** The block's hash as latin1, which takes a third of the memory of an array. */
@@ -42,20 +60,48 @@ export class TreeNode {
     block?: Uint8Array,
   ) {
     this.layer = layer
-    this.children = layer === 0 ? NO_CHILDREN : children
+    this.#children = layer === 0 ? NONE : children
     this.#content = { keys, values }
     let count = keys.length
-    for (const child of this.children) count += child === undefined ? 0 : child.count
+    for (const child of this.#children) count += child === undefined ? 0 : child.count
     this.count = count
     if (block !== undefined) this.#settle(block)
+  }
+
+  /** Returns a node whose body is read from `source` whenever it is needed. */
+  static stored(source: NodeSource, { id, layer, count, digest }: NodeRef): TreeNode {
+    const node = new TreeNode(layer, NONE, NONE, NONE)
+    node.count = count
+    node.#hash = Buffer.from(digest.buffer, digest.byteOffset, digest.byteLength).toString('latin1')
+    node.#leave(source, id)
+    return node
+  }
+
+  /** Gives up the node's body, which `source` now has under `id`. @returns that body */
+  store(source: NodeSource, id: number): NodeBody {
+    const body = { block: this.block, children: this.#children, content: this.#content }
+    this.#leave(source, id)
+    return body
+  }
+
+  #leave(source: NodeSource, id: number): void {
+    this.id = id
+    this.#source = source
+    this.#children = NONE
+    this.#content = this.#block = undefined
   }
 
   /** Returns an empty node with this node's hash. It stands for a subtree that nobody will read. */
   stub(): TreeNode {
     const stub = new TreeNode(0, [], [], [])
-    this.settle()
+    this.#hash ?? this.settle()
     stub.#hash = this.#hash
     return stub
+  }
+
+  /** One more than keys; none at all in layer 0. A stored node may return other objects at each call. */
+  get children(): readonly (TreeNode | undefined)[] {
+    return this.#source === undefined || this.layer === 0 ? this.#children : this.#source.read(this).children
   }
 
   /** ascending, ≥ 1 */
@@ -68,7 +114,9 @@ export class TreeNode {
   }
 
   get content(): Content {
-    return this.#content ?? this.#decode()
+    if (this.#source === undefined) return this.#content ?? this.#decode()
+    const body = this.#source.read(this)
+    return (body.content ??= decodeNode(body.block, Infinity))
   }
 
   get cid(): CID {
@@ -83,8 +131,8 @@ export class TreeNode {
 
   /** The size of the block, without hashing anything. */
   get byteLength(): number {
-    if (this.#block !== undefined) return this.#block.byteLength
-    return lengthOf({ layer: this.layer, ...this.content, links: this.children.map((child) => child ?? null) })
+    if (this.#hash !== undefined) return this.block.byteLength
+    return lengthOf({ layer: this.layer, ...this.content, links: this.#children.map((child) => child ?? null) })
   }
 
   get block(): Uint8Array {
@@ -93,6 +141,7 @@ export class TreeNode {
 
   /** A hashed node is unlikely to change again, so it is kept as its block from now on. @returns the block */
   settle(): Uint8Array {
+    if (this.#source !== undefined) return this.#source.read(this).block
     if (this.#block !== undefined) return this.#block
     const links = this.children.map((child) => child?.digest ?? null)
     const block = encodeNode({ layer: this.layer, keys: this.keys, values: this.values, links })

@@ -18,6 +18,13 @@ import { cidOf, layerOf, lowerBound, TreeNode } from './tree-node.ts'
  */
 export interface Tree {
   readonly top: TreeNode | undefined
+  /** A store keeps the tree's blocks for as long as this object is reachable. */
+  readonly hold?: Hold | undefined
+}
+
+export interface Hold {
+  /** A weaker hold, which does not keep the annex. */
+  readonly core?: Hold
 }
 
 export type TreeEntry = readonly [key: string, value: Uint8Array]
@@ -43,7 +50,11 @@ function isDivided(top: TreeNode | undefined): top is TreeNode & { keys: [typeof
 export function withoutAnnex(tree: Tree): Tree {
   const { top } = tree
   if (!isDivided(top)) return tree
-  return { top: new TreeNode(top.layer, top.keys, top.values, [top.children[0], top.children[1]?.stub()]) }
+  const [core, annex] = top.children
+  return {
+    top: new TreeNode(top.layer, top.keys, top.values, [core, annex?.stub()]),
+    hold: tree.hold?.core ?? tree.hold,
+  }
 }
 
 /** Counts the keys that are less than `key`, without visiting them. */
@@ -114,16 +125,16 @@ export function largestNodeOnPath({ top }: Tree, key: string): number {
  * @param value - ≤ 4096 bytes; never to be changed afterwards
  * @throws {CodedError} E_TREE_ENTRY for a key or value out of these bounds
  */
-export function set({ top }: Tree, key: string, value: Uint8Array): Tree {
+export function set({ top, hold }: Tree, key: string, value: Uint8Array): Tree {
   checkEntry(key, value)
   // Most writes replace a value. They need no layer, whose hash would be half of the work.
-  return { top: replace(top, key, value) ?? insert(top, key, value) }
+  return { top: replace(top, key, value) ?? insert(top, key, value), hold }
 }
 
 /** @returns the same tree when it has no such key */
 export function del(tree: Tree, key: string): Tree {
   const top = remove(tree.top, key)
-  return top === tree.top ? tree : { top }
+  return top === tree.top ? tree : { top, hold: tree.hold }
 }
 
 /** CIDv1, dag-cbor, sha2-256; only nodes made since the last call are hashed. */
@@ -137,9 +148,11 @@ export function root({ top }: Tree): CID {
  * @param range.prefix - only keys that begin so
  * @param range.from - only keys ≥ this; `${last}\0` goes on after the last key of a page
  */
-export function* entries({ top }: Tree, range: { prefix?: string; from?: string } = {}): Generator<TreeEntry> {
+export function* entries({ top, hold }: Tree, range: { prefix?: string; from?: string } = {}): Generator<TreeEntry> {
   const { prefix = '', from = '' } = range
   const open = seek(top, from > prefix ? from : prefix)
+  // The caller may keep nothing but this generator, so the generator keeps the hold.
+  if (open[0] !== undefined) open[0].hold = hold
   for (let place = open.at(-1); place !== undefined; place = open.at(-1)) {
     const { keys, values, children, at } = place
     const key = keys[at]
@@ -157,6 +170,7 @@ export function* entries({ top }: Tree, range: { prefix?: string; from?: string 
 /** The contents of a node, and the position of the next key to yield. */
 interface Place extends Pick<TreeNode, 'keys' | 'values' | 'children'> {
   at: number
+  hold?: Hold | undefined
 }
 
 /** The way down to the first key ≥ `from`. */
@@ -205,6 +219,16 @@ export class TreeBuilder {
     node.keys.push(key)
     node.values.push(value)
     node.children.push(before)
+  }
+
+  /** The subtrees that are complete. A caller that stores them from time to time needs little memory. */
+  closed(): TreeNode[] {
+    return this.#spine.flatMap(({ children }) => children.filter((child) => child !== undefined))
+  }
+
+  /** Keeps only the hashes of the complete subtrees. The finished tree then has its root, but cannot be read. */
+  forget(): void {
+    for (const { children } of this.#spine) children.forEach((child, at) => (children[at] = child?.stub()))
   }
 
   finish(): Tree {

@@ -26,7 +26,7 @@ export const MAX_BLOCKS_BYTES = 4_194_304
 /** Requests for blocks under way during one fetch. */
 export const FETCH_CONCURRENCY = 4
 /** The most blocks in one snapshot, counting shared blocks each time. It stops an endless tree. */
-export const MAX_SNAPSHOT_BLOCKS = 1_048_576
+export const MAX_SNAPSHOT_BLOCKS = 33_554_432
 
 /** What may wait for one member, besides the batch that is being written. It holds 48 appends of the largest command. */
 export const BULK_QUEUE = { bytes: 13_631_488, count: 4_096 } as const

@@ -1,15 +1,7 @@
 import { readFile } from 'node:fs/promises'
-import { decode } from '@ipld/dag-cbor'
 import { CELL_OPTIONS } from '../../consensus/raft/index.ts'
-import {
-  EMPTY,
-  entries as allEntries,
-  fromSorted,
-  set,
-  type Tree,
-  type TreeEntry,
-} from '../../consensus/cell-state/index.ts'
-import { StateStore } from '../../node/mesh/cell/state-store.ts'
+import { entries as allEntries, type Tree, type TreeEntry } from '../../consensus/cell-state/index.ts'
+import { STATE_DATABASE, StateStore } from '../../node/mesh/cell/state-store.ts'
 import { openDatabase } from '../../node/base/storage/database.ts'
 import { RealCell } from '../helpers/cell.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -63,15 +55,23 @@ export async function nodeFigures({ what, plant, maxRssMb }: StateCase): Promise
 
 /** As if commands had led there: what the node had, and the entries, ascending, under the same applied index. */
 export async function plant(cell: RealCell, added: (before: Tree) => Iterable<TreeEntry>): Promise<void> {
-  const database = await openDatabase(cell.stage.path('a', 'cell', 'state'), { onFatal: () => undefined })
-  const stamp = decode((await database.sublevel('cell-state').get('stamp'))!) as { incarnation: Uint8Array }
-  const store = await StateStore.open(database, stamp.incarnation)
-  let before = EMPTY
-  for await (const [key, value] of store.load()) before = set(before, key, value)
-  let tree = fromSorted(added(before))
-  for (const [key, value] of allEntries(before)) tree = set(tree, key, value)
-  await store.replaceAll(store.applied, allEntries(tree))
+  const [directory, onFatal] = [cell.stage.path('a', 'cell', 'state'), () => undefined]
+  const database = await openDatabase(directory, { ...STATE_DATABASE, onFatal })
+  const store = await StateStore.open({ database, directory, onFatal }, new Uint8Array())
+  const before = store.tree!
+  await store.replaceAll(store.applied, merged([...allEntries(before)], added(before)))
+  await store.close()
   await database.close()
+}
+
+/** Merges two ascending runs of entries. Where both have a key, the value of `few` is taken. */
+function* merged(few: TreeEntry[], many: Iterable<TreeEntry>): Generator<TreeEntry> {
+  let at = 0
+  for (const entry of many) {
+    while (at < few.length && few[at]![0] < entry[0]) yield few[at++]!
+    if (few[at]?.[0] !== entry[0]) yield entry
+  }
+  yield* few.slice(at)
 }
 
 /** So many commands that a follower cannot have them from the log, and needs the snapshot. */

@@ -31,6 +31,8 @@ export interface Database {
    * @param prefix - the prefix of the sublevels' names; a whole name ends in `!`
    */
   rows(prefix?: string): AsyncIterable<DatabaseRow>
+  /** Returns the space of deleted rows between two keys to the file system. LevelDB alone may take long to do so. */
+  compact(sublevel: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void>
   /** Waits for accepted writes. Idempotent. */
   close(): Promise<void>
 }
@@ -75,6 +77,8 @@ export interface DatabaseOptions {
   configKey?: string
   /** What the operator is to do when this database is damaged: the hint of E_STORAGE_CORRUPT. */
   remedy?: string
+  /** The newest data version that the caller can read, if it is above DATA_VERSION (see {@link setVersion}). */
+  newestVersion?: number
   /** LevelDB options that differ from its defaults. */
   level?: Pick<OpenOptions, 'cacheSize' | 'compression' | 'maxOpenFiles' | 'writeBufferSize'>
 }
@@ -103,7 +107,7 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     await level.open()
     mark = await SyncMark.open(directory, sequence)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
-    await checkVersion(level, database, directory)
+    await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
     opened = true
     OPENED.set(directory, database)
     return database
@@ -163,6 +167,11 @@ class LevelDatabase implements Database {
     }
   }
 
+  async compact({ name }: Sublevel, from: Uint8Array, to: Uint8Array): Promise<void> {
+    const prefix = Buffer.from(`!${name}!`)
+    await this.#level.compactRange(Buffer.concat([prefix, from]), Buffer.concat([prefix, to]))
+  }
+
   async close(): Promise<void> {
     if (OPENED.get(this.#level.location) === this) OPENED.delete(this.#level.location)
     await this.#group.close()
@@ -180,6 +189,7 @@ class LevelDatabase implements Database {
           () => this.#level.getSync(key),
           () => this.#pooled.get(key),
         ),
+      readSync: (key: Uint8Array) => this.#level.getSync(key),
       readFailed: (error: unknown) => this.#readFailed(error),
       explain: this.#failures.explain,
     }
@@ -213,7 +223,13 @@ class LevelDatabase implements Database {
   }
 }
 
-async function checkVersion(level: Level, database: Database, directory: string): Promise<void> {
+/** Sets the data version of one database durably. Releases that do not know the version refuse to open it. */
+export async function setVersion(database: Database, version: number): Promise<void> {
+  const [meta, value] = [database.sublevel(META), Buffer.from(String(version))]
+  if (!value.equals((await meta.get(VERSION_KEY))!)) await meta.put(VERSION_KEY, value)
+}
+
+async function checkVersion(level: Level, database: Database, directory: string, newest: number): Promise<void> {
   const meta = database.sublevel(META)
   const stored = await meta.get(VERSION_KEY)
   if (stored === undefined) {
@@ -222,10 +238,10 @@ async function checkVersion(level: Level, database: Database, directory: string)
   }
   const version = Number(Buffer.from(stored).toString())
   if (!Number.isInteger(version) || version < 1) throw corrupt(directory, 'its version record is not a number')
-  if (version > DATA_VERSION) {
+  if (version > newest) {
     throw new CodedError(
       'E_DATA_VERSION',
-      `${directory} was written by a newer release (data version ${version}, this one reads up to ${DATA_VERSION})`,
+      `${directory} was written by a newer release (data version ${version}, this one reads up to ${newest})`,
       { hint: 'install that release again; data is never downgraded' },
     )
   }

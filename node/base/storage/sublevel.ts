@@ -35,6 +35,8 @@ export interface Sublevel {
   readonly name: string
   /** @throws {CodedError} E_STORAGE_CORRUPT */
   get(key: Key): Promise<Uint8Array | undefined>
+  /** Reads on the event loop, however long the disk takes. @throws {CodedError} E_STORAGE_CORRUPT */
+  getSync(key: Key): Uint8Array | undefined
   has(key: Key): Promise<boolean>
   put(key: Key, value: Uint8Array, options?: WriteOptions): Promise<void>
   del(key: Key, options?: WriteOptions): Promise<void>
@@ -50,6 +52,7 @@ export interface SublevelHost {
   commit(commit: Commit<LevelOperation>): Promise<void>
   /** @param key - with the prefix of its sublevel */
   read(key: Uint8Array): Stored | Promise<Stored>
+  readSync(key: Uint8Array): Stored
   /** Turns a failed read into an error of ours, and stops the node where the store is broken. */
   readFailed(error: unknown): unknown
   /** Turns a failed read into an error of ours. */
@@ -85,6 +88,16 @@ export class LevelBackedSublevel implements Sublevel {
     try {
       const bytes = toBytes(key)
       const sealed = await this.#host.read(this.#prefixed(bytes))
+      return sealed === undefined ? undefined : this.#unseal(bytes, sealed)
+    } catch (error) {
+      throw this.#readFailed(error)
+    }
+  }
+
+  getSync(key: Key): Uint8Array | undefined {
+    try {
+      const bytes = toBytes(key)
+      const sealed = this.#host.readSync(this.#prefixed(bytes))
       return sealed === undefined ? undefined : this.#unseal(bytes, sealed)
     } catch (error) {
       throw this.#readFailed(error)

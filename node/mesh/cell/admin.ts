@@ -1,3 +1,4 @@
+import { CID } from 'multiformats/cid'
 import type { PeerId } from '@libp2p/interface'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import {
@@ -31,7 +32,7 @@ export interface CellAdminInit {
   membership: Pick<CellServiceInit['membership'], 'self' | 'member' | 'genesis'>
   headsOf: CellServiceInit['headsOf']
   machine: CellMachine
-  stores: Pick<CellStores, 'blocks'>
+  stores: Pick<CellStores, 'log'>
   /** Undefined while this node has no raft id. */
   cell: () => Cell | undefined
   /** @throws {CodedError} if this node is not taking part in its cell */
@@ -95,9 +96,9 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
   }
 
   async snapshot(): Promise<{ index: number; root: string }> {
-    const index = await this.#init.running().cell.snapshot()
-    const kept = (await this.#init.stores.blocks.snapshots()).find((snapshot) => snapshot.index === index)
-    return { index, root: kept?.root.toString() ?? '' }
+    await this.#init.running().cell.snapshot()
+    const { index, root } = this.#init.stores.log.snapshot
+    return { index, root: index === 0 ? '' : CID.decode(root).toString() }
   }
 
   async remove(peerId: string, reason: string): Promise<void> {

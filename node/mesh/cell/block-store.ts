@@ -2,14 +2,16 @@ import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { z } from 'zod'
-import { linksOf as linksOfNode } from '../../../consensus/cell-state/index.ts'
+import { blocks, linksOf as linksOfNode, root as rootOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
-/** Two snapshots are kept, because a follower may still be fetching the older one while the newer one is taken. */
 export const KEPT_SNAPSHOTS = 2
+/** Blocks are written in batches of about this size. */
+const BATCH_BYTES = 1_048_576
+const DELETED_PER_BATCH = 2000
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
 const DIGEST_BYTES = 32
@@ -36,10 +38,11 @@ export interface KeptSnapshot {
 }
 
 /**
- * Stores the blocks of the cell's snapshots. A stored block does not imply that its children are stored, because a
- * fetch stores parents first. Only the blocks that are reachable from a kept snapshot are known to be complete.
+ * Holds a spare copy of the last snapshots of a small state, from which a damaged state store is rebuilt. Earlier
+ * releases kept all snapshots here. Only the blocks that are reachable from a kept snapshot are known to be complete.
  */
 export class SnapshotBlocks {
+  readonly #database: Database
   readonly #blocks: Sublevel
   readonly #meta: Sublevel
   /** The blocks that the kept snapshots reached at the last sweep. The set is emptied when damage is found. */
@@ -49,6 +52,7 @@ export class SnapshotBlocks {
   #keeping: Promise<void> = Promise.resolve()
 
   constructor(database: Database) {
+    this.#database = database
     this.#blocks = database.sublevel('cell-blocks')
     this.#meta = database.sublevel('cell-snapshots')
   }
@@ -65,6 +69,47 @@ export class SnapshotBlocks {
     throw new CodedError('E_CELL_BLOCK_CORRUPT', 'the snapshots are those of another log', {
       hint: 'no agreed data is lost: the node takes a new snapshot',
     })
+  }
+
+  /** Durably keeps a tree as a snapshot, and deletes the blocks that no kept snapshot needs any longer. */
+  async copy(tree: Tree, index: number): Promise<void> {
+    await this.#copy(tree, index, KEPT_SNAPSHOTS)
+    try {
+      await this.sweep()
+    } catch (error) {
+      if (!isBroken(error)) throw error
+      // Drop the damaged older snapshot. The blocks that it shares with the new one are written again.
+      await this.#copy(tree, index, 1)
+      await this.sweep()
+    }
+  }
+
+  async #copy(tree: Tree, index: number, most: 1 | typeof KEPT_SNAPSHOTS): Promise<void> {
+    const release = await this.hold()
+    try {
+      let batch: SnapshotBlock[] = []
+      let bytes = 0
+      for (const block of blocks(tree, await this.known())) {
+        batch.push(block)
+        bytes += block.bytes.byteLength
+        if (bytes < BATCH_BYTES) continue
+        await this.put(batch)
+        batch = []
+        bytes = 0
+      }
+      await this.put(batch)
+      await this.keep({ index, root: rootOf(tree) }, most)
+    } finally {
+      release()
+    }
+  }
+
+  /** Deletes all snapshots. */
+  async clear(): Promise<void> {
+    if (this.#reached?.size === 0 && (await this.snapshots()).length === 0) return
+    await this.#meta.del(ROOTS_KEY)
+    await this.sweep()
+    await this.#database.compact(this.#blocks, Uint8Array.of(0), Uint8Array.of(0xff))
   }
 
   /** Stores the blocks atomically and durably. */
@@ -118,7 +163,7 @@ export class SnapshotBlocks {
     await this.#meta.put(ROOTS_KEY, record)
   }
 
-  /** Prevents sweeps until the returned function is called. Hold the store while writing or fetching a snapshot. */
+  /** Prevents sweeps until the returned function is called. Hold the store while writing or reading a snapshot. */
   async hold(): Promise<() => void> {
     while (this.#sweeping !== undefined) await this.#sweeping.catch(() => undefined)
     this.#holders++
@@ -150,8 +195,8 @@ export class SnapshotBlocks {
     // If the walk fails, the set stays empty and the next snapshot writes every block.
     this.#reached = new Set()
     this.#reached = await this.#whole((key) => dead.push(key))
-    // One batch is used, because a partial sweep could leave a block whose children are gone.
-    await this.#blocks.batch(dead.map((key) => ({ type: 'del', key })))
+    for (let at = 0; at < dead.length; at += DELETED_PER_BATCH)
+      await this.#blocks.batch(dead.slice(at, at + DELETED_PER_BATCH).map((key) => ({ type: 'del', key })))
     return dead.length
   }
 
@@ -201,15 +246,6 @@ export class SnapshotBlocks {
       cause,
     })
   }
-}
-
-/**
- * Returns the links of a block.
- *
- * @throws if it is not a block of the state tree
- */
-export function linksOf(bytes: Uint8Array): CID[] {
-  return linksOfNode(bytes).links
 }
 
 function matches(cid: CID, bytes: Uint8Array): boolean {

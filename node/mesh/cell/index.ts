@@ -1,11 +1,12 @@
 // What other features may import from this one.
 export { finishSwap, setAside } from './directory-swap.ts'
-export { readStoredState } from './log-behind.ts'
+export { openStoredState } from './log-behind.ts'
 export { corruptLog } from './log-records.ts'
 export { certifiedName, standing } from './membership-queries.ts'
 export { cellReasons, cellSummaries, notInCell } from './operations.ts'
 export { isOutdated } from './outdated.ts'
 export { labelMember, listMembers, removePeer } from './routes.ts'
+export { ScratchTree } from './scratch-tree.ts'
 export { cellSummary, type CellMemberRow } from './schemas.ts'
 export { startGeneration } from './start-generation.ts'
 export type { StateView } from './state-view.ts'

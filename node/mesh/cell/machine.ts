@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import type {
   Applied,
@@ -8,52 +9,43 @@ import type {
 } from '../../../consensus/raft/index.ts'
 import {
   applyEntries,
-  blocks,
   configurationOf,
-  entries,
   initialState,
-  load,
   root,
   stateOf,
   type Batch,
-  type Block,
   type CommandTable,
   type Halt,
   type Mark,
   type State,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { keyOf } from '../../../protocols/shared/key-of.ts'
-import { isBroken, type SnapshotBlocks } from './block-store.ts'
+import type { CodedError } from '../../../protocols/shared/errors.ts'
+import type { SnapshotBlocks } from './block-store.ts'
 import { haltOf } from './divergence.ts'
-import { REJOIN_HINT } from './log-records.ts'
-import { WriteBehind, type Changes } from './write-behind.ts'
+import { hasSpare, readSnapshot } from './restore.ts'
+import { WriteBehind } from './write-behind.ts'
 import type { StateStore } from './state-store.ts'
 
-export type { Changes }
+export type Changes = ReadonlyMap<string, Uint8Array | null>
 
-/** Snapshot blocks are written in batches of about this size. */
-const BATCH_BYTES = 1_048_576
-/** The longest time for which a fetched snapshot is protected from sweeps while it waits to be installed. */
-const OFFER_MS = 600_000
+/** A long run of entries is applied in slices of this size, between which memory and the event loop are relieved. */
+const SLICE = { entries: 256, bytes: 131_072, ms: 20 }
 
-/** The cell's state machine. The state lives in memory, is mirrored to disk lazily, and is snapshotted as blocks. */
+/** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
   readonly #store: StateStore
-  readonly #mirror: WriteBehind
+  readonly #writer: WriteBehind
   readonly #blocks: SnapshotBlocks
   readonly #onChanges: (changes: Changes) => void
   readonly #onReplaced: () => void
   readonly #onDiverged: (message: string) => Promise<CodedError | undefined>
   readonly #commands: CommandTable | undefined
   #state: State
-  /** A leader's snapshot that has been fetched and waits to be installed. */
-  #offer: { readonly index: number; readonly release: () => void; readonly timer: NodeJS.Timeout } | undefined
 
   private constructor(init: MachineInit, state: State) {
     this.#store = init.state
-    this.#mirror = new WriteBehind(init.state)
+    this.#writer = new WriteBehind(init.state)
     this.#blocks = init.blocks
     this.#onChanges = init.onChanges
     this.#onReplaced = init.onReplaced
@@ -64,9 +56,9 @@ export class CellMachine implements StateMachine {
 
   /** @throws {CodedError} E_CELL_STATE_CORRUPT, E_STATE_FORMAT */
   static async open(init: MachineInit): Promise<CellMachine> {
-    const { state } = init
-    if (state.applied === 0) return new CellMachine(init, initialState())
-    return new CellMachine(init, stateOf(await state.tree()))
+    await init.state.migrate()
+    const { tree } = init.state
+    return new CellMachine(init, tree === undefined ? initialState() : stateOf(tree))
   }
 
   get tree(): Tree {
@@ -100,95 +92,48 @@ export class CellMachine implements StateMachine {
     committed: readonly CommittedEntry[],
     configured: ReadonlyMap<number, Configuration>,
   ): Promise<readonly Applied[]> {
-    const batch = applyEntries(this.#state, committed, configured, this.#commands)
-    if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, committed[batch.applied.length]!)
-    await this.#take(batch)
-    this.#onChanges(batch.changes)
-    return batch.applied
+    const applied: Applied[] = []
+    let began = performance.now()
+    for (const slice of slicesOf(committed)) {
+      if (performance.now() - began > SLICE.ms) began = await nextTurn().then(() => performance.now())
+      const start = { ...this.#state, tree: this.#store.held(this.#state.tree) }
+      const batch = applyEntries(start, slice, configured, this.#commands)
+      // A command may have caught the error of a failed read, and its result would then be wrong.
+      this.#store.throwIfFailed()
+      if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, slice[batch.applied.length]!)
+      await this.#take(batch)
+      applied.push(...batch.applied)
+    }
+    return applied
   }
 
   async #take({ state, changes }: Batch): Promise<void> {
-    const { tree, applied } = state
-    // No entry writes the initial state, so the first write to the mirror includes the whole tree.
-    await this.#mirror.push(applied.index, this.#mirror.isEmpty ? entries(tree) : changes)
     this.#state = state
+    const room = this.#writer.push(state, changes.size)
+    this.#onChanges(changes)
+    await room
   }
 
   /** Keeps the entries before the halt. If the divergence marker is removed, the node resumes past the checkpoint. */
   async #halted(batch: Batch, halt: Halt, entry: CommittedEntry): Promise<CodedError> {
     const error = haltOf(halt, entry, batch.state.marks)
     const told = halt === 'E_STATE_DIVERGED' ? await this.#onDiverged(error.message) : undefined
-    if (batch.applied.length > 0) {
-      await this.#take(batch)
-      this.#onChanges(batch.changes)
-    }
-    await this.#mirror.settled()
+    if (batch.applied.length > 0) await this.#take(batch)
+    await this.#writer.settled()
     return told ?? error
   }
 
   async snapshot(): Promise<{ index: number; root: Uint8Array }> {
     const { tree, applied } = this.#state
-    const { index } = applied
-    this.#settleOffer(index)
-    await this.#mirror.settled()
-    await this.#store.flush()
-    await this.#keep(tree, index)
-    try {
-      await this.#blocks.sweep()
-    } catch (error) {
-      if (!isBroken(error)) throw error
-      // Drop the damaged older snapshot. The blocks that it shares with the new one are written again.
-      await this.#keep(tree, index, 1)
-      await this.#blocks.sweep()
-    }
-    return { index, root: root(tree).bytes }
+    await this.#keep(tree, applied.index)
+    return { index: applied.index, root: root(tree).bytes }
   }
 
-  /**
-   * Protects a fetched snapshot from sweeps until it is installed, overtaken by the state, or replaced by another. The
-   * engine does not report that it has refused a snapshot, so the hold also ends after `heldMs`.
-   */
-  offered(index: number, release: () => void, heldMs = OFFER_MS): void {
-    this.#endOffer()
-    this.#offer = { index, release, timer: setTimeout(() => this.#endOffer(), heldMs).unref() }
-  }
-
-  #settleOffer(applied: number): void {
-    if (this.#offer !== undefined && this.#offer.index <= applied) this.#endOffer()
-  }
-
-  #endOffer(): void {
-    clearTimeout(this.#offer?.timer)
-    this.#offer?.release()
-    this.#offer = undefined
-  }
-
-  async install(meta: SnapshotMeta): Promise<void> {
-    const release = await this.#blocks.hold()
-    try {
-      await this.#install(meta)
-    } finally {
-      release()
-    }
-    this.#settleOffer(meta.index)
-  }
-
-  async #install({ index, root: bytes }: SnapshotMeta): Promise<void> {
-    const cid = CID.decode(bytes)
-    // Both states are in memory until the new one is stored, so they share the blocks that have not changed.
-    const held = new Map(blocks(this.#state.tree).map((block) => [keyOf(block.cid.bytes), block.bytes]))
-    const tree = await load(cid, async (link) => {
-      const stored = (await this.#blocks.get(link)) ?? missing(link)
-      return held.get(keyOf(link.bytes)) ?? stored
-    }).catch(unlessBroken)
-    const state = stateOf(tree)
-    if (state.applied.index !== index) {
-      throw new CodedError('E_STATE_DIVERGED', `the snapshot of index ${index} holds a state of ${state.applied.index}`)
-    }
-    await this.#mirror.settled()
-    await this.#store.replaceAll(index, entries(tree))
-    await this.#blocks.keep({ index, root: cid })
-    this.#state = state
+  async install({ index, root: bytes }: SnapshotMeta): Promise<void> {
+    await this.#writer.settled()
+    const state = await readSnapshot({ index, root: CID.decode(bytes) }, { state: this.#store, blocks: this.#blocks })
+    await this.#keep(state.tree, index)
+    this.#state = { ...state, tree: this.#store.held(state.tree) }
     this.#onReplaced()
   }
 
@@ -198,32 +143,23 @@ export class CellMachine implements StateMachine {
    * @throws the error of a failed write
    */
   async close(): Promise<void> {
-    await this.#mirror.settled()
+    await this.#writer.settled()
   }
 
-  async #keep(tree: Tree, index: number, most?: 1): Promise<void> {
-    const release = await this.#blocks.hold()
-    try {
-      await this.#write(tree)
-      await this.#blocks.keep({ index, root: root(tree) }, most)
-    } finally {
-      release()
-    }
+  async #keep(tree: Tree, index: number): Promise<void> {
+    await this.#store.save(tree, index, { isSnapshot: true })
+    const isSmall = hasSpare(tree)
+    if (isSmall) await this.#blocks.copy(tree, index)
+    await this.#store.noteSpare(isSmall)
+    if (!isSmall) await this.#blocks.clear()
   }
+}
 
-  /** Writes the tree's blocks, except those that a kept snapshot already has. */
-  async #write(tree: Tree): Promise<void> {
-    let batch: Block[] = []
-    let bytes = 0
-    for (const block of blocks(tree, await this.#blocks.known())) {
-      batch.push(block)
-      bytes += block.bytes.byteLength
-      if (bytes < BATCH_BYTES) continue
-      await this.#blocks.put(batch)
-      batch = []
-      bytes = 0
-    }
-    if (batch.length > 0) await this.#blocks.put(batch)
+function* slicesOf(entries: readonly CommittedEntry[]): Generator<CommittedEntry[]> {
+  for (let from = 0, to = 0; from < entries.length; from = to) {
+    const end = Math.min(entries.length, from + SLICE.entries)
+    for (let bytes = 0; to < end && bytes < SLICE.bytes; to++) bytes += entries[to]!.data.byteLength
+    yield entries.slice(from, to)
   }
 }
 
@@ -242,17 +178,4 @@ export interface MachineInit {
    * @returns the error to stop with
    */
   onDiverged?: (message: string) => Promise<CodedError>
-}
-
-function missing(cid: CID): never {
-  throw new CodedError('E_CELL_BLOCK_MISSING', `block ${cid.toString()} of a snapshot is not here`)
-}
-
-/** The log depends on this snapshot and the local state is older, so the node cannot continue under its Raft id. */
-function unlessBroken(error: unknown): never {
-  if (!isBroken(error)) throw error
-  throw new CodedError(codeOf(error), `the state of the cell cannot be read here: ${messageOf(error)}`, {
-    hint: REJOIN_HINT,
-    cause: error,
-  })
 }

@@ -1,19 +1,20 @@
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { openDatabase, type Database } from '../../base/storage/database.ts'
+import { openDatabase, type Database, type DatabaseOptions } from '../../base/storage/database.ts'
 import { storageError } from '../../base/storage/storage-error.ts'
 import { SnapshotBlocks } from './block-store.ts'
 import { refuseDiverged } from './divergence.ts'
 import { DurableLog, type LogInit, type LogOwner } from './log.ts'
 import { openStateBeside } from './log-behind.ts'
 import { corruptLog } from './log-records.ts'
-import type { StateStore } from './state-store.ts'
+import { requireSpare } from './restore.ts'
+import { STATE_DATABASE, type StateStore } from './state-store.ts'
 
 export interface CellStoresInit extends LogOwner {
   /** The directory `<store>/cell`. It holds three databases, so that damage to one does not affect the others. */
   directory: string
-  /** Called once if the disk fails or the log is damaged. The caller must stop the cell and must not retry. */
+  /** Called once if the disk fails, or the log or the state is damaged. The caller must stop the cell and must not retry. */
   onFatal: (error: CodedError) => void
   onFlush?: NonNullable<LogInit['onFlush']>
 }
@@ -47,19 +48,22 @@ export async function openCellStores(init: CellStoresInit): Promise<CellStores> 
   }
   try {
     const log = await openLog(init, opened, fatal)
-    const mirror = <T>(name: string, open: (database: Database) => Promise<T>) =>
-      openMirror({ init, name, opened, renewed, fatal }, open)
-    const blocks = await mirror('blocks', async (database) => {
+    const mirror = { init, opened, renewed, fatal }
+    const blocks = await openMirror({ ...mirror, name: 'blocks' }, async (database) => {
       const blocks = new SnapshotBlocks(database)
       await blocks.bind(log.incarnation)
       await blocks.snapshots()
       return blocks
     })
-    const state = await mirror('state', (database) => openStateBeside(log, database, init.peerId))
+    const beforeRenewal = (error: CodedError) => requireSpare(log.snapshot, blocks, error)
+    const state = await openMirror({ ...mirror, name: 'state', options: STATE_DATABASE, beforeRenewal }, (database) =>
+      openStateBeside(log, { database, directory: join(init.directory, 'state'), onFatal: fatal }, init.peerId),
+    )
     listening = true
     const finish = async () => {
       // This fails if the disk has failed or the stores are closed. There is nothing to finish in either case.
       await log.finish().catch(() => undefined)
+      await state.close()
       await close()
     }
     return { log, blocks, state, renewed, close: finish }
@@ -83,6 +87,9 @@ async function openLog(init: CellStoresInit, opened: Database[], fatal: (error: 
 interface MirrorInit {
   init: CellStoresInit
   name: string
+  options?: Partial<DatabaseOptions>
+  /** Throws if the damaged store cannot be rebuilt, so that it stays where it is. */
+  beforeRenewal?: (damage: CodedError) => Promise<void>
   opened: Database[]
   renewed: CodedError[]
   fatal: (error: CodedError) => void
@@ -95,6 +102,7 @@ async function openMirror<T>(mirror: MirrorInit, open: (database: Database) => P
     return await openOnce(directory, mirror, open)
   } catch (error) {
     if (!isDamage(error)) throw error
+    await mirror.beforeRenewal?.(error)
     mirror.renewed.push(error)
     await putAside(directory)
     return openOnce(directory, mirror, open)
@@ -103,7 +111,7 @@ async function openMirror<T>(mirror: MirrorInit, open: (database: Database) => P
 
 async function openOnce<T>(directory: string, mirror: MirrorInit, open: (database: Database) => Promise<T>) {
   const onFatal = (error: CodedError) => void (isDamage(error) || mirror.fatal(error))
-  const database = await openDatabase(directory, { onFatal })
+  const database = await openDatabase(directory, { ...mirror.options, onFatal })
   try {
     const store = await open(database)
     mirror.opened.push(database)

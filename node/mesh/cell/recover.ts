@@ -7,7 +7,7 @@ import { standing } from './membership-queries.ts'
 import { planRecovery } from './recovery-plan.ts'
 import { nextStepsText, planText } from './recovery-text.ts'
 import { startGeneration } from './start-generation.ts'
-import { readSurvived, withStoppedCell, type StoppedCell } from './stopped-cell.ts'
+import { openSurvived, withStoppedCell, type StoppedCell, type Survived } from './stopped-cell.ts'
 import { readSuperseded } from './superseded.ts'
 
 export interface RecoverFlags {
@@ -17,9 +17,9 @@ export interface RecoverFlags {
 }
 
 /** `kairos cell recover` */
-export function recoverCell(io: Io, { yes, dryRun, rm = [] }: RecoverFlags): Promise<void> {
+export function recoverCell(io: Io, flags: RecoverFlags): Promise<void> {
   return withStoppedCell(io, async (stopped) => {
-    const survived = await readSurvived(stopped)
+    const survived = await openSurvived(stopped)
     if (survived === undefined)
       throw new CodedError(
         'E_CELL_NO_STATE',
@@ -28,19 +28,25 @@ export function recoverCell(io: Io, { yes, dryRun, rm = [] }: RecoverFlags): Pro
           hint: 'run the command on a node that was a member, or restore a backup',
         },
       )
-    const plan = await planRecovery(stopped, survived, rm)
-    if (dryRun === true) return io.document(plan, () => planText(plan))
-    // The question must not be asked without the plan, even under --quiet.
-    if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
-      io.stderr.write(`${planText(plan)}\n`)
-    if (yes === undefined) await confirm(io, 'The other members lose their votes.')
-    io.signal.throwIfAborted()
-    const revoke = plan.revoked.map(({ peerId }) => peerId)
-    const { number, kept } = await startGeneration({ ...stopped, tree: survived.state.tree, cause: 'recover', revoke })
-    const document = { ...plan, generation: number, kept, warnings: planText(plan) }
-    await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))
-    if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
+    await recoverFrom(io, stopped, survived, flags).finally(survived.close)
   })
+}
+
+async function recoverFrom(io: Io, stopped: StoppedCell, survived: Survived, flags: RecoverFlags): Promise<void> {
+  const { yes, dryRun, rm = [] } = flags
+  const plan = await planRecovery(stopped, survived, rm)
+  if (dryRun === true) return io.document(plan, () => planText(plan))
+  // The question must not be asked without the plan, even under --quiet.
+  if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
+    io.stderr.write(`${planText(plan)}\n`)
+  if (yes === undefined) await confirm(io, 'The other members lose their votes.')
+  io.signal.throwIfAborted()
+  const revoke = plan.revoked.map(({ peerId }) => peerId)
+  const source = { tree: survived.state.tree, beforeSwap: survived.close }
+  const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke })
+  const document = { ...plan, generation: number, kept, warnings: planText(plan) }
+  await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))
+  if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
 }
 
 /** `kairos cell rejoin` */
@@ -63,9 +69,15 @@ export function rejoinCell(io: Io, { yes }: { yes?: true }): Promise<void> {
 async function isOnlyMember(stopped: StoppedCell): Promise<boolean> {
   if ((await readSuperseded(stopped.directory)) !== undefined) return false
   // Stores that cannot be read are a good reason to rejoin.
-  const survived = await readSurvived(stopped).catch(() => undefined)
-  const members = survived === undefined ? [] : standing(survived.state.tree)
-  return members.length === 1 && members[0]?.peerId === stopped.self.peerId
+  const survived = await openSurvived(stopped).catch(() => undefined)
+  try {
+    const members = survived === undefined ? [] : standing(survived.state.tree)
+    return members.length === 1 && members[0]?.peerId === stopped.self.peerId
+  } catch {
+    return false
+  } finally {
+    await survived?.close()
+  }
 }
 
 function keptText(kept: string | undefined): string {

@@ -27,7 +27,7 @@ import { CellMachine, type Changes } from './machine.ts'
 import { openCellStores, type CellStores } from './open.ts'
 import { CellPeers } from './peers.ts'
 import { cellRecord, desiredMembers, rootOf, standing } from './membership-queries.ts'
-import { restoreOffer } from './restore.ts'
+import { isOfferLost } from './restore.ts'
 import { StateView } from './state-view.ts'
 import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
@@ -135,7 +135,6 @@ export class NodeCell implements CellService {
       stores: this.#stores,
       cell: () => this.#cell,
       raftIdOf: (peer) => this.#peers.leastIdOf(peer),
-      offered: (index, release) => this.#machine.offered(index, release),
       clockAhead: (raftId, aheadMs) => this.#refuseClock(raftId, aheadMs),
       admit: (peer, incarnation) => this.#admit(peer, incarnation),
     })
@@ -255,8 +254,9 @@ export class NodeCell implements CellService {
   }
 
   async #run(id: number): Promise<void> {
-    const { log, blocks } = this.#stores
-    const isRestored = await restoreOffer(log.snapshot, blocks, this.#machine)
+    const { log } = this.#stores
+    const isRestored = await isOfferLost(log.snapshot, this.#stores)
+    if (isRestored) await this.#machine.snapshot()
     const cell = await Cell.start({
       id,
       log,

@@ -21,6 +21,8 @@ export interface GenerationInit {
   owner: LogOwner
   /** The agreed state to continue from. */
   tree: Tree
+  /** Must close the stores in `directory`, if `tree` is read from them. */
+  beforeSwap?: () => Promise<void>
   cause: Generation['cause']
   /** The highest generation that is known from elsewhere, such as the chain. */
   above?: number
@@ -43,10 +45,11 @@ export async function startGeneration(init: GenerationInit): Promise<Generation 
   await rm(draft, { recursive: true, force: true })
   // A failed write is thrown as well, so nobody needs to be told.
   const stores = await openCellStores({ ...owner, directory: draft, onFatal: () => undefined })
-  let state: State
+  let generation: Generation
   try {
     const start = { by: owner.peerId, cause, above, revoke, time: Date.now(), id: randomBytes(16) }
-    state = nextGeneration(stateOf(tree), { ...start, incarnation: stores.log.incarnation })
+    const state = nextGeneration(stateOf(tree), { ...start, incarnation: stores.log.incarnation })
+    generation = generationOf(state.tree)!
     await writeFirstState(stores, state)
     await stores.close()
   } catch (error) {
@@ -54,7 +57,8 @@ export async function startGeneration(init: GenerationInit): Promise<Generation 
     await rm(draft, { recursive: true, force: true })
     throw error
   }
-  return { ...generationOf(state.tree)!, kept: await commitSwap(directory) }
+  await init.beforeSwap?.()
+  return { ...generation, kept: await commitSwap(directory) }
 }
 
 async function writeFirstState(stores: CellStores, { tree, applied: { index, term } }: State): Promise<void> {

@@ -1,245 +1,317 @@
+import type { CID } from 'multiformats/cid'
 import { z } from 'zod'
-import { TreeBuilder, type Tree } from '../../../consensus/cell-state/index.ts'
+import {
+  decodeLinks,
+  DIVIDER_LAYER,
+  stateOf,
+  TreeBuilder,
+  type Link,
+  type NodeRef,
+  type Tree,
+  type TreeEntry,
+} from '../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
-import { keyOf } from '../../../protocols/shared/key-of.ts'
-import type { Database } from '../../base/storage/database.ts'
-import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { DATA_VERSION, setVersion, type DatabaseOptions } from '../../base/storage/database.ts'
+import { BlockIndex } from './block-index.ts'
+import { KEPT_SNAPSHOTS } from './block-store.ts'
+import { readFlatState, removeFlatState, stampRemoval } from './flat-state.ts'
+import { Intake, type IntakePorts } from './intake.ts'
+import { damagedState, NodeStore, type NodeStoreInit, type Part } from './node-store.ts'
+import { ViewHolds } from './view-holds.ts'
 
-export const STATE_VERSION = 1
-const STAMP_KEY = 'stamp'
-const GENERATIONS = ['a', 'b'] as const
-/** The batch size of `replaceAll`. Larger batches survive minor garbage collections and inflate the heap. */
-const CHUNK_BYTES = 131_072
-/**
- * LevelDB does not sync the previous log file when it starts a new one (after 4 MiB). A power cut can therefore lose
- * the end of the old file and keep the new one. To reveal such a gap, each batch writes its number into one of these
- * slots. A batch takes at least 100 bytes, so the slots cannot wrap around within one log file and hide a lost batch.
- */
-const SLOTS = 65_536
-const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_TREE_ENTRY'])
+/** The data version of a store without a spare copy. */
+const STATE_VERSION = 2
+/** The store has a cache of its own, so LevelDB's is small. */
+export const STATE_DATABASE: Partial<DatabaseOptions> = { newestVersion: STATE_VERSION, level: { cacheSize: 1 << 20 } }
+const HEAD_KEY = 'head'
+const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_TREE_ENTRY', 'E_FRAME_MALFORMED', 'E_FRAME_SCHEMA'])
+/** A sweep takes time in proportion to the entries, so it waits until this much has been written. */
+const SWEEP_AFTER = { bytes: 16_777_216, bytesPerEntry: 256 }
+/** A state that has shrunk to half is swept without such writes, but not more often than this. */
+const SHRUNK_SWEEP_MS = 60_000
+/** The index for sending snapshots is dropped when no block has been asked for in this time. */
+const SERVED_MS = 60_000
+/** The most subtrees of interrupted fetches that are remembered. */
+const MAX_PARTS = 65_536
+const BUILT_AT_ONCE_BYTES = 4_194_304
 
-const stampSchema = z.strictObject({
-  version: z.literal(STATE_VERSION),
+const bytesOf = (length: number) =>
+  z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === length)
+const whole = z.int().min(0)
+const rootSchema = z.strictObject({ index: whole, id: whole, layer: whole, count: whole, digest: bytesOf(32) })
+const headSchema = z.strictObject({
   /** The incarnation of the log that this state belongs to. */
-  incarnation: z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === 16),
-  generation: z.enum(GENERATIONS),
-  sequence: z.int().min(0),
-  /** Batches up to this number were superseded by `replaceAll`, so their slots are not checked. */
-  since: z.int().min(0),
-  applied: z.int().min(0),
+  incarnation: bytesOf(16),
+  state: rootSchema.nullable(),
+  /** Two are kept, because a follower may still be fetching the older one when the newer one is taken. */
+  snapshots: z.array(rootSchema),
+  /** Snapshots of a leader that have been fetched, and that the state has not reached. */
+  offers: z.array(rootSchema),
 })
-type Stamp = z.infer<typeof stampSchema>
-const stampCodec = defineCodec('cell state stamp', 65_536, stampSchema)
+const headCodec = defineCodec('cell state head', 4096, headSchema)
+type Head = z.infer<typeof headSchema>
+type Root = z.infer<typeof rootSchema>
 
-export type StateEntry = readonly [key: string, value: Uint8Array]
+export type StateStoreInit = NodeStoreInit
 
-export interface StateChange {
-  readonly applied: number
-  /** Keys are printable ASCII. The value undefined deletes a key. */
-  readonly changes: Iterable<readonly [key: string, value: Uint8Array | undefined]>
-}
-
-/**
- * Mirrors the state machine on disk, so that a restart need not replay the whole log. Anything that the mirror loses in
- * a power cut or to a bad disk is rebuilt from the last snapshot and the log.
- */
+/** Keeps the cell's state and its snapshots on disk, as trees that share their nodes (adr/0003-the-state-on-disk.md). */
 export class StateStore {
-  readonly #database: Database
-  readonly #meta: Sublevel
-  readonly #slots: Sublevel
-  readonly #generations: Readonly<Record<'a' | 'b', Sublevel>>
-  #stamp: Stamp
-  #proven: Tree | undefined
+  readonly #init: StateStoreInit
+  readonly #nodes: NodeStore
+  readonly #holds = new ViewHolds()
+  readonly #closed = new AbortController()
+  #head: Head
+  #hasStamp = false
+  /** The state of an earlier release, until it is saved in this format. */
+  #flat: { tree: Tree; applied: number } | undefined
+  /** Writes of the head take turns. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #sweeping: Promise<void> | undefined
+  #swept = { at: -Infinity, entries: 0 }
+  #removing: Promise<void> | undefined
+  #fetches = 0
+  #parts: NodeRef[] = []
+  #served: { roots: Root[]; index: Promise<BlockIndex>; timer: NodeJS.Timeout } | undefined
 
-  private constructor(database: Database, stamp: Stamp) {
-    this.#database = database
-    this.#meta = database.sublevel('cell-state')
-    this.#slots = database.sublevel('cell-state-slots')
-    this.#generations = { a: database.sublevel('cell-state-a'), b: database.sublevel('cell-state-b') }
-    this.#stamp = stamp
+  private constructor(init: StateStoreInit, incarnation: Uint8Array) {
+    this.#init = init
+    this.#nodes = new NodeStore(init)
+    const record = this.#nodes.meta.getSync(HEAD_KEY)
+    this.#head = record ? headCodec.decode(record) : { incarnation, state: null, snapshots: [], offers: [] }
+    if (this.#head.state !== null) this.#holds.checkpoint(this.#nodes.node(this.#head.state))
   }
 
   /**
-   * @param incarnation - the incarnation of this node's log
-   * @throws {CodedError} E_CELL_STATE_CORRUPT; the caller should create a new store
+   * Opens the store without changing it.
+   *
+   * @param incarnation - the incarnation of this node's log, for a store that is still empty
+   * @throws {CodedError} E_CELL_STATE_CORRUPT, E_STATE_FORMAT
    */
-  static async open(database: Database, incarnation: Uint8Array): Promise<StateStore> {
-    const record = await reading(() => database.sublevel('cell-state').get(STAMP_KEY))
-    const stamp = record === undefined ? emptyStamp(incarnation) : decodeStamp(record)
-    if (!Buffer.from(incarnation).equals(stamp.incarnation)) throw corrupt('it belongs to another log')
-    const store = new StateStore(database, stamp)
-    await reading(() => store.#checkSlots())
-    return store
+  static async open(init: StateStoreInit, incarnation: Uint8Array): Promise<StateStore> {
+    try {
+      const store = new StateStore(init, incarnation)
+      // If there is a head too, the node has been taken back to an earlier release since, so the rows are newer.
+      const flat = await readFlatState(init.database)
+      store.#hasStamp = flat !== undefined
+      if (flat !== undefined) store.#head.incarnation = flat.incarnation
+      if (flat !== undefined && flat.applied > 0) store.#flat = flat
+      if (store.tree !== undefined) stateOf(store.tree)
+      return store
+    } catch (error) {
+      throw DAMAGE.has(codeOf(error)) ? damagedState(init.directory, messageOf(error), error) : error
+    }
   }
 
-  /** @returns the incarnation of the log that the stored state belongs to; undefined for an empty store */
-  static async incarnationIn(database: Database): Promise<Uint8Array | undefined> {
-    const record = await reading(() => database.sublevel('cell-state').get(STAMP_KEY))
-    return record && decodeStamp(record).incarnation
+  get incarnation(): Uint8Array {
+    return this.#head.incarnation
   }
 
   get applied(): number {
-    return this.#stamp.applied
+    return this.#flat?.applied ?? this.#head.state?.index ?? 0
+  }
+
+  /** The saved state; undefined before the first save. */
+  get tree(): Tree | undefined {
+    const { state } = this.#head
+    return this.#flat?.tree ?? (state === null ? undefined : this.held({ top: this.#nodes.node(state) }))
+  }
+
+  /** Ties a view to the latest checkpoint. Call it for the latest view before that view is edited. */
+  held(tree: Tree): Tree {
+    return tree.hold === this.#holds.current ? tree : { top: tree.top, hold: this.#holds.current }
+  }
+
+  /** @throws the error of the first read that failed */
+  throwIfFailed(): void {
+    this.#nodes.throwIfFailed()
+  }
+
+  /** Converts the state of an earlier release. Its rows stay valid until the last write, and are then removed. */
+  async migrate(): Promise<void> {
+    if (this.#flat !== undefined) await this.save(this.#flat.tree, this.#flat.applied)
+    if (!this.#hasStamp) this.#removing ??= this.#inBackground(removeFlatState(this.#init.database, this.#closed.signal))
   }
 
   /**
-   * Verifies the whole state by reading it.
-   *
-   * @throws {CodedError} E_CELL_STATE_CORRUPT; the caller should create a new store
+   * An earlier release finds this store empty, and rebuilds its state from the spare copy and the log. Without a spare
+   * copy it must refuse the store.
    */
-  async prove(): Promise<void> {
-    this.#proven = await this.#read()
+  noteSpare(hasSpare: boolean): Promise<void> {
+    return setVersion(this.#init.database, hasSpare ? DATA_VERSION : STATE_VERSION)
   }
 
-  /**
-   * Returns the whole state, reusing the tree that `prove` has read.
-   *
-   * @throws {CodedError} E_CELL_STATE_CORRUPT
-   */
-  async tree(): Promise<Tree> {
-    const tree = this.#proven ?? (await this.#read())
-    this.#proven = undefined
-    return tree
+  /** Makes the latest view the saved state, atomically and durably. Its stored nodes must be from this store. */
+  async save({ top }: Tree, index: number, { isSnapshot = false } = {}): Promise<void> {
+    this.#holds.checkpoint(top!)
+    await this.#inTurn(async () => {
+      this.throwIfFailed()
+      let head = this.#head
+      await this.#nodes.write([top!], (refOf) => {
+        const state = { ...refOf(top!), index }
+        const snapshots = isSnapshot ? withRoot(head.snapshots, state) : head.snapshots
+        head = { ...head, state, snapshots, offers: head.offers.filter((offer) => offer.index > index) }
+        return this.#headParts(head)
+      })
+      this.#saved(head)
+      this.#flat = undefined
+    })
+    if (this.#fetches === 0) this.#parts = []
+    void this.#sweepIfDue()
   }
 
-  async #read(): Promise<Tree> {
-    return reading(async () => {
-      const builder = new TreeBuilder()
-      for await (const [key, value] of this.load()) builder.add(key, value)
-      return builder.finish()
+  /** Replaces the state with entries in ascending order, of which only a few are in memory at a time. */
+  async replaceAll(index: number, entries: Iterable<TreeEntry>): Promise<void> {
+    const builder = new TreeBuilder()
+    await this.#unswept(async () => {
+      let bytes = 0
+      for (const [key, value] of entries) {
+        builder.add(key, value)
+        bytes += key.length + value.byteLength
+        if (bytes < BUILT_AT_ONCE_BYTES) continue
+        await this.#inTurn(() => this.#nodes.write(builder.closed()))
+        bytes = 0
+      }
+      await this.save(builder.finish(), index)
     })
   }
 
-  /** Ascending by key. @throws {CodedError} E_CELL_STATE_CORRUPT: replace all from the last snapshot */
-  async *load(): AsyncGenerator<StateEntry> {
+  /** Returns a snapshot that was taken or fetched. */
+  snapshot(root: CID): Tree | undefined {
+    const { snapshots, offers } = this.#head
+    const found = [...snapshots, ...offers].find(({ digest }) => Buffer.compare(digest, root.multihash.digest) === 0)
+    return found && { top: this.#nodes.node(found) }
+  }
+
+  /** Returns a block of a kept snapshot, for another member. */
+  async block({ multihash: { digest } }: CID): Promise<Uint8Array | undefined> {
+    const served = this.#served
+    served?.timer.refresh()
+    const found = (await served?.index)?.find(digest)
+    if (found !== undefined || served?.roots === this.#head.snapshots) return found?.block
+    const roots = this.#head.snapshots
+    if (this.#served?.roots !== roots) {
+      clearTimeout(this.#served?.timer)
+      const timer = setTimeout(() => (this.#served = undefined), SERVED_MS).unref()
+      this.#served = { roots, timer, index: BlockIndex.of(this.#nodes, roots, this.#closed.signal) }
+    }
+    return (await this.#served.index).find(digest)?.block
+  }
+
+  /**
+   * Stores a leader's snapshot durably, so that it can be installed. Subtrees that are here already are not fetched,
+   * including those that an interrupted fetch of this process has brought.
+   */
+  async receive(index: number, root: CID, fetch: (intake: IntakePorts) => Promise<unknown>): Promise<void> {
+    await this.#sweepIfDue()
+    await this.#unswept(async () => {
+      const local = await BlockIndex.of(this.#nodes, [...rootsOf(this.#head), ...this.#parts], this.#closed.signal)
+      const intake = new Intake(this.#nodes, local, root)
+      try {
+        await fetch({ get: (cid) => intake.get(cid), put: (got) => intake.put(got), links: (got) => intake.links(got) })
+      } finally {
+        await intake.put([])
+        this.#parts = [...this.#parts, ...intake.parts].slice(-MAX_PARTS)
+      }
+      const fetched = intake.root
+      if (fetched === undefined) throw new CodedError('E_TREE_BLOCK', `state tree: the snapshot ${root} is incomplete`)
+      await this.#inTurn(async () => {
+        const head = { ...this.#head, offers: withRoot(this.#head.offers, { ...fetched, index }) }
+        await this.#init.database.batch(this.#headParts(head))
+        this.#saved(head)
+      })
+      this.#parts = []
+    })
+  }
+
+  /** Deletes the nodes that neither the state, a snapshot nor a reader's view needs. */
+  sweep(): Promise<void> {
+    this.#sweeping ??= this.#inBackground(this.#sweep()).finally(() => (this.#sweeping = undefined))
+    return this.#sweeping
+  }
+
+  /** Ends the work in the background. The caller closes the database afterwards. */
+  async close(): Promise<void> {
+    this.#closed.abort(new CodedError('E_STORAGE_CLOSED', 'the database is closed'))
+    clearTimeout(this.#served?.timer)
+    await Promise.all([this.#sweeping, this.#removing, this.#queue])
+  }
+
+  #saved(head: Head): void {
+    this.#head = head
+    this.#hasStamp = false
+  }
+
+  #headParts(head: Head): Part[] {
+    const part: Part = {
+      sublevel: this.#nodes.meta,
+      writes: [{ type: 'put', key: HEAD_KEY, value: headCodec.encode(head) }],
+    }
+    return this.#hasStamp ? [part, stampRemoval(this.#init.database)] : [part]
+  }
+
+  #inTurn<T>(work: () => T | Promise<T>): Promise<T> {
+    const done = this.#queue.then(work)
+    this.#queue = done.catch(() => undefined)
+    return done
+  }
+
+  /** No sweep begins while `work` writes nodes that no root reaches yet. */
+  async #unswept(work: () => Promise<void>): Promise<void> {
+    this.#fetches++
     try {
-      for await (const [key, value] of this.#current.entries()) yield [keyOf(key), value]
+      await work()
+    } finally {
+      this.#fetches--
+    }
+  }
+
+  async #sweepIfDue(): Promise<void> {
+    const entries = mostEntries(rootsOf(this.#head))
+    this.#swept.entries = Math.max(this.#swept.entries, entries)
+    const hasShrunk = 2 * entries < this.#swept.entries && performance.now() - this.#swept.at > SHRUNK_SWEEP_MS
+    const dueBytes = Math.max(SWEEP_AFTER.bytes, entries * SWEEP_AFTER.bytesPerEntry)
+    if (hasShrunk || this.#nodes.unsweptBytes >= dueBytes) await this.sweep()
+  }
+
+  async #sweep(): Promise<void> {
+    // Between two turns no save is half written. Later saves use only nodes that these roots reach, and new ones.
+    const start = await this.#inTurn(() => {
+      if (this.#fetches > 0 || this.#closed.signal.aborted) return undefined
+      const viewed = this.#holds.held().flatMap(({ top, isWhole }) => (isWhole ? top : this.#coreOf(top)))
+      const roots = [...rootsOf(this.#head), ...this.#parts, ...(this.#served?.roots ?? []), ...viewed]
+      this.#nodes.unsweptBytes = 0
+      this.#swept = { at: performance.now(), entries: mostEntries(roots) }
+      return { roots, limit: this.#nodes.nextId }
+    })
+    if (start !== undefined) await this.#nodes.sweep(start.roots, start.limit, this.#closed.signal)
+  }
+
+  #coreOf(top: NodeRef): (NodeRef | Link)[] {
+    if (top.layer !== DIVIDER_LAYER) return [top]
+    const [core] = decodeLinks(this.#nodes.links(top.id))
+    return core === undefined ? [] : [core]
+  }
+
+  async #inBackground(work: Promise<void>): Promise<void> {
+    try {
+      await work
     } catch (error) {
-      throw explained(error)
+      if (this.#closed.signal.aborted) return
+      const isDamage = DAMAGE.has(codeOf(error))
+      this.#nodes.fail(isDamage ? damagedState(this.#init.directory, messageOf(error), error) : (error as CodedError))
     }
   }
-
-  /** Writes each change atomically and in call order. A change is durable only after a later `flush`. */
-  async apply(change: StateChange): Promise<void> {
-    const writes: Write[] = []
-    for (const [key, value] of change.changes) {
-      writes.push(value === undefined ? { type: 'del', key } : { type: 'put', key, value })
-    }
-    await this.#commit({ ...this.#stamp, applied: change.applied }, writes, false)
-  }
-
-  /** Syncs the earlier changes. If a power cut still loses some (see SLOTS), the next start detects it. */
-  async flush(): Promise<void> {
-    await this.#commit(this.#stamp, [], true)
-  }
-
-  /** Replaces the state atomically. The caller must not call `apply` until it resolves. */
-  async replaceAll(applied: number, entries: AsyncIterable<StateEntry> | Iterable<StateEntry>): Promise<void> {
-    const from = this.#stamp.generation
-    const generation = from === 'a' ? 'b' : 'a'
-    // An earlier attempt may have crashed and left entries behind.
-    await clear(this.#generations[generation])
-    await fill(this.#generations[generation], entries)
-    const since = this.#stamp.sequence
-    await this.#commit({ ...this.#stamp, applied, generation, since }, [], true)
-    await clear(this.#generations[from])
-  }
-
-  get #current(): Sublevel {
-    return this.#generations[this.#stamp.generation]
-  }
-
-  async #commit(next: Stamp, writes: Write[], sync: boolean): Promise<void> {
-    this.#stamp = { ...next, sequence: next.sequence + 1 }
-    this.#proven = undefined
-    const { sequence } = this.#stamp
-    const parts: { sublevel: Sublevel; writes: Write[] }[] = [
-      { sublevel: this.#current, writes },
-      {
-        sublevel: this.#slots,
-        writes: [{ type: 'put', key: bigEndian(sequence % SLOTS), value: bigEndian(sequence) }],
-      },
-      { sublevel: this.#meta, writes: [{ type: 'put', key: STAMP_KEY, value: stampCodec.encode(this.#stamp) }] },
-    ]
-    await this.#database.batch(parts, { sync })
-  }
-
-  async #checkSlots(): Promise<void> {
-    const { sequence, since } = this.#stamp
-    const oldest = Math.max(since, sequence - SLOTS)
-    let found = 0
-    for await (const [, value] of this.#slots.entries()) {
-      const number = numberOf(value)
-      if (number > sequence) throw corrupt(`it ends at batch ${sequence}, ${number} was written`)
-      if (number > oldest) found++
-    }
-    if (found !== sequence - oldest) throw corrupt(`${sequence - oldest - found} of its batches are lost`)
-  }
 }
 
-async function fill(store: Sublevel, entries: AsyncIterable<StateEntry> | Iterable<StateEntry>): Promise<void> {
-  let writes: Write[] = []
-  let bytes = 0
-  for await (const [key, value] of entries) {
-    writes.push({ type: 'put', key, value })
-    bytes += key.length + value.byteLength
-    if (bytes < CHUNK_BYTES) continue
-    // Every batch is synced, because syncing only the last one would not cover LevelDB's earlier log files.
-    await store.batch(writes)
-    writes = []
-    bytes = 0
-  }
-  await store.batch(writes)
+function rootsOf({ state, snapshots, offers }: Head): Root[] {
+  return [...(state === null ? [] : [state]), ...snapshots, ...offers]
 }
 
-async function clear(store: Sublevel): Promise<void> {
-  let writes: Write[] = []
-  for await (const key of store.keys()) {
-    if (writes.push({ type: 'del', key }) < 10_000) continue
-    await store.batch(writes)
-    writes = []
-  }
-  await store.batch(writes)
+function mostEntries(roots: readonly { count: number }[]): number {
+  return roots.reduce((most, { count }) => Math.max(most, count), 0)
 }
 
-function emptyStamp(incarnation: Uint8Array): Stamp {
-  return { version: STATE_VERSION, incarnation, generation: 'a', sequence: 0, since: 0, applied: 0 }
-}
-
-function decodeStamp(record: Uint8Array): Stamp {
-  try {
-    return stampCodec.decode(record)
-  } catch (error) {
-    throw corrupt('its stamp is none of this release', error)
-  }
-}
-
-function bigEndian(value: number): Uint8Array {
-  const bytes = Buffer.alloc(8)
-  bytes.writeBigUInt64BE(BigInt(value))
-  return bytes
-}
-
-function numberOf(bytes: Uint8Array): number {
-  return Number(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).readBigUInt64BE())
-}
-
-async function reading<T>(read: () => Promise<T>): Promise<T> {
-  try {
-    return await read()
-  } catch (error) {
-    throw explained(error)
-  }
-}
-
-function explained(error: unknown): unknown {
-  return error instanceof CodedError && DAMAGE.has(error.code) ? corrupt(error.message, error) : error
-}
-
-function corrupt(what: string, cause?: unknown): CodedError {
-  return new CodedError('E_CELL_STATE_CORRUPT', `the stored state of the cell is damaged: ${what}`, {
-    hint: 'no agreed data is lost: the node rebuilds the state from its last snapshot and its log',
-    cause,
-  })
+function withRoot(roots: readonly Root[], root: Root): Root[] {
+  return [...roots.filter(({ index }) => index !== root.index), root].slice(-KEPT_SNAPSHOTS)
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { stateOf, withWholeLog, type State } from '../../../consensus/cell-state/index.ts'
+import { CID } from 'multiformats/cid'
+import { initialState, stateOf, withWholeLog, type State } from '../../../consensus/cell-state/index.ts'
 import { checkChain, meshIdOf, type Genesis, type Member } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
@@ -12,10 +13,10 @@ import { requireMembership } from '../membership/index.ts'
 import { loadNodeKey } from '../../base/storage/key-file.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
 import { finishSwap } from './directory-swap.ts'
-import { readStoredState } from './log-behind.ts'
+import { openStoredState } from './log-behind.ts'
 import type { LogOwner } from './log.ts'
-import { CellMachine } from './machine.ts'
 import { openCellStores } from './open.ts'
+import { readSnapshot } from './restore.ts'
 
 /** The cell of a full node that does not run. */
 export interface StoppedCell {
@@ -69,31 +70,39 @@ export interface Survived {
   readonly unconfirmed: number
   /** The log could not be read, so `state` is the stored state alone. */
   readonly isLogDamaged?: true
+  /** Closes the stores from which `state` is read. Idempotent. */
+  readonly close: () => Promise<void>
 }
 
 /** @returns undefined if the node has never had any state. @throws {CodedError} as `openCellStores` */
-export async function readSurvived(stopped: StoppedCell): Promise<Survived | undefined> {
+export async function openSurvived(stopped: StoppedCell): Promise<Survived | undefined> {
   const { directory } = stopped
   if (!existsSync(directory)) return undefined
   try {
-    if (existsSync(resolve(directory, 'log'))) return await readWithLog(stopped)
+    if (existsSync(resolve(directory, 'log'))) return await openWithLog(stopped)
   } catch (error) {
     if (codeOf(error) !== 'E_CELL_LOG_CORRUPT') throw error
   }
-  const tree = await readStoredState(directory)
-  return tree && { state: stateOf(tree), unconfirmed: 0, isLogDamaged: true }
+  const stored = await openStoredState(directory)
+  return stored && { state: stateOf(stored.tree), unconfirmed: 0, isLogDamaged: true, close: stored.close }
 }
 
-async function readWithLog({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
+async function openWithLog({ directory, owner }: StoppedCell): Promise<Survived | undefined> {
   const stores = await openCellStores({ ...owner, directory, onFatal: () => undefined })
+  let survived: Survived | undefined
   try {
-    const machine = await CellMachine.open({ ...stores, onChanges: () => undefined, onReplaced: () => undefined })
     const { snapshot, entries, hardState } = await stores.log.read()
-    if (snapshot.index > machine.applied) await machine.install(snapshot)
-    const state = withWholeLog(stateOf(machine.tree), entries, COMMANDS)
+    const { tree, applied } = stores.state
+    let start = tree === undefined ? initialState() : stateOf(tree)
+    if (snapshot.index > applied)
+      start = await readSnapshot({ index: snapshot.index, root: CID.decode(snapshot.root) }, stores)
+    const state = withWholeLog(start, entries, COMMANDS)
+    stores.state.throwIfFailed()
     const { index } = state.applied
-    return index === 0 ? undefined : { state, unconfirmed: index - Math.max(hardState.commit, machine.applied) }
+    const unconfirmed = index - Math.max(hardState.commit, start.applied.index)
+    if (index > 0) survived = { state, unconfirmed, close: () => stores.close() }
+    return survived
   } finally {
-    await stores.close()
+    if (survived === undefined) await stores.close()
   }
 }

@@ -14,7 +14,6 @@ import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { isCommitNotice, isForwarded, isUrgent } from '../../../wasm/raft/messages.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
-import { linksOf } from './block-store.ts'
 import { aheadBy } from './clocks.ts'
 import type { CellStores } from './open.ts'
 
@@ -27,8 +26,6 @@ export interface TransportInit {
   cell: () => Cell | undefined
   /** Returns the lowest Raft id that a full node of this cell may use (0 if it has none); undefined for other peers. */
   raftIdOf: (peer: PeerId) => number | undefined
-  /** Called when a leader's snapshot has been fetched. Its blocks are protected from sweeps until `release`. */
-  offered: (index: number, release: () => void) => void
   /** Called when a member's command was refused because its clock is `aheadMs` ahead. */
   clockAhead: (raftId: number, aheadMs: number) => void
   /**
@@ -83,7 +80,7 @@ export function createTransport(init: TransportInit): RaftTransport {
     unreachable: (raftId) => cell()?.unreachable(raftId),
     snapshotSent: (raftId, ok) => cell()?.snapshotSent(raftId, ok),
     join: async (peer, incarnation) => ({ type: 'joined', ...(await init.admit(peer, incarnation)) }),
-    block: (cid) => stores.blocks.get(cid),
+    block: async (cid) => (await stores.state.block(cid)) ?? stores.blocks.get(cid),
     refused: (peer, code) => refusals.debug('refused a stream of the cell', { peer: peer.toString(), code }),
     judge,
     log: log.forComponent('kairos:raft'),
@@ -92,22 +89,8 @@ export function createTransport(init: TransportInit): RaftTransport {
 
 async function fetchBlocks(init: TransportInit, meta: SnapshotMeta, peer: PeerId, signal: AbortSignal): Promise<void> {
   const { libp2p, judge } = init
-  const { blocks } = init.stores
   const root = CID.decode(meta.root)
-  const release = await blocks.hold()
-  try {
-    await fetchSnapshot(root, {
-      open: cellStreams(libp2p),
-      peer,
-      signal,
-      judge,
-      get: (cid) => blocks.get(cid),
-      put: (fetched) => blocks.put(fetched),
-      links: ({ bytes }) => linksOf(bytes),
-    })
-  } catch (error) {
-    release()
-    throw error
-  }
-  init.offered(meta.index, release)
+  await init.stores.state.receive(meta.index, root, (intake) =>
+    fetchSnapshot(root, { ...intake, open: cellStreams(libp2p), peer, signal, judge }),
+  )
 }

@@ -1,45 +1,52 @@
+import { unstoredBytes, type State } from '../../../consensus/cell-state/index.ts'
 import { Pause } from '../../../protocols/shared/pause.ts'
 import type { StateStore } from './state-store.ts'
 
-/** Changes within this time are written together, because a write for each turn costs too much CPU. */
-const PACE_MS = 250
-/** Above this many unwritten keys, the state machine waits for the disk (backpressure). */
-const MAX_WAITING = 16_384
-
-export type Changes = ReadonlyMap<string, Uint8Array | null>
+/** Changes within this time are written together, because each checkpoint hashes and writes whole blocks. */
+const PACE_MS = 1000
+/** Above this much memory in unwritten nodes a checkpoint begins at once, and above twice as much entries wait. */
+const UNWRITTEN_BYTES = 12_582_912
+/** The unwritten nodes are measured each time that this many keys have changed. */
+const MEASURED_EVERY = 256
 
 /**
- * Writes the state lazily. This is safe because an entry is durable in the log before it is applied, so unwritten
- * changes are applied again after a crash.
+ * Writes checkpoints of the state lazily. This is safe because an entry is durable in the log before it is applied, so
+ * unwritten changes are applied again after a crash.
  */
 export class WriteBehind {
-  readonly #store: StateStore
-  #applied: number | undefined
-  #waiting = new Map<string, Uint8Array | null>()
+  readonly #store: Pick<StateStore, 'save'>
+  #waiting: State | undefined
   #writing: Promise<void> | undefined
   #pushed = 0
+  #unmeasured = 0
+  #isDue = false
   /** The callers that wait in `settled`. While there are any, writes are not delayed. */
   #settling: { readonly upTo: number; readonly resolve: () => void }[] = []
   readonly #pause = new Pause()
   #failure: { cause: unknown } | undefined
 
-  constructor(store: StateStore) {
+  constructor(store: Pick<StateStore, 'save'>) {
     this.#store = store
   }
 
-  /** Whether nothing has been written or queued yet. */
-  get isEmpty(): boolean {
-    return this.#store.applied === 0 && this.#applied === undefined && this.#writing === undefined
-  }
-
-  /** @throws the error of an earlier failed write */
-  async push(applied: number, changes: Iterable<readonly [string, Uint8Array | null]>): Promise<void> {
+  /**
+   * Resolves when there is room for more changes.
+   *
+   * @param changed - the number of keys that differ from the previous state
+   * @throws the error of an earlier failed write
+   */
+  async push(state: State, changed: number): Promise<void> {
     this.#rethrow()
-    this.#applied = applied
+    this.#waiting = state
     this.#pushed += 1
-    for (const [key, value] of changes) this.#waiting.set(key, value)
     this.#writing ??= this.#run()
-    if (this.#waiting.size > MAX_WAITING) await this.settled()
+    this.#unmeasured += changed
+    if (this.#unmeasured < MEASURED_EVERY) return
+    this.#unmeasured = 0
+    const bytes = unstoredBytes(state.tree.top)
+    if (bytes > 2 * UNWRITTEN_BYTES) return this.settled()
+    this.#isDue = bytes > UNWRITTEN_BYTES
+    if (this.#isDue) this.#pause.end()
   }
 
   /**
@@ -59,12 +66,12 @@ export class WriteBehind {
 
   async #run(): Promise<void> {
     try {
-      while (this.#applied !== undefined) {
-        if (this.#settling.length === 0) await this.#pause.for(PACE_MS)
-        const [applied, waiting, pushed] = [this.#applied, this.#waiting, this.#pushed]
-        this.#applied = undefined
-        this.#waiting = new Map()
-        await this.#store.apply({ applied, changes: valuesOf(waiting) })
+      while (this.#waiting !== undefined) {
+        if (this.#settling.length === 0 && !this.#isDue) await this.#pause.for(PACE_MS)
+        const [{ tree, applied }, pushed] = [this.#waiting, this.#pushed]
+        this.#waiting = undefined
+        this.#isDue = false
+        await this.#store.save(tree, applied.index)
         this.#release(pushed)
       }
     } catch (cause) {
@@ -83,8 +90,4 @@ export class WriteBehind {
   #rethrow(): void {
     if (this.#failure !== undefined) throw this.#failure.cause
   }
-}
-
-function* valuesOf(changes: Changes): Generator<readonly [string, Uint8Array | undefined]> {
-  for (const [key, value] of changes) yield [key, value ?? undefined]
 }

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { generationOf, revocations } from '../../../consensus/cell-state/index.ts'
-import { finishSwap, readStoredState, startGeneration, readSuperseded } from '../../mesh/cell/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { finishSwap, openStoredState, startGeneration, readSuperseded } from '../../mesh/cell/index.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
@@ -99,10 +100,20 @@ async function laterKnowledge(
 ): Promise<{ above: number; revoke: string[] }> {
   if (kind === 'new') return { above: 0, revoke: [] }
   await finishSwap(directory)
-  const [tree, superseded] = [await readStoredState(directory), await readSuperseded(directory)]
-  const above = Math.max(superseded?.number ?? 0, (tree && generationOf(tree)?.number) ?? 0)
-  const revoked = tree === undefined ? [] : Array.from(revocations(tree), (one) => one.peerId)
-  return { above, revoke: revoked.filter((other) => other !== peerId) }
+  const known = (await readSuperseded(directory))?.number ?? 0
+  const stored = await openStoredState(directory)
+  if (stored === undefined) return { above: known, revoke: [] }
+  const later = { above: known, revoke: [] as string[] }
+  try {
+    later.above = Math.max(known, generationOf(stored.tree)?.number ?? 0)
+    for (const one of revocations(stored.tree)) if (one.peerId !== peerId) later.revoke.push(one.peerId)
+  } catch (error) {
+    // Damage may be the reason for the restore. What could be read still counts.
+    if (codeOf(error) !== 'E_CELL_STATE_CORRUPT') throw error
+  } finally {
+    await stored.close()
+  }
+  return later
 }
 
 async function stageFiles(paths: Paths, { files }: Identity): Promise<string[]> {

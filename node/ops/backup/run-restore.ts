@@ -11,6 +11,7 @@ import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
 import { atWorkplace, type Workplace } from '../../base/cli/workplace.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
+import { ScratchTree } from '../../mesh/cell/index.ts'
 import { finishRestore } from './commit.ts'
 import { identityFor, lostKeyOf, type Identity } from './identity.ts'
 import { placesOf } from './places.ts'
@@ -30,12 +31,14 @@ export async function runRestore(io: Io, file: string, flags: RestoreFlags): Pro
   const isPipe = file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true
   const { root } = resolvePaths({ path: io.flags.path, env: io.env })
   const temporary = isPipe ? createTemporary(temporaryParent(root)) : undefined
+  const scratch = new ScratchTree(() => createTemporary(temporaryParent(root)))
   try {
     const source = temporary === undefined ? file : join(temporary.path, 'backup')
     if (isPipe) await writeNew(source, file === '-' ? io.stdin : chunksOfFile(file, io.signal), 0o600)
-    const backup = await verifyBackup(chunksOfFile(source, io.signal))
+    const backup = await verifyBackup(chunksOfFile(source, io.signal), (subtrees) => scratch.store(subtrees))
     await atWorkplace(io, (place) => restoreAt(io, place, { backup, source, flags }))
   } finally {
+    await scratch.remove()
     await temporary?.remove()
   }
 }

@@ -1,34 +1,63 @@
 import { createReadStream } from 'node:fs'
-import { root, stateOf, TreeBuilder, type Tree } from '../../../consensus/cell-state/index.ts'
+import {
+  fromSorted,
+  root,
+  stateOf,
+  TreeBuilder,
+  type Tree,
+  type TreeEntry,
+  type TreeNode,
+} from '../../../consensus/cell-state/index.ts'
 import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { parseNodeKey } from '../../base/storage/key-file.ts'
 import { ArchiveReader, type Contents } from './archive.ts'
 import { damaged } from './frames.ts'
 
+/** The most bytes of the agreed state that are built in memory at a time. */
+const MEMORY_BYTES = 8_388_608
+/** The records that tell the format of a state. */
+const FORMAT_KEYS = new Set(['meta/applied', 'meta/format'])
+
 /** A backup that has been read to its end and found whole. */
 export interface Verified extends Contents {
   genesis: Genesis
+  /** A large state can be read only if `verifyBackup` was given a place to store it. */
   tree: Tree
 }
 
 /**
  * Checks the checksums and the signature, builds the agreed state and compares its hash with that of the header.
  *
+ * @param store - moves finished parts of a large state out of memory; without it, only their hashes are kept
  * @throws {CodedError} E_BACKUP_DAMAGED; E_DATA_VERSION or E_STATE_FORMAT for a backup of a newer release
  */
-export async function verifyBackup(chunks: AsyncIterable<Uint8Array>): Promise<Verified> {
+export async function verifyBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  store?: (subtrees: TreeNode[]) => Promise<void>,
+): Promise<Verified> {
   const reader = new ArchiveReader()
   const builder = new TreeBuilder()
+  const format: TreeEntry[] = []
+  let bytes = 0
   for await (const { section, rows } of reader.frames(chunks)) {
     if (section !== 'state') continue
-    // The values are copied, so that the tree does not hold on to the frames.
-    inspected(() => rows.forEach(([key, value]) => builder.add(Buffer.from(key).toString(), Uint8Array.from(value))))
+    for (const row of rows) {
+      // The values are copied, so that the tree does not hold on to the frames.
+      const [key, value] = [Buffer.from(row[0]).toString(), Uint8Array.from(row[1])]
+      inspected(() => builder.add(key, value))
+      if (FORMAT_KEYS.has(key)) format.push([key, value])
+      bytes += key.length + value.byteLength
+    }
+    if (bytes < MEMORY_BYTES) continue
+    bytes = 0
+    if (store === undefined) builder.forget()
+    else await store(builder.closed())
   }
   const { header, files } = reader.contents
   const tree = builder.finish()
   if (root(tree).toString() !== header.root) throw damaged('its state does not match the hash in its header')
-  stateOf(tree)
+  stateOf(fromSorted(format))
   const genesis = inspected(() => parseGenesis(JSON.parse(String(files.genesis))))
   if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis is that of another mesh')
   const key = files.key && inspected(() => parseNodeKey(String(files.key), 'the backup'))

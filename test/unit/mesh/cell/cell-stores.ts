@@ -2,6 +2,10 @@ import { ClassicLevel } from 'classic-level'
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { CID } from 'multiformats/cid'
+import { openDatabase } from '../../../../node/base/storage/database.ts'
+import { removeFlatState } from '../../../../node/mesh/cell/flat-state.ts'
+import { StateStore } from '../../../../node/mesh/cell/state-store.ts'
 import type { Configuration, Entry, SnapshotMeta } from '../../../../consensus/raft/index.ts'
 import { openCellStores, type CellStores } from '../../../../node/mesh/cell/open.ts'
 import type { LogFlush } from '../../../../node/mesh/cell/log.ts'
@@ -27,6 +31,24 @@ export const write = (entries: Entry[], hardState?: { term: number; vote: number
   hardState,
   snapshot: undefined,
 })
+
+/** Brings a snapshot from one store to another as a fetch does, and breaks off after `most` blocks. @returns the blocks sent */
+export async function transfer(from: StateStore, to: StateStore, index: number, root: CID, most = Infinity) {
+  let sent = 0
+  await to.receive(index, root, async ({ get, put, links }) => {
+    for (const ahead = [root]; ahead.length > 0;) {
+      const cid = ahead.pop()!
+      let bytes = await get(cid)
+      if (bytes === undefined) {
+        if (++sent > most) throw new Error('the connection broke')
+        bytes = (await from.block(cid))!
+        await put([{ cid, bytes }])
+      }
+      ahead.push(...links({ cid, bytes }))
+    }
+  })
+  return sent
+}
 
 /** A cell's directory of its own, and what its stores reported. */
 export class CellDirectory {
@@ -72,6 +94,27 @@ export class CellDirectory {
     const directory = join(this.root, name)
     await cp(this.path, directory, { recursive: true, filter: (path) => !path.endsWith('LOCK') })
     return directory
+  }
+
+  /** Converts the state of an earlier release, and fails as in a crash after `most` writes. @returns whether it ended */
+  async migrate(cell: string, most = Infinity): Promise<boolean> {
+    const [directory, onFatal] = [join(cell, 'state'), () => undefined]
+    const database = await openDatabase(directory, { onFatal })
+    let writes = 0
+    for (const target of [database, database.sublevel('cell-state-a'), database.sublevel('cell-state-slots')]) {
+      const batch = target.batch.bind(target) as (...args: unknown[]) => Promise<void>
+      target.batch = (...args: unknown[]) => (++writes > most ? Promise.reject(new Error('killed')) : batch(...args))
+    }
+    const state = await StateStore.open({ database, directory, onFatal }, new Uint8Array())
+    try {
+      if (state.tree!.top!.id === 0) await state.save(state.tree!, state.applied)
+      await removeFlatState(database, new AbortController().signal)
+    } catch (error) {
+      if (writes <= most) throw error
+    }
+    await state.close()
+    await database.close()
+    return writes <= most
   }
 
   /** The database as LevelDB has it, past our checks. */

@@ -16,7 +16,7 @@ import {
 import { finishSwap } from '../../../../node/mesh/cell/directory-swap.ts'
 import { standing } from '../../../../node/mesh/cell/membership-queries.ts'
 import { startGeneration } from '../../../../node/mesh/cell/start-generation.ts'
-import { readSurvived, type StoppedCell } from '../../../../node/mesh/cell/stopped-cell.ts'
+import { openSurvived, type StoppedCell } from '../../../../node/mesh/cell/stopped-cell.ts'
 import { generationHeads, successorOf } from '../../../../node/mesh/cell/succession.ts'
 import { noteSuperseded } from '../../../../node/mesh/cell/superseded.ts'
 import { bytes, commandOf, peer, type Body } from '../../consensus/cell-state/cell.ts'
@@ -74,7 +74,12 @@ describe('a new generation of a cell', () => {
     let root: string
     let stopped: StoppedCell
     const begin = () => startGeneration({ ...stopped, tree: after(...joins).tree, cause: 'recover' })
-    const stored = async () => generationOf((await readSurvived(stopped))!.state.tree)?.number
+    const stored = async () => {
+      const { state, close } = (await openSurvived(stopped))!
+      const number = generationOf(state.tree)?.number
+      await close()
+      return number
+    }
     beforeEach(async () => {
       root = await mkdtemp(join(tmpdir(), 'k-generation-'))
       stopped = { directory: join(root, 'cell'), owner: { meshId: 'mesh', peerId: B, cell: 'home' } } as StoppedCell

@@ -1,63 +1,58 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect } from 'chai'
+import { fromSorted, initialState, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { WriteBehind } from '../../../../node/mesh/cell/write-behind.ts'
-import type { StateChange, StateStore } from '../../../../node/mesh/cell/state-store.ts'
 
-const bytes = (text: string) => new TextEncoder().encode(text)
+const stateAt = (index: number) => ({ ...initialState(), applied: { index, term: 1, time: 0 } })
 
-describe('cell: the mirror of the state', () => {
+describe('cell: checkpoints of the state', () => {
   function store(fails = false) {
-    const written: { applied: number; changes: [string, Uint8Array | undefined][] }[] = []
-    const apply = async ({ applied, changes }: StateChange) => {
+    const written: number[] = []
+    const save = async (_tree: Tree, index: number) => {
       if (fails) throw new Error('no space')
-      written.push({ applied, changes: [...changes].map(([key, value]) => [key, value]) })
+      written.push(index)
     }
-    return { written, mirror: new WriteBehind({ applied: 0, apply } as unknown as StateStore) }
+    return { written, mirror: new WriteBehind({ save }) }
   }
 
-  it('what comes together is written once, of each key the last value, with the last index', async () => {
+  it('writes only the last of the states that come together', async () => {
     const { written, mirror } = store()
-    expect(mirror.isEmpty).to.equal(true)
-    await mirror.push(1, [['a', bytes('1')]])
-    expect(mirror.isEmpty).to.equal(false)
-    await mirror.push(2, [
-      ['a', null],
-      ['b', bytes('2')],
-    ])
+    await mirror.push(stateAt(1), 1)
+    await mirror.push(stateAt(2), 1)
     await mirror.settled()
-    expect(written).to.deep.equal([
-      {
-        applied: 2,
-        changes: [
-          ['a', undefined],
-          ['b', bytes('2')],
-        ],
-      },
-    ])
+    expect(written).to.deep.equal([2])
+  })
+
+  it('makes the next entries wait while too much is unwritten', async () => {
+    const { written, mirror } = store()
+    const value = new Uint8Array(4096)
+    const tree = fromSorted(Array.from({ length: 7000 }, (_, at) => [`key-${10_000 + at}`, value] as const))
+    await mirror.push({ ...stateAt(1), tree }, 7000)
+    expect(written).to.deep.equal([1])
   })
 
   it('what comes while it writes follows, and whoever waits gets all of it', async () => {
     const { written, mirror } = store()
-    const pushes = Array.from({ length: 5 }, (_, at) => mirror.push(at + 1, []))
+    const pushes = Array.from({ length: 5 }, (_, at) => mirror.push(stateAt(at + 1), 0))
     const settled = mirror.settled()
-    await mirror.push(6, [])
+    await mirror.push(stateAt(6), 0)
     await Promise.all([...pushes, settled])
     await mirror.settled()
-    expect(written.at(-1)?.applied).to.equal(6)
+    expect(written.at(-1)).to.equal(6)
   })
 
   it('who waits does not wait for what comes later, however much that is', async () => {
     const gates: PromiseWithResolvers<void>[] = []
-    const apply = () => {
+    const save = () => {
       const gate = Promise.withResolvers<void>()
       gates.push(gate)
       return gate.promise
     }
-    const mirror = new WriteBehind({ applied: 0, apply } as unknown as StateStore)
-    await mirror.push(1, [])
+    const mirror = new WriteBehind({ save })
+    await mirror.push(stateAt(1), 0)
     const settled = mirror.settled()
     await turn()
-    await mirror.push(2, [])
+    await mirror.push(stateAt(2), 0)
     gates[0]!.resolve()
     await settled
     const later = mirror.settled()
@@ -69,8 +64,8 @@ describe('cell: the mirror of the state', () => {
 
   it('a write that failed is told to whoever comes next, and nothing more is taken', async () => {
     const { mirror } = store(true)
-    await mirror.push(1, [])
+    await mirror.push(stateAt(1), 0)
     expect(await mirror.settled().catch(String)).to.equal('Error: no space')
-    expect(await mirror.push(2, []).catch(String)).to.equal('Error: no space')
+    expect(await mirror.push(stateAt(2), 0).catch(String)).to.equal('Error: no space')
   })
 })

@@ -1,12 +1,14 @@
 import { expect } from 'chai'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
-import { blocks as blocksOf, commandCodec, type Command } from '../../../../consensus/cell-state/index.ts'
+import { commandCodec, type Command } from '../../../../consensus/cell-state/index.ts'
 import { CellMachine } from '../../../../node/mesh/cell/machine.ts'
 import type { CellStores } from '../../../../node/mesh/cell/open.ts'
 import { rootOf } from '../../../../node/mesh/cell/membership-queries.ts'
-import { restoreOffer } from '../../../../node/mesh/cell/restore.ts'
+import { isOfferLost } from '../../../../node/mesh/cell/restore.ts'
 import { refused } from '../../base/storage/refused.ts'
-import { CellDirectory, NOBODY } from './cell-stores.ts'
+import { CellDirectory, NOBODY, transfer } from './cell-stores.ts'
 
 const PEER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'
 
@@ -65,58 +67,34 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
       await machine.close()
     }))
 
-  it("a leader's stays until it is installed, whatever snapshot is taken meanwhile, and takes no kept one's place", async () => {
+  it("a leader's can be installed after own snapshots, a sweep and a restart", async () => {
     const leader = new CellDirectory()
     await leader.make()
-    const offered = await leader.using(async (stores) => {
-      const machine = await machineOf(stores)
+    const offered = await leader.using(async (from) => {
+      const machine = await machineOf(from)
       await applyTo(machine, 50)
-      const { index, root } = await machine.snapshot()
-      const blocks = [...blocksOf(machine.tree)]
+      const taken = await machine.snapshot()
       await machine.close()
-      return { index, root, blocks }
+      await cell.using(async (stores) => {
+        const own = await machineOf(stores)
+        await transfer(from.state, stores.state, taken.index, CID.decode(taken.root))
+        for (const index of [10, 20, 30]) {
+          await applyTo(own, index)
+          await own.snapshot()
+        }
+        await own.close()
+        await stores.state.sweep()
+      })
+      return taken
     })
     await leader.remove()
     await cell.using(async (stores) => {
       const machine = await machineOf(stores)
-      const release = await stores.blocks.hold()
-      await stores.blocks.put(offered.blocks)
-      machine.offered(offered.index, release)
-      for (const index of [10, 20, 30]) {
-        await applyTo(machine, index)
-        await machine.snapshot()
-      }
-      expect((await stores.blocks.snapshots()).map(({ index }) => index)).to.deep.equal([20, 30])
       await machine.install(meta(offered.index, offered.root))
-      expect(machine.applied).to.equal(50)
+      expect([machine.applied, rootOf(machine.tree)]).to.deep.equal([50, CID.decode(offered.root).toString()])
       expect((await stores.blocks.snapshots()).map(({ index }) => index)).to.deep.equal([30, 50])
-      expect(await stores.blocks.sweep(), 'nobody holds the store any more').to.be.greaterThan(0)
-      await machine.close()
     })
   })
-
-  it("a leader's that was left behind is swept, and so is one that another took the place of", () =>
-    cell.using(async (stores) => {
-      const machine = await machineOf(stores)
-      machine.offered(8, await stores.blocks.hold())
-      machine.offered(9, await stores.blocks.hold())
-      await applyTo(machine, 8)
-      await machine.snapshot()
-      expect(await stores.blocks.sweep(), 'it may still come').to.equal(undefined)
-      await applyTo(machine, 9)
-      await machine.snapshot()
-      expect(await stores.blocks.sweep()).to.equal(0)
-      await machine.close()
-    }))
-
-  it("a leader's that the engine refused does not end all sweeps", () =>
-    cell.using(async (stores) => {
-      const machine = await machineOf(stores)
-      const released = Promise.withResolvers<void>()
-      machine.offered(1_000_000, released.resolve, 1)
-      await released.promise
-      await machine.close()
-    }))
 
   it('with a damaged block the one that the log counts on is refused, with the way to rejoin', async () => {
     const snapshot = await cell.using(async (stores) => {
@@ -127,6 +105,7 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
       return taken
     })
     await damage(CID.decode(snapshot.root))
+    await rm(join(cell.path, 'state'), { recursive: true })
     await cell.using(async (stores) => {
       const machine = await machineOf(stores)
       const error = await refused(machine.install(meta(snapshot.index, snapshot.root)))
@@ -155,18 +134,15 @@ describe('cell: snapshots of the state machine, and their blocks', () => {
     })
   })
 
-  it('with a block store that is begun anew what the log offers can be fetched again', () =>
+  it('asks for a new snapshot when the one that the log offers is missing', () =>
     cell.using(async (stores) => {
       const machine = await machineOf(stores)
       await applyTo(machine, 40)
-      const root = CID.parse(rootOf(machine.tree))
-      expect(await restoreOffer(meta(0, new Uint8Array()), stores.blocks, machine), 'nothing was offered').to.equal(
-        false,
-      )
-      expect(await stores.blocks.has(root)).to.equal(false)
-      expect(await restoreOffer(meta(40, root.bytes), stores.blocks, machine)).to.equal(true)
-      expect(await stores.blocks.has(root)).to.equal(true)
-      expect(await restoreOffer(meta(40, root.bytes), stores.blocks, machine), 'it is there').to.equal(false)
       await machine.close()
+      const offered = meta(40, CID.parse(rootOf(machine.tree)).bytes)
+      expect(await isOfferLost(meta(0, new Uint8Array()), stores), 'nothing was offered').to.equal(false)
+      expect(await isOfferLost(offered, stores)).to.equal(true)
+      await machine.snapshot()
+      expect(await isOfferLost(offered, stores)).to.equal(false)
     }))
 })

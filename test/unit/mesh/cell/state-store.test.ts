@@ -1,140 +1,233 @@
-import { expect } from 'chai'
 import { readdir } from 'node:fs/promises'
-import type { StateEntry, StateStore } from '../../../../node/mesh/cell/state-store.ts'
-import { collect } from '../../base/storage/collect.ts'
-import { CellDirectory } from './cell-stores.ts'
+import { join } from 'node:path'
+import { setImmediate as turn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { encode } from '@ipld/dag-cbor'
+import { expect } from 'chai'
+import {
+  blocks,
+  del,
+  entries,
+  fromSorted,
+  initialState,
+  rank,
+  root,
+  set,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
+import { encodeNode } from '../../../../consensus/cell-state/tree-block.ts'
+import { cidOf } from '../../../../consensus/cell-state/tree-node.ts'
+import { withoutAnnex } from '../../../../consensus/cell-state/tree.ts'
+import { openDatabase } from '../../../../node/base/storage/database.ts'
+import type { StateStore } from '../../../../node/mesh/cell/state-store.ts'
+import { refused } from '../../base/storage/refused.ts'
+import { CellDirectory, snapshotAt, transfer } from './cell-stores.ts'
 
-const bytes = (text: string) => new Uint8Array(Buffer.from(text))
+setFlagsFromString('--expose-gc')
+const gc = runInNewContext('gc') as () => void
+const keyAt = (at: number) => `${at % 2 === 0 ? 'key' : '~key'}-${at}`
 
-describe('state store', () => {
+/** Sets every `step`th of the first `count` keys, half of which lie in the annex. */
+function filled(tree: Tree, count: number, text: string, step = 1, bytes = 40): Tree {
+  let next = set(tree, '~', new Uint8Array())
+  for (let at = 0; at < count; at += step) next = set(next, keyAt(at), Buffer.alloc(bytes, `${text} ${at}`))
+  return next
+}
+const first = (count = 2000, bytes = 40) => filled(initialState().tree, count, 'first', 1, bytes)
+/** Reads every entry, so that a missing or wrong node shows. */
+const readRoot = (tree: Tree) => `${root(fromSorted(entries(tree)))}`
+
+describe('the state store', () => {
   const cell = new CellDirectory()
   beforeEach(() => cell.make())
   afterEach(() => cell.remove())
 
-  const contentOf = async (state: StateStore) =>
-    (await collect(state.load())).map(([key, value]) => `${key}=${Buffer.from(value).toString()}`)
-  const stored = () => cell.using(async ({ state }) => [state.applied, ...(await contentOf(state))])
-  const put = (state: StateStore, applied: number, ...keys: string[]) =>
-    state.apply({ applied, changes: keys.map((key) => [key, bytes(String(applied))] as const) })
+  const stored = (directory = cell.path) =>
+    cell.using(async ({ state }) => [state.applied, readRoot(state.tree!)], { directory })
+  const rowsOf = (name: string) =>
+    cell.raw('state', (raw) => raw.keys({ gte: Buffer.from(`!${name}`), lt: Buffer.from(`!${name}~`) }).all())
+  async function sweep(state: StateStore): Promise<void> {
+    await turn()
+    gc()
+    await state.sweep()
+  }
 
-  it('begins empty, before the first entry', () =>
-    cell.using(async ({ state, renewed }) => {
-      expect([state.applied, await contentOf(state)]).to.deep.equal([0, []])
-      expect(renewed).to.deep.equal([])
-    }))
-
-  it('keeps what was put and deleted, with the index', async () => {
-    await cell.using(async ({ state }) => {
-      await put(state, 1, 'b', 'a', 'c')
-      await state.apply({
-        applied: 2,
-        changes: [
-          ['b', undefined],
-          ['c', bytes('x')],
-        ],
+  it('gives the roots and ranks of a tree in memory, through edits and restarts', async () => {
+    let model = first()
+    await cell.using(({ state }) => state.replaceAll(1, entries(model)))
+    for (let round = 2; round < 6; round++) {
+      const edit = (tree: Tree) => {
+        let next = filled(tree, 3000, `round ${round}`, 7 * round)
+        for (let at = round; at < 3000; at += 11) next = del(next, keyAt(at))
+        return next
+      }
+      model = edit(model)
+      await cell.using(({ state }) => state.save(edit(state.tree!), round))
+      await cell.using(async ({ state }) => {
+        expect([`${root(state.tree!)}`, rank(state.tree!, '~key-2')]).to.deep.equal([readRoot(model), rank(model, '~key-2')])
       })
-      await state.flush()
-    })
-    await cell.using(async ({ state }) => {
-      expect(await contentOf(state)).to.deep.equal(['a=1', 'c=x'])
-    })
-    expect(await stored()).to.deep.equal([2, 'a=1', 'c=x'])
-  })
-
-  it('takes concurrent changes in the order of the calls', async () => {
-    await cell.using(async ({ state }) => {
-      await Promise.all(Array.from({ length: 100 }, (_, at) => put(state, at + 1, 'same')))
-    })
-    expect(await stored()).to.deep.equal([100, 'same=100'])
-  })
-
-  it('replaces all, and again', async () => {
-    await cell.using(async ({ state }) => {
-      await put(state, 1, 'old')
-      for (const applied of [50, 60]) {
-        await state.replaceAll(applied, [
-          ['new', bytes('n')],
-          [`at-${applied}`, bytes('')],
-        ])
-      }
-      expect(await contentOf(state)).to.deep.equal(['at-60=', 'new=n'])
-      await put(state, 61, 'later')
-    })
-    expect(await stored()).to.deep.equal([61, 'at-60=', 'later=61', 'new=n'])
-  })
-
-  it('a crash anywhere in a replacement leaves the old state or the new one', async () => {
-    const copies: string[] = []
-    const entries = Array.from({ length: 240 }, (_, at): StateEntry => [`new-${1000 + at}`, new Uint8Array(4096)])
-    await cell.using(async ({ state }) => {
-      await put(state, 1, 'old')
-      async function* slowly() {
-        for (const [at, one] of entries.entries()) {
-          if (at % 40 === 0) copies.push(await cell.copy(`crash-${copies.length}`))
-          yield one
-        }
-      }
-      await state.replaceAll(9, slowly())
-      copies.push(await cell.copy('after'))
-    })
-    const found: number[][] = []
-    for (const directory of copies) {
-      await cell.using(
-        async ({ state }) => {
-          found.push([state.applied, (await collect(state.load())).length])
-          // What the crash left of the new one is no obstacle.
-          await state.replaceAll(10, entries.slice(0, 2))
-          expect((await collect(state.load())).map(([key]) => key)).to.deep.equal(['new-1000', 'new-1001'])
-        },
-        { directory },
-      )
+      expect(await stored()).to.deep.equal([round, readRoot(model)])
     }
-    expect(found).to.deep.equal([...Array.from({ length: 6 }, () => [1, 1]), [9, 240]])
   })
 
-  it('a batch that fell out of the middle is found, and an empty store begun: the log has it all', async () => {
+  it('keeps the nodes of a view, an iteration and a mark while they are held, and deletes them afterwards', async () => {
+    await cell.using(({ state }) => state.save(first(), 1))
     await cell.using(async ({ state }) => {
-      for (let applied = 1; applied <= 20; applied++) await put(state, applied, `key-${applied}`)
+      const held: { view?: Tree; mark?: Tree; rest?: Iterator<unknown> & Iterable<unknown> } = {}
+      held.rest = entries(state.tree!)
+      held.rest.next()
+      await state.save(filled(state.tree!, 2000, 'second'), 2)
+      await state.save(filled(state.tree!, 2000, 'third'), 3)
+      held.view = filled(state.tree!, 2000, 'view', 500)
+      await state.save(filled(held.view, 2000, 'fourth'), 4)
+      await state.save(filled(state.tree!, 2000, 'fifth'), 5)
+      held.mark = withoutAnnex(state.tree!)
+      await state.save(filled(state.tree!, 2000, 'sixth'), 6)
+      await state.save(filled(state.tree!, 2000, 'seventh'), 7)
+      // These writes push the held nodes out of the cache.
+      await state.save(filled(state.tree!, 9000, 'large', 1, 4000), 8)
+      await sweep(state)
+      expect([...held.rest]).to.have.lengthOf([...entries(first())].length - 1)
+      expect(readRoot(held.view)).to.equal(readRoot(filled(filled(first(), 2000, 'third'), 2000, 'view', 500)))
+      expect([...entries(held.mark, { prefix: 'key-' })]).to.have.lengthOf(1000)
+      await state.replaceAll(9, entries(first()))
+      for (const name of ['view', 'mark', 'rest'] as const) delete held[name]
+      await sweep(state)
     })
-    await cell.raw('state', async (raw) => {
-      const slots = (await raw.keys().all()).filter((key) => key.toString('latin1').startsWith('!cell-state-slots!'))
-      expect(slots).to.have.lengthOf(20)
-      await raw.del(slots[9]!)
-    })
-    await cell.using(async ({ state, renewed }) => {
-      expect(renewed.map(({ code }) => code)).to.deep.equal(['E_CELL_STATE_CORRUPT'])
-      expect(renewed[0]?.message).to.contain('1 of its batches are lost')
-      expect([state.applied, await contentOf(state)]).to.deep.equal([0, []])
-      await put(state, 1, 'a')
-    })
-    expect(await stored()).to.deep.equal([1, 'a=1'])
-    expect(await readdir(cell.path)).to.include('state.damaged')
+    expect(await rowsOf('tree-blocks')).to.have.lengthOf([...blocks(first())].length)
+    expect(await stored()).to.deep.equal([9, readRoot(first())])
     expect(cell.fatal).to.deep.equal([])
   })
 
-  it('an older stamp that came back, and a stamp of another log or release, are found', async () => {
-    await cell.using(({ state }) => put(state, 1, 'a'))
-    const stampKey = Buffer.from('!cell-state!stamp')
-    const older = await cell.raw('state', (raw) => raw.get(stampKey))
-    await cell.using(({ state }) => put(state, 2, 'a'))
-    await cell.raw('state', (raw) => raw.put(stampKey, older!))
-    await cell.using(async ({ renewed }) => expect(renewed[0]?.message).to.contain('ends at batch 1, 2 was written'))
+  describe('receiving a snapshot', () => {
+    const leader = new CellDirectory()
+    beforeEach(() => leader.make())
+    afterEach(() => leader.remove())
+    const both = (use: (from: StateStore, to: StateStore) => Promise<void>) =>
+      leader.using((from) => cell.using((to) => use(from.state, to.state)))
+
+    it('resumes a broken fetch, and fetches only the changes of a later snapshot', () =>
+      both(async (from, to) => {
+        const tree = first()
+        const all = [...blocks(tree)].length
+        await from.save(tree, 1, { isSnapshot: true })
+        expect(await transfer(from, to, 1, root(tree), 100).catch(String)).to.contain('the connection broke')
+        await sweep(to)
+        expect(await transfer(from, to, 1, root(tree))).to.be.within(all - 100, all - 90)
+        const later = filled(from.tree!, 2, 'later')
+        await from.save(later, 2, { isSnapshot: true })
+        expect(await transfer(from, to, 2, root(later))).to.be.below(12)
+        await sweep(to)
+        const got = to.snapshot(root(later))!
+        expect([readRoot(got), rank(got, '~z')]).to.deep.equal([readRoot(later), rank(later, '~z')])
+      }))
+
+    it('refuses a subtree at the wrong place, whether it is fetched or here already', () =>
+      both(async (from, to) => {
+        const tree = first()
+        await from.save(tree, 1, { isSnapshot: true })
+        const links = [tree.top!.children[1]!.digest, null]
+        const bytes = encodeNode({ layer: 64, keys: ['~'], values: [new Uint8Array()], links })
+        const cid = cidOf(bytes)
+        const source = { block: async (one: typeof cid) => (one.equals(cid) ? bytes : from.block(one)) } as StateStore
+        expect((await refused(transfer(source, to, 1, cid))).message).to.contain('out of its range')
+        await to.save(first(), 1)
+        expect((await refused(transfer(source, to, 2, cid))).message).to.contain('out of its range')
+        expect(to.snapshot(cid)).to.equal(undefined)
+      }))
   })
 
-  it('a damaged entry is found at the start, and an empty store begun', async () => {
-    await cell.using(({ state }) => put(state, 1, 'a', 'b'))
-    await cell.raw('state', async (raw) => {
-      const key = Buffer.from('!cell-state-a!b')
-      const value = (await raw.get(key))!
-      value[0]! ^= 1
-      await raw.put(key, value)
+  describe('damage that a later read meets', () => {
+    async function meet(harm: 'flipped' | 'missing') {
+      const [key] = await rowsOf('tree-blocks')
+      await cell.raw('state', async (raw) => {
+        const value = (await raw.get(key!))!
+        value[9]! ^= 1
+        await (harm === 'missing' ? raw.del(key!) : raw.put(key!, value))
+      })
+      await cell.using(async ({ state }) => {
+        expect(() => readRoot(state.tree!)).to.throw(`${join(cell.path, 'state')} is damaged: block 1`)
+        expect((await refused(state.save(state.tree!, 2))).code).to.equal('E_CELL_STATE_CORRUPT')
+      })
+      expect(cell.fatal.map(({ code }) => code)).to.deep.equal(['E_CELL_STATE_CORRUPT'])
+      expect(cell.fatal[0]!.hint).to.contain('start the node again')
+    }
+
+    for (const harm of ['flipped', 'missing'] as const)
+      it(`a ${harm} block stops the node, and the next start rebuilds the state`, async () => {
+        await cell.using(({ state }) => state.save(first(), 1))
+        await meet(harm)
+        await cell.using(async ({ state, renewed }) => {
+          expect([state.applied, ...renewed.map(({ code }) => code)]).to.deep.equal([0, 'E_CELL_STATE_CORRUPT'])
+        })
+      })
+
+    it('leaves the only copy where it is, and names the ways out', async () => {
+      await cell.using(async ({ state, log }) => {
+        await state.save(first(), 1)
+        const snapshot = { ...snapshotAt(1), root: root(first()).bytes }
+        await log.append({ entries: [], hardState: { term: 1, vote: 0, commit: 1 }, snapshot })
+      })
+      await meet('flipped')
+      const error = await refused(cell.open())
+      expect(error.message).to.contain('has no other copy')
+      expect(error.hint).to.match(/move cell away.*`kairos restore`/)
+      expect(await readdir(cell.path)).not.to.include('state.damaged')
     })
-    await cell.using(async ({ state, renewed }) => {
-      expect(renewed.map(({ code }) => code)).to.deep.equal(['E_CELL_STATE_CORRUPT'])
-      expect(await contentOf(state)).to.deep.equal([])
-      await state.replaceAll(1, [['b', bytes('good')]])
+  })
+
+  describe('the rows of an earlier release', () => {
+    async function plant(tree: Tree, applied: number, batches = 1): Promise<void> {
+      const incarnation = await cell.using(async ({ log }) => log.incarnation)
+      const database = await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })
+      const one = Buffer.from('0000000000000001', 'hex')
+      const stamp = { version: 1, incarnation, generation: 'a', sequence: batches, since: 0, applied }
+      await database.sublevel('cell-state-a').batch([...entries(tree)].map(([key, value]) => ({ type: 'put', key, value })))
+      await database.sublevel('cell-state-slots').put(one, one)
+      await database.sublevel('cell-state').put('stamp', encode(stamp))
+      await database.close()
+    }
+
+    it('are converted and removed, and a crash after any write loses nothing', async () => {
+      const tree = first(2100, 1100)
+      await plant(tree, 7)
+      const whole = [7, readRoot(tree)]
+      expect(await stored(), 'reading alone converts nothing').to.deep.equal(whole)
+      expect(await rowsOf('tree-')).to.deep.equal([])
+      for (let writes = 1, isDone = false; !isDone; writes++) {
+        const directory = await cell.copy(`crash-${writes}`)
+        isDone = await cell.migrate(directory, writes)
+        expect(await stored(directory)).to.deep.equal(whole)
+        expect(isDone && writes < 4, 'the conversion takes several writes').to.equal(false)
+        expect(await cell.migrate(directory)).to.equal(true)
+        expect(await stored(directory)).to.deep.equal(whole)
+      }
+      await cell.migrate(cell.path)
+      expect(await rowsOf('cell-state')).to.deep.equal([])
     })
-    expect(await stored()).to.deep.equal([1, 'b=good'])
-    expect(cell.fatal).to.deep.equal([])
+
+    it('take the place of the tree after the node was taken back for a while', async () => {
+      await cell.using(({ state }) => state.save(first(), 1))
+      await plant(first(50), 9)
+      await cell.migrate(cell.path)
+      expect(await stored()).to.deep.equal([9, readRoot(first(50))])
+    })
+
+    it('are given up if one of their batches is lost', async () => {
+      await plant(first(50), 9, 2)
+      await cell.using(async ({ state, renewed }) => {
+        expect(renewed[0]?.message).to.contain('1 of its batches are lost')
+        expect(state.applied).to.equal(0)
+      })
+    })
+  })
+
+  it('is refused by an earlier release exactly while it has no spare copy', async () => {
+    const openAsBefore = async () => (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
+    await cell.using(({ state }) => state.noteSpare(false))
+    expect((await refused(openAsBefore())).code).to.equal('E_DATA_VERSION')
+    await cell.using(({ state }) => state.noteSpare(true))
+    await openAsBefore()
   })
 })
