@@ -44,7 +44,7 @@ export type {
 export type { Seat } from './seats.ts'
 export { FOUNDER_RAFT_ID, initialState, stateOf } from './state.ts'
 export { timeOf, timeReset, timeResetOf } from './time.ts'
-export { takeOver } from './take-over.ts'
+export { takeOver, takeOverPins } from './take-over.ts'
 export { decodeNode } from './tree-block.ts'
 export {
   blocks,

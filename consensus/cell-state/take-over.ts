@@ -5,14 +5,14 @@ import { memberOf } from './readers.ts'
 import { KEY, memberRecord } from './records.ts'
 import { takeSeat } from './seats.ts'
 import { stateOf } from './state.ts'
-import type { Tree } from './tree.ts'
+import { entries, type Tree } from './tree.ts'
 
 /** Certificates, tickets and the names of nodes mean nothing in another mesh. */
 const OF_THE_MESH = ['cert/', 'ticket/', 'ticket-end/', 'name/', 'named/']
+const PINS_AT_ONCE = 2048
 
 /**
- * Prepares the state of a backup for the generation that `peerId` starts from it. Every pin is allocated to that node at
- * once: until repair had moved a pin, garbage collection would not spare its restored blocks.
+ * Prepares the state of a backup for the generation that `peerId` starts from it. Call `takeOverPins` next.
  *
  * @param edit - makes further changes first
  */
@@ -25,21 +25,36 @@ export function takeOver(
   const draft = new Draft(tree, index, time)
   edit(draft)
   for (const prefix of isNewMesh ? OF_THE_MESH : []) for (const [key] of draft.entries(prefix)) draft.delete(key)
-  const seat = memberOf(tree, peerId)?.seat ?? reserveSeat(draft, peerId)
-  const book = new PinBook(draft)
-  for (const [key, bytes] of draft.entries(KEY.pin(''))) {
-    const pin = pinRecord.decode(bytes)
-    if (pin.seats.length !== 1 || pin.seats[0] !== seat)
-      book.put(key.slice(KEY.pin('').length), { ...pin, seats: [seat] })
-  }
-  book.settle()
+  if (memberOf(tree, peerId) === undefined) reserveSeat(draft, peerId)
   return draft.tree
 }
 
+/**
+ * Allocates every pin to a member. Until repair had moved a pin, garbage collection would not spare its restored blocks.
+ * Yields the tree after each slice of pins, so that the caller can move the changed nodes out of memory.
+ */
+export function* takeOverPins(start: Tree, peerId: string): Generator<Tree> {
+  const { index, time } = stateOf(start).applied
+  const { seat } = memberOf(start, peerId)!
+  const prefix = KEY.pin('')
+  for (let [tree, from] = [start, prefix]; ;) {
+    const slice = entries(tree, { prefix, from }).take(PINS_AT_ONCE).toArray()
+    if (slice.length === 0) return
+    const draft = new Draft(tree, index, time)
+    const book = new PinBook(draft)
+    for (const [key, bytes] of slice) {
+      const pin = pinRecord.decode(bytes)
+      if (pin.seats.length !== 1 || pin.seats[0] !== seat) book.put(key.slice(prefix.length), { ...pin, seats: [seat] })
+    }
+    book.settle()
+    from = `${slice.at(-1)![0]}\0`
+    yield (tree = draft.tree)
+  }
+}
+
 /** A removed member keeps its seat, and the new generation makes it the voter. Its raft id is one that nobody has. */
-function reserveSeat(draft: Draft, peerId: string): number {
+function reserveSeat(draft: Draft, peerId: string): void {
   const seat = takeSeat(draft, peerId)
   const member = { id: Number.MAX_SAFE_INTEGER, seat, incarnation: new Uint8Array(16), since: draft.time }
   draft.set(KEY.member(peerId), memberRecord, { ...member, status: 'removed' })
-  return seat
 }

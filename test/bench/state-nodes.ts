@@ -32,7 +32,7 @@ export async function nodeFigures({ what, plant, maxRssMb }: StateCase): Promise
     })
     const afterStart = await memoryOf(cell, 'a')
     const first = await snapshotSeconds(cell)
-    await write(cell)
+    await writePastTheLog(cell)
     const next = await snapshotSeconds(cell)
     const fetch = await seconds(() => followed(cell))
     const [leader, follower] = [await memoryOf(cell, 'a'), await memoryOf(cell, 'b')]
@@ -75,7 +75,7 @@ function* merged(few: TreeEntry[], many: Iterable<TreeEntry>): Generator<TreeEnt
 }
 
 /** So many commands that a follower cannot have them from the log, and needs the snapshot. */
-async function write(cell: RealCell): Promise<void> {
+export async function writePastTheLog(cell: RealCell): Promise<void> {
   let n = 0
   const work = async () => {
     while (n < WRITES) {

@@ -8,12 +8,14 @@ import {
   root,
   type State,
 } from '../../consensus/cell-state/index.ts'
+import { Pages } from './pages.ts'
 import { type Command, commandId } from './commands.ts'
 
 /** The product's own state, which some schedules keep beside the registers, under the same entries. */
-export type Agreed = State
+export type Agreed = State & { readonly pages: Pages }
 
 const MEMBER = '12D3KooW'.padEnd(52, '1')
+const STORED_EVERY = 7
 const HEAD = { v: 1 } as const
 
 /** After the first entry, as founders have it: one member, who has the registers as labels. */
@@ -24,7 +26,7 @@ export function agreedStart(configuration: Configuration): Agreed {
   const empty = { index: 1, term: 1, kind: 'change', data: new Uint8Array() } as const
   const founded = applyEntry(initialState(), empty, configuration).state
   const { state } = applyEntry(founded, { ...empty, index: 2, kind: 'normal', data: commandCodec.encode(join) })
-  return { ...state, applied: { ...state.applied, index: 1 } }
+  return { ...state, applied: { ...state.applied, index: 1 }, pages: new Pages() }
 }
 
 export function agreedRoot({ tree }: Agreed): Uint8Array {
@@ -47,10 +49,14 @@ export function agreedAfter(
   const { state, halt, result, changes } = applyEntry(agreed, { ...entry, data }, configuration)
   const at = `at ${entry.index}`
   if (halt !== undefined) return { agreed, wrong: `${halt} ${at}` }
-  if (result?.ok === false) return { agreed: state, wrong: `${result.code} ${at}` }
+  if (entry.index % STORED_EVERY === 0) agreed.pages.store(state.tree)
+  if (result?.ok === false) return { agreed: { ...agreed, ...state }, wrong: `${result.code} ${at}` }
   // Only the index: a command that is tried again changes nothing.
   const isAppliedTwice = told?.isRepeated === true && changes.length > 1
-  return { agreed: state, wrong: isAppliedTwice ? `a repeated command changes the state ${at}` : undefined }
+  return {
+    agreed: { ...agreed, ...state },
+    wrong: isAppliedTwice ? `a repeated command changes the state ${at}` : undefined,
+  }
 }
 
 /** For a mutant. */

@@ -27,7 +27,9 @@ export const ERRORS: ErrorTable = {
   E_CELL_LOG_ORDER: failed(
     'The Raft engine tried to append entries that do not continue the log. This is a bug; nothing was written.',
   ),
-  E_CELL_STATE_CORRUPT: io('The stored state is damaged; it is rebuilt from the last snapshot and the log.'),
+  E_CELL_STATE_CORRUPT: io(
+    'The stored state is damaged. A small state is rebuilt at the next start, and a large one is fetched from the cell or restored.',
+  ),
   E_CELL_BLOCK_CORRUPT: io('A snapshot block does not match its hash.'),
   E_CELL_BLOCK_MISSING: io('A block of a stored snapshot is missing.'),
   E_RAFT_MESSAGE: invalid('A member sent a message that violates the Raft protocol.'),

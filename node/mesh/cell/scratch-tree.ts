@@ -1,7 +1,9 @@
 import { join } from 'node:path'
-import type { TreeNode } from '../../../consensus/cell-state/index.ts'
+import { unstoredBytes, type Tree, type TreeNode } from '../../../consensus/cell-state/index.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { NodeStore } from './node-store.ts'
+
+const MEMORY_BYTES = 16_777_216
 
 interface Temporary {
   readonly path: string
@@ -30,6 +32,11 @@ export class ScratchTree {
       this.#nodes = new NodeStore({ database: this.#database, directory, onFatal })
     }
     await this.#nodes.write(subtrees)
+  }
+
+  /** Stores a tree whose changes take much memory. Its stored nodes must be from here. */
+  async relieve({ top }: Tree): Promise<void> {
+    if (unstoredBytes(top) > MEMORY_BYTES) await this.store([top!])
   }
 
   async remove(): Promise<void> {

@@ -130,7 +130,8 @@ export class StateStore {
   /** Converts the state of an earlier release. Its rows stay valid until the last write, and are then removed. */
   async migrate(): Promise<void> {
     if (this.#flat !== undefined) await this.save(this.#flat.tree, this.#flat.applied)
-    if (!this.#hasStamp) this.#removing ??= this.#inBackground(removeFlatState(this.#init.database, this.#closed.signal))
+    if (!this.#hasStamp)
+      this.#removing ??= this.#inBackground(removeFlatState(this.#init.database, this.#closed.signal))
   }
 
   /**

@@ -93,7 +93,7 @@ async function* filesOf({ paths, membership }: NodeContext): AsyncGenerator<Row>
   if (config !== undefined) yield fileRow('config', withoutSecrets(config, paths.config))
 }
 
-/** The state is in memory, so without a pause a fast reader would keep the node from all other work. */
+/** The state is read synchronously, so without a pause a fast reader would keep the node from all other work. */
 async function* paced(frames: AsyncIterable<Frame>, signal: AbortSignal): AsyncGenerator<Frame> {
   for await (const frame of frames) {
     signal.throwIfAborted()

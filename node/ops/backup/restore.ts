@@ -1,9 +1,15 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { generationOf, revocations } from '../../../consensus/cell-state/index.ts'
+import { generationOf, revocations, takeOverPins } from '../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { finishSwap, openStoredState, startGeneration, readSuperseded } from '../../mesh/cell/index.ts'
+import {
+  finishSwap,
+  openStoredState,
+  startGeneration,
+  readSuperseded,
+  type ScratchTree,
+} from '../../mesh/cell/index.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
@@ -20,6 +26,8 @@ import type { Verified } from './verify.ts'
 
 export interface RestoreInit {
   backup: Verified
+  /** Holds the backup's state if that is large. */
+  scratch: ScratchTree
   /** Reads the backup again. */
   chunks: () => AsyncIterable<Uint8Array>
   identity: Identity
@@ -71,10 +79,15 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const hasList = databases.has('db') && backup.files.key !== undefined
   const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
+  let tree = restoredState(backup.tree, identity, hasBlocks)
+  for (tree of takeOverPins(tree, identity.peerId)) {
+    init.signal.throwIfAborted()
+    await init.scratch.relieve(tree)
+  }
   const { number } = await startGeneration({
     directory: stagedOf(places.cell),
     owner: { meshId: identity.meshId, peerId: identity.peerId, cell: backup.header.cell },
-    tree: restoredState(backup.tree, identity, hasBlocks),
+    tree,
     cause: 'restore',
     ...(await laterKnowledge(places.cell, identity)),
   })

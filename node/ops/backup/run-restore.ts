@@ -31,12 +31,12 @@ export async function runRestore(io: Io, file: string, flags: RestoreFlags): Pro
   const isPipe = file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true
   const { root } = resolvePaths({ path: io.flags.path, env: io.env })
   const temporary = isPipe ? createTemporary(temporaryParent(root)) : undefined
-  const scratch = new ScratchTree(() => createTemporary(temporaryParent(root)))
+  const scratch = new ScratchTree(() => createTemporary(temporaryParent(root, { isLarge: true })))
   try {
     const source = temporary === undefined ? file : join(temporary.path, 'backup')
     if (isPipe) await writeNew(source, file === '-' ? io.stdin : chunksOfFile(file, io.signal), 0o600)
     const backup = await verifyBackup(chunksOfFile(source, io.signal), (subtrees) => scratch.store(subtrees))
-    await atWorkplace(io, (place) => restoreAt(io, place, { backup, source, flags }))
+    await atWorkplace(io, (place) => restoreAt(io, place, { backup, scratch, source, flags }))
   } finally {
     await scratch.remove()
     await temporary?.remove()
@@ -45,11 +45,13 @@ export async function runRestore(io: Io, file: string, flags: RestoreFlags): Pro
 
 interface Request {
   backup: Verified
+  scratch: ScratchTree
   source: string
   flags: RestoreFlags
 }
 
-async function restoreAt(io: Io, { paths: given, env }: Workplace, { backup, source, flags }: Request): Promise<void> {
+async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Request): Promise<void> {
+  const { backup, scratch, source, flags } = request
   await finishRestore(given.root)
   const { config } = await loadConfig({ path: given.config, env })
   const paths = applyConfiguredPaths(given, config)
@@ -63,7 +65,7 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, { backup, sou
   if (flags.yes !== true && existsSync(placesOf(paths).cell))
     await confirm(io, `The cell of the node in ${paths.root} goes back to ${created}, and loses every later write.`)
   const { generation, kept } = await untilTerminated(io, (signal) =>
-    restore({ backup, chunks: () => chunksOfFile(source, signal), identity, place: { paths, env }, signal }),
+    restore({ backup, scratch, chunks: () => chunksOfFile(source, signal), identity, place: { paths, env }, signal }),
   )
   const { peerId, meshId, kind } = identity
   const document = { peerId, meshId, isNewMesh: kind === 'new', generation, created, pins, path: paths.root, kept }

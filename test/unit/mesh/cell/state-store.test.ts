@@ -65,7 +65,10 @@ describe('the state store', () => {
       model = edit(model)
       await cell.using(({ state }) => state.save(edit(state.tree!), round))
       await cell.using(async ({ state }) => {
-        expect([`${root(state.tree!)}`, rank(state.tree!, '~key-2')]).to.deep.equal([readRoot(model), rank(model, '~key-2')])
+        expect([`${root(state.tree!)}`, rank(state.tree!, '~key-2')]).to.deep.equal([
+          readRoot(model),
+          rank(model, '~key-2'),
+        ])
       })
       expect(await stored()).to.deep.equal([round, readRoot(model)])
     }
@@ -183,7 +186,9 @@ describe('the state store', () => {
       const database = await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })
       const one = Buffer.from('0000000000000001', 'hex')
       const stamp = { version: 1, incarnation, generation: 'a', sequence: batches, since: 0, applied }
-      await database.sublevel('cell-state-a').batch([...entries(tree)].map(([key, value]) => ({ type: 'put', key, value })))
+      await database
+        .sublevel('cell-state-a')
+        .batch([...entries(tree)].map(([key, value]) => ({ type: 'put', key, value })))
       await database.sublevel('cell-state-slots').put(one, one)
       await database.sublevel('cell-state').put('stamp', encode(stamp))
       await database.close()
@@ -224,7 +229,8 @@ describe('the state store', () => {
   })
 
   it('is refused by an earlier release exactly while it has no spare copy', async () => {
-    const openAsBefore = async () => (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
+    const openAsBefore = async () =>
+      (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
     await cell.using(({ state }) => state.noteSpare(false))
     expect((await refused(openAsBefore())).code).to.equal('E_DATA_VERSION')
     await cell.using(({ state }) => state.noteSpare(true))
