@@ -9,13 +9,15 @@ export function requireEtcdProgram(name: string): void {
   throw new Error(`${name} is not on the PATH; Debian has it in the packages etcd-server and etcd-client`)
 }
 
-/** Starts a real etcd of one member on loopback. */
-export async function startEtcd(directory: string) {
+/** Starts a real etcd of one member on loopback. It serves `secureUrl` too if the flags give it a certificate. */
+export async function startEtcd(directory: string, flags: string[] = []) {
   requireEtcdProgram('etcd')
-  const ports = await Promise.all([holdPort(0), holdPort(0)])
+  const ports = await Promise.all([holdPort(0), holdPort(0), holdPort(0)])
   await Promise.all(ports.map(({ release }) => release()))
   const [url, peer] = ports.map(({ port }) => `http://127.0.0.1:${port}`)
-  const client = ['--listen-client-urls', url, '--advertise-client-urls', url]
+  const secureUrl = `https://127.0.0.1:${ports[2].port}`
+  const urls = flags.includes('--cert-file') ? `${url},${secureUrl}` : url
+  const client = ['--listen-client-urls', urls, '--advertise-client-urls', url, ...flags]
   const peers = [
     '--listen-peer-urls',
     peer,
@@ -32,5 +34,5 @@ export async function startEtcd(directory: string) {
     await stop()
     throw error
   })
-  return { url, stop }
+  return { url, secureUrl, stop }
 }

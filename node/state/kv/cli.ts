@@ -12,9 +12,10 @@ import { counted, humanSize, list, printable, printableLines } from '../../base/
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { registerLeases } from './cli-lease.ts'
 import { bytesIn, lineOf, registerReading } from './cli-read.ts'
+import { registerTransfer } from './cli-transfer.ts'
 import { compactKeys, deleteKeys, getKey, putKey, runTransaction, showKeyStatus } from './routes.ts'
 
-const MAX_TXN_BYTES = 4_194_304
+const MAX_TXN_BYTES = 10_485_760
 
 interface Conditions {
   was?: string
@@ -30,6 +31,7 @@ export const register: Register = (program, io) => {
   registerRm(kv, io)
   registerTxn(kv, io)
   registerLeases(kv, io)
+  registerTransfer(kv, io)
   routeVerb(kv, io, compactKeys, {
     name: 'compact',
     arguments: ['revision'],
@@ -105,7 +107,7 @@ function registerGet(kv: Command, io: Io): void {
 function registerRm(kv: Command, io: Io): void {
   const command = withConditions(kv.command('rm <key>'))
     .description('delete a key, or all keys with a prefix')
-    .option('--prefix', 'delete all keys that begin with <key>, at most 16,384')
+    .option('--prefix', 'delete all keys that begin with <key>')
     .action(async (key: string, { prefix, was, ifRevision }: Conditions & { prefix?: true }) => {
       if (prefix && key === '')
         throw new CodedError('E_USAGE', 'an empty prefix would delete every key', {

@@ -40,8 +40,8 @@ describe('keys in a mesh of two cells and a light node', () => {
     expect(await refused('alpha', 'kv', 'get', 'app/mode')).to.include('E_KV_KEY_NOT_FOUND')
   })
 
-  it('carries a binary value of 1 MiB, and refuses one more byte', async () => {
-    const [file, value] = [mesh.stage.path('value'), randomBytes(1_048_576)]
+  it('carries a binary value of 1.5 MiB, and refuses one more byte', async () => {
+    const [file, value] = [mesh.stage.path('value'), randomBytes(1_572_864)]
     await writeFile(file, value)
     await did('lamp', 'kv', 'put', 'large', '--file', file)
     const entry = await mesh.stage.json('lamp', ['kv', 'get', 'large'])
@@ -176,5 +176,25 @@ describe('keys in a mesh of two cells and a light node', () => {
       expect(next).to.be.above(revision + 1000)
       revision = next
     }
+  })
+
+  it('moves keys and leases to another cell, and writes nothing from a damaged or conflicting export', async () => {
+    const [file, damaged] = [mesh.stage.path('keys.jsonl'), mesh.stage.path('damaged.jsonl')]
+    const lease = await did('alpha', 'kv', 'lease', 'grant', '--for', '1h')
+    await did('alpha', 'kv', 'set', 'move/a', '1', '--lease', lease)
+    await did('alpha', 'kv', 'set', 'move/b', '2', '--for', '1h')
+    expect(await did('lamp', 'kv', 'export', file, '--prefix', 'move/')).to.include('2 keys and 1 lease')
+    const text = await readFile(file, 'utf8')
+    for (const broken of ['', 'keys', text.slice(0, -9), text.replace('"MQ=="', '"Mw=="'), text + text]) {
+      await writeFile(damaged, broken)
+      expect(await refused('beta', 'kv', 'import', damaged)).to.include('E_KV_FILE')
+    }
+    await did('beta', 'kv', 'set', 'move/b', 'other')
+    expect(await refused('beta', 'kv', 'import', file)).to.include('--overwrite')
+    expect(await did('beta', 'kv', 'ls', 'move/')).to.equal('move/b = other')
+    await mesh.stage.did('beta', ['kv', 'import', '-', '--overwrite'], { input: text })
+    expect(await did('beta', 'kv', 'ls', 'move/')).to.equal('move/a = 1\nmove/b = 2')
+    expect(await did('beta', 'kv', 'lease', 'show', lease)).to.include('move/a')
+    expect(await did('beta', 'kv', 'get', 'move/b', '--json')).to.include('expires')
   })
 })

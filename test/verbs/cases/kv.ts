@@ -6,6 +6,12 @@ async function stored(s) {
   return [key]
 }
 
+async function exported(s) {
+  const file = await s.file('')
+  await s.did('kv', 'export', file, '--prefix', ...(await stored(s)))
+  return [file]
+}
+
 async function granted(s) {
   return [await s.did('kv', 'lease', 'grant', '1m')]
 }
@@ -22,6 +28,12 @@ export const CASES: Cases = {
     says: /discarded/,
     has: 'compactRevision',
   },
+  'kv export': {
+    args: async (s) => ['--prefix', ...(await stored(s)), await s.file('')],
+    says: /exported 1 key/,
+    has: 'keys',
+  },
+  'kv import': { args: exported, says: /imported 1 key/, has: 'keys' },
   'kv status': { says: /revision/, has: 'keys' },
   'kv lease grant': { args: ['--for', '1m'], says: /^[0-9a-f]{16}$/m, has: 'id' },
   'kv lease renew': { args: granted, says: /renewed/, has: 'ttl' },
