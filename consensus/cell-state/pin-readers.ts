@@ -75,6 +75,13 @@ export function pinsHeldBy(tree: Tree, peerId: string): number {
   return seat === undefined ? 0 : (readRecord(tree, KEY.seatPins(seat), counterRecord) ?? 0)
 }
 
+/** Returns the peer ids of all members, also removed ones, to which pins are allocated. */
+export function pinHolders(tree: Tree): string[] {
+  const all = Array.from({ length: readRecord(tree, KEY.nextSeat, counterRecord) ?? 0 }, (_, seat) => seat)
+  const holding = all.filter((seat) => (readRecord(tree, KEY.seatPins(seat), counterRecord) ?? 0) > 0)
+  return holding.map((seat) => readRecord(tree, KEY.seat(seat), textRecord)!)
+}
+
 /**
  * Whether a node should report its space again, because the free space has changed by a tenth of the total or has run
  * out.

@@ -1,11 +1,12 @@
 import { RealCell } from '../helpers/cell.ts'
 import { quantile, type Figure } from './figure.ts'
-import { plantCompared, plantPins } from './pins-planted.ts'
+import { plantPins } from './pins-planted.ts'
 import { memoryOf } from './state-nodes.ts'
 
-const PINS = 1_000_000
+const PINS = Number(process.env['BENCH_PINS'] ?? 1_000_000)
+const WHAT = PINS === 1_000_000 ? 'a million pins' : `${PINS} pins`
 const ASKED = 200
-const LONGEST_MS = 120_000
+const LONGEST_MS = 3_600_000
 
 /** A node whose cell has agreed on a million pins, all of which it holds. */
 export async function millionFigures(): Promise<Figure[]> {
@@ -17,35 +18,51 @@ export async function millionFigures(): Promise<Figure[]> {
     const cids = await plantPins(cell, PINS)
     await cell.run('a')
     await cell.leader()
+    const began = performance.now()
     const planted = await untilListed(cell)
+    // A sweep waits until all pins are compared with the store.
+    await cell.call('a', 'repo/gc', { body: {}, timeoutMs: LONGEST_MS })
+    const compared = (performance.now() - began) / 1000
+    const { highest } = await memoryOf(cell, 'a')
+    await cell.end('a')
+    const afterStop = await restartFigures(cell, 'a clean stop')
+    await cell.kill('a')
+    const afterKill = await restartFigures(cell, 'kill -9')
     const list = await times(cell, () => 'pins?limit=100')
     const named = await times(cell, () => 'pins?order=name&limit=100')
     const status = await times(cell, (n) => `pins/status?path=${cids[(n * 7919) % PINS]}`)
-    const { now, highest } = await memoryOf(cell, 'a')
     const of = (name: string, values: number[], target: string): Figure[] => [
-      { name: `a million pins: ${name}, p99`, value: quantile(values, 0.99), unit: 'ms', target },
-      { name: `a million pins: ${name}, median`, value: quantile(values, 0.5), unit: 'ms' },
+      { name: `${WHAT}: ${name}, p99`, value: quantile(values, 0.99), unit: 'ms', target },
+      { name: `${WHAT}: ${name}, median`, value: quantile(values, 0.5), unit: 'ms' },
     ]
-    await cell.end('a')
-    await plantCompared(cell)
-    await cell.run('a')
-    await cell.leader()
-    const restarted = await untilListed(cell)
-    await times(cell, () => 'pins?order=name&limit=100')
-    const again = await memoryOf(cell, 'a')
     return [
+      ...afterStop,
+      ...afterKill,
       ...of('pin ls, first page of 100', list, '≤ 50'),
       ...of('pin ls by name, first page of 100', named, '≤ 50'),
       ...of('status of one pin', status, '≤ 20'),
-      { name: 'a million pins: RSS after these', value: now, unit: 'MB', target: '≤ 700' },
-      { name: 'a million pins: RSS at its highest', value: highest, unit: 'MB' },
-      { name: 'a million pins: RSS after a clean restart', value: again.now, unit: 'MB', target: '≤ 500' },
-      { name: 'a million pins: first page by name, index made anew', value: planted, unit: 's' },
-      { name: 'a million pins: first page by name, after a clean stop', value: restarted, unit: 's', target: '≤ 1' },
+      { name: `${WHAT}: RSS after these`, value: (await memoryOf(cell, 'a')).now, unit: 'MB', target: '≤ 300' },
+      { name: `${WHAT}: first page by name, index made anew`, value: planted, unit: 's' },
+      { name: `${WHAT}: index made anew and all pins compared with the store`, value: compared, unit: 's' },
+      { name: `${WHAT}: highest RSS during that`, value: highest, unit: 'MB' },
     ]
   } finally {
     await cell.close()
   }
+}
+
+async function restartFigures(cell: RealCell, after: string): Promise<Figure[]> {
+  const began = performance.now()
+  await cell.run('a')
+  await cell.leader()
+  await untilListed(cell)
+  const seconds = (performance.now() - began) / 1000
+  await cell.call('a', 'repo/gc', { body: {}, timeoutMs: LONGEST_MS })
+  const { now } = await memoryOf(cell, 'a')
+  return [
+    { name: `${WHAT}: restart after ${after}, until the first page by name`, value: seconds, unit: 's', target: '≤ 3' },
+    { name: `${WHAT}: RSS after ${after}`, value: now, unit: 'MB', target: '≤ 300' },
+  ]
 }
 
 /** @returns seconds until the first page by name, which waits for the index */

@@ -37,14 +37,6 @@ function seatIn(state: Iterable<TreeEntry>): number {
   throw new Error('the cell has no member')
 }
 
-/** As if the node had compared all of them with what it holds before it stopped, which takes it some minutes. */
-export async function plantCompared(cell: RealCell): Promise<void> {
-  const database = await openDatabase(cell.stage.path('a', 'db'), { onFatal: () => undefined })
-  const marks = database.sublevel('pin-catalog')
-  await marks.put('\u0000looked', (await marks.get('\u0000at'))!)
-  await database.close()
-}
-
 /** Only what a status and a start look at. */
 async function plantHeld(cell: RealCell, cids: readonly string[]): Promise<void> {
   const database = await openDatabase(cell.stage.path('a', 'db'), { onFatal: () => undefined })
@@ -62,7 +54,7 @@ async function plantHeld(cell: RealCell, cids: readonly string[]): Promise<void>
     bytes: 1024 * cids.length,
   }
   await sublevel.put(TOTALS_KEY, encodeJson(totals))
-  // As after a crash: the index of the pinset knows nothing of all this.
-  await database.sublevel('pin-catalog').del('\u0000at')
+  // The index of the pinset knows nothing of all this.
+  await database.sublevel('pin-catalog').del('\u0000position')
   await database.close()
 }

@@ -30,7 +30,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
     'pinset index',
     async () => new (await import('../../files/pins/pinset-index.ts')).PinsetIndex(database.sublevel('pin-catalog')),
     // If this write fails, the database has already stopped the node.
-    async (index) => late.cell && index.close(late.cell.state.applied).catch(() => undefined),
+    (index) => index.close().catch(() => undefined),
   )
   late.cell = await life.start('cell', async () => {
     const { NodeCell } = await import('../../mesh/cell/service.ts')

@@ -1,19 +1,19 @@
+import { setImmediate } from 'node:timers/promises'
 import { z } from 'zod'
-import { pinOf, pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
+import { generationOf, pinCount, pinOf, pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
-import { MissedChanges, rowsOf } from './missed-changes.ts'
+import { positionWrites, readPosition, type Position } from './index-position.ts'
 import type { PinCell } from './ports.ts'
 
 const PREFIX = 'pin/'
-const AT_KEY = '\u0000at'
-/** Holds the same number if the record of missed changes was complete at that point. */
-const LOOKED_KEY = '\u0000looked'
 const NOTHING = new Uint8Array()
-/** Rows that are written before other work gets its turn. */
-const CATCH_UP_BATCH = 2048
+/** Pins that are read before other work gets its turn. */
+const PAGE = 512
+/** A smaller pinset is compared quickly after a crash, so its position is not written for entries that change no pin. */
+const MANY_PINS = 1000
 
-const at = defineCodec('pinset index position', 64, z.int().min(0))
 const facts = defineCodec(
   'pinset index entry',
   16_384,
@@ -28,6 +28,7 @@ export type Index =
   | { readonly by: 'expires'; readonly to: number }
   | { readonly by: 'metadata'; readonly key: string; readonly value: string }
   | { readonly by: 'holder'; readonly peerId: string }
+  | { readonly by: 'backlog' }
 
 export interface Found {
   readonly cid: string
@@ -36,90 +37,94 @@ export interface Found {
 }
 
 /**
- * An index of the pinset by name, age, expiry, metadata and holder, so that no list loads all pins. It is written after
- * the agreed state has changed; after a crash it is compared with all of that state.
+ * An index of the pinset by name, age, expiry, metadata and holder, so that no list loads all pins. It also stores the
+ * backlog: the pins whose copy on this node may differ from what is agreed.
+ *
+ * Each change is written together with its backlog row and the position in the log. A start continues from there, also
+ * after a crash, because the cell applies the entries after its stored state again. The index is compared with the whole
+ * state only if it is behind that state, or if a snapshot or a restore has replaced the state.
  */
 export class PinsetIndex {
   readonly #store: Sublevel
-  readonly #missed: MissedChanges
   #queue: Promise<void> = Promise.resolve()
-  /** Whether a watcher is told of each change and checks it. */
-  #isWatched = false
+  /** The newest state; undefined until `open`. */
+  #state: { tree: Tree; applied: number; count: number } | undefined
+  /** Undefined while the index does not match any state. */
+  #position: Position | undefined
+  /** The unwritten rows of pins; undefined deletes one. */
+  #changed = new Map<string, Uint8Array | undefined>()
+  /** The unwritten changes of the backlog: whether each pin is in it. */
+  #backlog = new Map<string, boolean>()
+  #isFlushDue = false
+  #isStopping = false
+  #rebuilds = 0
+  #onRebuild = (): void => {}
 
   constructor(store: Sublevel) {
     this.#store = store
-    this.#missed = new MissedChanges(store)
   }
 
-  /**
-   * Keeps it up to date, from before the cell opens its state until after it has stopped: what is agreed on in between
-   * would cost the next start a comparison of everything, a minute for a million pins.
-   */
+  /** False until the index is open, and while it is compared with the whole state. `find` waits for both. */
+  get isReady(): boolean {
+    return this.#position !== undefined
+  }
+
+  /** Whether the cell has yet to apply entries again that this node had acted on before it crashed. */
+  get isReplaying(): boolean {
+    return this.#position !== undefined && this.#state!.applied < this.#position.highest
+  }
+
+  /** Keeps the index up to date. Call it before the cell opens its state, so that no entry is missed. */
   follow(cell: PinCell): void {
     cell.subscribe(
-      (keys) => this.update(keys, cell.tree),
+      (keys) => this.update(keys, cell.tree, cell.applied),
       () => this.open(cell.tree, cell.applied),
     )
   }
 
-  /** Brings it up to date with a state; later updates wait for that. */
+  /** Called with the state that was loaded at the start, and with each state that replaces it. */
   open(tree: Tree, applied: number): void {
+    const isReplaced = this.#state !== undefined
+    const count = pinCount(tree)
+    this.#state = { tree, applied, count }
+    if (isReplaced) return this.#rebuild()
+    const generation = generationIn(tree)
     this.#enqueue(async () => {
-      const isAt = async (key: string): Promise<boolean> => {
-        const position = await this.#store.get(key)
-        return position !== undefined && at.decode(position) === applied
-      }
-      const isWhole = await isAt(AT_KEY)
-      this.#missed.begin(isWhole && (await isAt(LOOKED_KEY)))
-      // Only a clean stop leaves marks of how far it has got.
-      await this.#store.batch([AT_KEY, LOOKED_KEY].map((key) => ({ type: 'del', key })))
-      if (!isWhole) await this.#compare(tree)
+      const position = await readPosition(this.#store, { applied, generation, count })
+      if (this.#rebuilds > 0) return
+      this.#position = position
+      await (position === undefined ? this.#compare() : this.#flush())
     })
-  }
-
-  /**
-   * From now on the caller looks at what changes, and compares it with what is held here.
-   *
-   * @returns what it has to look at now, undefined for everything
-   */
-  async watch(): Promise<string[] | undefined> {
-    this.#isWatched = true
-    let missed: string[] | undefined
-    this.#enqueue(async () => void (missed = await this.#missed.take()))
-    await this.#queue
-    return missed
-  }
-
-  /** Stops reporting changes to the caller. They are recorded for the next watcher. */
-  unwatch(): void {
-    this.#isWatched = false
-    this.#enqueue(async () => this.#missed.begunNoting())
-  }
-
-  /** Called by the watcher once it has checked everything. @param open - the pins that must be checked again */
-  looked(open: readonly string[]): void {
-    this.#enqueue(() => this.#missed.looked(open))
-  }
-
-  /** Marks how far it has got, so that the next start need not compare everything. Call nothing after it. */
-  async close(applied: number): Promise<void> {
-    this.#enqueue(() => {
-      const keys = this.#missed.isWhole ? [AT_KEY, LOOKED_KEY] : [AT_KEY]
-      return this.#store.batch(keys.map((key) => ({ type: 'put', key, value: at.encode(applied) })))
-    })
-    await this.#queue
   }
 
   /** Called after entries were applied. @param changed - the state's keys that changed, of any kind */
-  update(changed: Iterable<string>, tree: Tree): void {
+  update(changed: Iterable<string>, tree: Tree, applied: number): void {
     const cids = [...changed].filter((key) => key.startsWith(PREFIX)).map((key) => key.slice(PREFIX.length))
-    if (cids.length === 0) return
-    const sync = !this.#isWatched
-    const missed = sync ? rowsOf(cids) : []
-    this.#enqueue(async () => {
-      const change = async (cid: string) => changeOf(cid, await this.#store.get(rowKey(cid)), pinOf(tree, cid))
-      await this.#store.batch([...missed, ...(await Promise.all(cids.map(change))).flat()], { sync })
-    })
+    const count = cids.length > 0 ? pinCount(tree) : this.#state!.count
+    this.#state = { tree, applied, count }
+    for (const cid of cids) {
+      this.#changed.set(cid, rowOf(pinOf(tree, cid)))
+      this.#backlog.set(cid, true)
+    }
+    if (cids.length > 0 || count >= MANY_PINS) this.#flushSoon()
+  }
+
+  /** Called after a linearizable read. If the index is still ahead of the state, the cell has lost entries. */
+  async caughtUp(): Promise<void> {
+    await this.#whole()
+    if (this.isReplaying) this.#rebuild()
+  }
+
+  /** Abandons a comparison with the whole state, so that a stopping node need not wait for it. */
+  stopComparing(): void {
+    this.#isStopping = true
+  }
+
+  /** Writes the position. Call nothing after it. */
+  async close(): Promise<void> {
+    this.stopComparing()
+    if (this.#state !== undefined) this.#flushSoon()
+    await this.#queue
   }
 
   /** Resolves when all updates are written. @throws {CodedError} of a write that failed */
@@ -129,7 +134,7 @@ export class PinsetIndex {
 
   /** @param after - a cursor of the same index */
   async *find(index: Index, after?: string): AsyncGenerator<Found> {
-    await this.#queue
+    await this.#whole()
     const { gte, lt } = rangeOf(index)
     const from = after === undefined ? { gte } : { gt: Buffer.from(after, 'base64url') }
     for await (const key of this.#store.keys({ ...from, lt })) {
@@ -138,57 +143,136 @@ export class PinsetIndex {
     }
   }
 
+  /** Adds a pin to the backlog, or removes it. */
+  setBacklog(cid: string, isIn: boolean): void {
+    this.#backlog.set(cid, isIn)
+    this.#flushSoon()
+  }
+
+  /** Whether every pin that needs work on this node is in the backlog. */
+  async isBacklogWhole(): Promise<boolean> {
+    await this.#whole()
+    return this.#position?.isBacklogWhole === true
+  }
+
+  /** Marks the backlog as incomplete until `refill` has added every pin that needs work and returned true. */
+  async refillBacklog(refill: () => Promise<boolean>): Promise<void> {
+    const rebuilds = this.#rebuilds
+    const mark = (isBacklogWhole: boolean): void =>
+      this.#enqueue(async () => {
+        if (this.#position === undefined || rebuilds !== this.#rebuilds) return
+        this.#position = { ...this.#position, isBacklogWhole }
+        await this.#flush()
+      })
+    mark(false)
+    if (await refill()) mark(true)
+  }
+
+  /** Calls the listener whenever any pin may have changed without a backlog row. */
+  onRebuild(listener: () => void): void {
+    this.#onRebuild = listener
+  }
+
+  /** Waits for the earlier updates, and for every comparison: a newer state abandons the one that is running. */
+  async #whole(): Promise<void> {
+    for (let queue: unknown; queue !== this.#queue;) {
+      await (queue = this.#queue)
+      if (this.isReady) return
+    }
+    if (this.#isStopping) throw new CodedError('E_STOPPING', 'the node is stopping')
+  }
+
   #enqueue(work: () => Promise<void>): void {
     this.#queue = this.#queue.then(work)
     // The database reports its failures to the node. Callers that wait for the index get them from the queue.
     this.#queue.catch(() => undefined)
   }
 
-  /** Both lists are ordered by CID, so they are read side by side in one pass. */
-  async #compare(tree: Tree): Promise<void> {
-    let writes: Write[] = []
-    for await (const [cid, stored, pin] of sideBySide(this.#rows(), pins(tree))) {
-      writes.push(...changeOf(cid, stored, pin))
-      if (writes.length < CATCH_UP_BATCH) continue
-      await this.#store.batch(writes, { sync: false })
-      writes = []
-    }
-    await this.#store.batch(writes, { sync: false })
+  #flushSoon(): void {
+    if (this.#isFlushDue) return
+    this.#isFlushDue = true
+    this.#enqueue(() => {
+      this.#isFlushDue = false
+      return this.#flush()
+    })
   }
 
-  async *#rows(): AsyncGenerator<readonly [cid: string, value: Uint8Array]> {
-    for await (const [key, value] of this.#store.entries({ gte: rowKey(''), lt: 'p\u0001' }))
-      yield [Buffer.from(key).toString('latin1', 2), value]
+  async #flush(): Promise<void> {
+    const [changed, backlog, rebuilds] = [this.#changed, this.#backlog, this.#rebuilds]
+    const { applied, count } = this.#state!
+    this.#changed = new Map()
+    this.#backlog = new Map()
+    const writes = [...backlog].map(([cid, isIn]): Write => {
+      const key = `o\u0000${cid}`
+      return isIn ? { type: 'put', key, value: NOTHING } : { type: 'del', key }
+    })
+    const sync = changed.size > 0 || backlog.values().some(Boolean)
+    let added = 0
+    const change = async ([cid, row]: [string, Uint8Array | undefined]): Promise<void> => {
+      const stored = await this.#store.get(rowKey(cid))
+      added += Number(row !== undefined) - Number(stored !== undefined)
+      writes.push(...changeOf(cid, stored, row))
+    }
+    await Promise.all([...changed].map(change))
+    if (this.#position !== undefined && rebuilds === this.#rebuilds) {
+      const { highest, count: before = count - added } = this.#position
+      this.#position = { ...this.#position, applied, highest: Math.max(applied, highest), count: before + added }
+      // The index was written for other entries than those that the cell has applied since.
+      if (applied >= highest && before + added !== count) this.#rebuild()
+    }
+    await this.#store.batch([...writes, ...positionWrites(this.#position)], { sync })
+  }
+
+  #rebuild(): void {
+    const rebuilds = ++this.#rebuilds
+    this.#position = undefined
+    this.#changed.clear()
+    this.#enqueue(async () => (rebuilds === this.#rebuilds ? this.#compare() : undefined))
+    this.#onRebuild()
+  }
+
+  /** Each page is compared with the newest state, so that no old state is held and no changes pile up. */
+  async #compare(): Promise<void> {
+    const rebuilds = this.#rebuilds
+    this.#position = undefined
+    await this.#store.batch(positionWrites(undefined))
+    for (let after: string | undefined = ''; after !== undefined; after = await this.#comparePage(after)) {
+      if (after !== '') await setImmediate()
+      if (this.#isStopping || rebuilds !== this.#rebuilds) return
+      if (this.#backlog.size > 0) await this.#flush()
+    }
+    if (rebuilds !== this.#rebuilds) return
+    const { tree, applied } = this.#state!
+    this.#position = { applied, highest: applied, generation: generationIn(tree), isBacklogWhole: false }
+    await this.#flush()
+  }
+
+  /** @returns the last CID that was compared, or undefined at the end */
+  async #comparePage(after: string): Promise<string | undefined> {
+    const stored = new Map<string, Uint8Array>()
+    for await (const [key, value] of this.#store.entries({ gt: rowKey(after), lt: 'p\u0001', limit: PAGE }))
+      stored.set(Buffer.from(key).toString('latin1', 2), value)
+    const page = pins(this.#state!.tree, after).take(PAGE)
+    const agreed = new Map(page.map((pin) => [pin.cid, pin]))
+    const [last] = [stored, agreed].flatMap((list) => (list.size < PAGE ? [] : [...list.keys()].slice(-1))).sort()
+    const cids = [...new Set([...stored.keys(), ...agreed.keys()])].filter((cid) => last === undefined || cid <= last)
+    const writes = cids.flatMap((cid) => changeOf(cid, stored.get(cid), rowOf(agreed.get(cid))))
+    if (writes.length > 0) await this.#store.batch(writes)
+    return last
   }
 }
 
-type Pair = readonly [cid: string, stored: Uint8Array | undefined, pin: AgreedPin | undefined]
-
-async function* sideBySide(
-  rows: AsyncIterator<readonly [string, Uint8Array]>,
-  agreed: Iterator<AgreedPin>,
-): AsyncGenerator<Pair> {
-  let [row, pin] = [await rows.next(), agreed.next()]
-  while (row.done !== true || pin.done !== true) {
-    const stored = row.done === true ? undefined : row.value
-    const now = pin.done === true ? undefined : pin.value
-    const isRow = stored !== undefined && (now === undefined || stored[0] <= now.cid)
-    const isPin = now !== undefined && (stored === undefined || now.cid <= stored[0])
-    yield [isPin ? now.cid : stored![0], isRow ? stored[1] : undefined, isPin ? now : undefined]
-    if (isRow) row = await rows.next()
-    if (isPin) pin = agreed.next()
-  }
+function generationIn(tree: Tree): string {
+  return Buffer.from(generationOf(tree)?.id ?? []).toString('hex')
 }
 
 /** Returns the writes that bring a pin's rows up to date. */
-function changeOf(cid: string, stored: Uint8Array | undefined, pin: AgreedPin | undefined): Write[] {
-  const wanted = pin && facts.encode(factsOf(pin))
-  if (stored === undefined ? wanted === undefined : wanted !== undefined && Buffer.compare(stored, wanted) === 0)
-    return []
+function changeOf(cid: string, stored: Uint8Array | undefined, wanted: Uint8Array | undefined): Write[] {
+  if (Buffer.compare(stored ?? NOTHING, wanted ?? NOTHING) === 0) return []
   const gone = stored === undefined ? [] : [...keysOf(cid, facts.decode(stored))]
   const writes = gone.map((key): Write => ({ type: 'del', key }))
-  if (pin === undefined || wanted === undefined) return [...writes, { type: 'del', key: rowKey(cid) }]
-  for (const key of keysOf(cid, factsOf(pin))) writes.push({ type: 'put', key, value: NOTHING })
+  if (wanted === undefined) return [...writes, { type: 'del', key: rowKey(cid) }]
+  for (const key of keysOf(cid, facts.decode(wanted))) writes.push({ type: 'put', key, value: NOTHING })
   return [...writes, { type: 'put', key: rowKey(cid), value: wanted }]
 }
 
@@ -196,8 +280,8 @@ function rowKey(cid: string): string {
   return `p\u0000${cid}`
 }
 
-function factsOf({ name, created, expires, metadata, allocations }: AgreedPin): Facts {
-  return [name, created, expires ?? null, { ...metadata }, [...allocations]]
+function rowOf(pin: AgreedPin | undefined): Uint8Array | undefined {
+  return pin && facts.encode([pin.name, pin.created, pin.expires ?? null, { ...pin.metadata }, [...pin.allocations]])
 }
 
 function* keysOf(cid: string, [name, created, expires, metadata, holders]: Facts): Generator<string> {
@@ -223,6 +307,8 @@ function rangeOf(index: Index): { gte: string | Uint8Array; lt: string | Uint8Ar
       return within(`m\u0000${index.key}\u0000${index.value}`)
     case 'holder':
       return within(`a\u0000${index.peerId}`)
+    case 'backlog':
+      return within('o')
   }
 }
 

@@ -1,5 +1,5 @@
 import { CID } from 'multiformats/cid'
-import { EVERYWHERE, pinOf, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { EVERYWHERE, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
@@ -19,14 +19,17 @@ const FIRST_WAIT_MS = 2_000
 const LAST_WAIT_MS = 300_000
 /** The number of these copies that one call goes through, whether they are due or not. */
 const LOOKED_AT = 4_096
+/** Pins that the tracker queues in memory. The backlog fills only half of that, so that new pins need not wait for it. */
+const MAX_QUEUED = 10_000
 
 export interface HoldingInit {
   cell: Pick<PinCell, 'tree'>
   self: string
-  local: Pick<LocalPins, 'get' | 'list'>
-  tracker: Pick<Tracker, 'want' | 'drop' | 'statusOf' | 'cids'>
+  local: Pick<LocalPins, 'get' | 'list' | 'stat' | 'expectListed'>
+  tracker: Pick<Tracker, 'want' | 'drop' | 'statusOf' | 'cids' | 'queued'>
   observer: Pick<Observer, 'statuses'>
-  pinsetIndex: Pick<PinsetIndex, 'find'>
+  pinsetIndex: Pick<PinsetIndex, 'find' | 'setBacklog' | 'isBacklogWhole' | 'refillBacklog' | 'isReplaying'>
+  maxQueued?: number | undefined
   /** The index here could not be read. */
   onFailed?: (cid: string, error: unknown) => void
   /** Unix milliseconds */
@@ -34,7 +37,8 @@ export interface HoldingInit {
 }
 
 /**
- * Tells the tracker what this node is to hold: all at the start, then what changes.
+ * Tells the tracker what this node is to hold. A pin stays in the backlog on disk until its copy here is as agreed, so a
+ * start looks only at the backlog, and pins for which the tracker has no room wait there.
  *
  * A whole copy that is no longer allocated here is kept until its new holders are seen to have it. So the last copy of
  * a pin is deleted only when the pin is removed.
@@ -43,9 +47,20 @@ export class Reconciler {
   readonly #init: HoldingInit
   readonly #leaving: RecheckQueue
   readonly #following = new Set<Promise<void>>()
+  /** The number of running `follow` calls for each CID. */
+  readonly #looking = new Map<string, number>()
+  /** Pins that the tracker was given and that must be looked at again after the replay. */
+  readonly #outdated = new Set<string>()
+  readonly #maxQueued: number
+  /** Where the current pass through the backlog has paused. */
+  #pass: { after?: string } | undefined
+  #needsPass = true
+  #filling: Promise<void> = Promise.resolve()
+  #fills = 0
 
   constructor(init: HoldingInit) {
     this.#init = init
+    this.#maxQueued = init.maxQueued ?? MAX_QUEUED
     this.#leaving = new RecheckQueue(init.now ?? machineTime)
   }
 
@@ -54,24 +69,90 @@ export class Reconciler {
     return this.#leaving.cids
   }
 
-  /**
-   * Compares what is allocated here with what is held here or on its way, to find changes that were missed.
-   *
-   * @param missed - the pins that can have changed; all when absent
-   */
-  async compare(signal: AbortSignal, missed?: readonly string[]): Promise<void> {
-    const { pinsetIndex, self, local, tracker } = this.#init
-    if (missed !== undefined) {
-      for (const cid of missed) if (!signal.aborted) await this.follow(cid)
-      return
+  /** Whether the backlog may have pins that the tracker does not know. */
+  get hasBacklog(): boolean {
+    return this.#needsPass || this.#pass !== undefined
+  }
+
+  /** Whether the tracker is about to run out of work although the backlog has more. */
+  get isStarving(): boolean {
+    return this.#pass !== undefined && this.#fills === 0 && this.#init.tracker.queued() < this.#maxQueued / 4
+  }
+
+  /** Yields the pins that are allocated here and may be unknown to the tracker. Their blocks are not garbage. */
+  async *waiting(): AsyncGenerator<string> {
+    if (!this.hasBacklog) return
+    for await (const { cid } of this.#init.pinsetIndex.find({ by: 'backlog' }))
+      if (this.#mine(cid) !== undefined) yield cid
+  }
+
+  /** Continues with the backlog. All pins are compared first if the backlog may lack some. */
+  async resume(signal: AbortSignal): Promise<void> {
+    const { pinsetIndex } = this.#init
+    if (!(await pinsetIndex.isBacklogWhole()) || (await this.#hasLost(signal)) || (await this.#isMiscounted())) {
+      await pinsetIndex.refillBacklog(() => this.compare(signal).then(() => !signal.aborted))
     }
+    await this.fill(signal)
+  }
+
+  /** Gives the tracker pins from the backlog while it has room. */
+  fill(signal: AbortSignal): Promise<void> {
+    this.#fills += 1
+    const filled = this.#filling.then(() => this.#fill(signal)).finally(() => (this.#fills -= 1))
+    this.#filling = filled.catch(() => undefined)
+    return filled
+  }
+
+  async #fill(signal: AbortSignal): Promise<void> {
+    const { pinsetIndex, tracker } = this.#init
+    if (!this.hasBacklog || signal.aborted) return
+    if (this.#pass === undefined) this.#needsPass = false
+    const pass = (this.#pass ??= {})
+    for await (const { cid, cursor } of pinsetIndex.find({ by: 'backlog' }, pass.after)) {
+      if (signal.aborted || tracker.queued() >= this.#maxQueued / 2) return
+      if (!this.#isMoving(cid) || this.#outdated.has(cid)) await this.follow(cid)
+      pass.after = cursor
+    }
+    this.#pass = undefined
+  }
+
+  /** Whether a pin outside the backlog is not whole here, because a block was found lost while nobody listened. */
+  async #hasLost(signal: AbortSignal): Promise<boolean> {
+    const { local, pinsetIndex } = this.#init
+    const broken = async (): Promise<number> => {
+      const { pinning, failed } = (await local.stat()).pins
+      return pinning + failed
+    }
+    const sought = await broken()
+    let found = 0
+    for await (const { cid } of pinsetIndex.find({ by: 'backlog' })) {
+      if (found >= sought || signal.aborted) return false
+      const held = await local.get(CID.parse(cid))
+      if (held !== undefined && held.state !== 'pinned') found += 1
+    }
+    // Pins may have been completed meanwhile.
+    return found < Math.min(sought, await broken())
+  }
+
+  /** Whether the backlog is empty although this node holds another number of pins than is agreed. */
+  async #isMiscounted(): Promise<boolean> {
+    const { cell, self, local, pinsetIndex } = this.#init
+    const agreed = pinsHeldBy(cell.tree, self)
+    if (pinsetIndex.isReplaying) return false
+    for await (const _ of pinsetIndex.find({ by: 'backlog' })) return false
+    const { pinned } = (await local.stat()).pins
+    return pinned !== agreed && agreed === pinsHeldBy(cell.tree, self)
+  }
+
+  /** Compares all that is allocated here with all that is held here or on its way. */
+  async compare(signal: AbortSignal): Promise<void> {
+    const { pinsetIndex, self, local, tracker } = this.#init
     for (const cid of tracker.cids()) if (this.#mine(cid) === undefined) await this.follow(cid)
     for await (const { cid } of pinsetIndex.find({ by: 'holder', peerId: self })) {
       if (signal.aborted) return
       const held = await local.get(CID.parse(cid))
       const isWhole = held?.state === 'pinned' && held.mode === this.#mine(cid)?.mode
-      const isMoving = this.#leaving.has(cid) || tracker.statusOf(cid) !== undefined
-      if (!isWhole || isMoving) await this.follow(cid)
+      if (!isWhole || this.#isMoving(cid)) await this.follow(cid)
     }
     let after: string | undefined
     for (;;) {
@@ -100,17 +181,52 @@ export class Reconciler {
 
   /** A pin has changed, or gone. */
   async follow(cid: string): Promise<void> {
-    if (this.#keep(cid)) return
-    const held = await this.#init.local.get(CID.parse(cid))
+    this.#looking.set(cid, (this.#looking.get(cid) ?? 0) + 1)
+    this.#outdated.delete(cid)
+    this.#init.pinsetIndex.setBacklog(cid, true)
+    let isDone: boolean
+    try {
+      isDone = !this.#keep(cid) && (await this.#letGo(cid))
+    } finally {
+      const others = this.#looking.get(cid)! - 1
+      if (others > 0) this.#looking.set(cid, others)
+      else this.#looking.delete(cid)
+    }
+    if (isDone && this.#mine(cid) === undefined) this.finished(cid)
+  }
+
+  /** Called when the tracker has ended its work on a pin. */
+  finished(cid: string): void {
+    if (this.#looking.has(cid) || this.#outdated.has(cid) || this.#isMoving(cid)) return
+    this.#init.pinsetIndex.setBacklog(cid, false)
+  }
+
+  /** @returns whether nothing is left to do for a pin that is not allocated here */
+  async #letGo(cid: string): Promise<boolean> {
+    const { local, tracker, pinsetIndex } = this.#init
+    const held = await local.get(CID.parse(cid))
     // It may have become ours while that was read.
-    if (this.#keep(cid)) return
-    if (held?.state === 'pinned' && this.#pin(cid) !== undefined) return this.#leaving.add(cid)
+    if (this.#keep(cid)) return false
+    if (held?.state === 'pinned' && this.#pin(cid) !== undefined) {
+      this.#leaving.add(cid)
+      return false
+    }
     this.#leaving.delete(cid)
-    if (held !== undefined || this.#init.tracker.statusOf(cid) !== undefined) this.#init.tracker.drop(cid)
+    if (held === undefined && tracker.statusOf(cid) === undefined) return true
+    // During a replay the state is older than the copy, which may be the last one of a pin that a later entry adds.
+    if (pinsetIndex.isReplaying) this.#putOff(cid)
+    else if (this.#admits(cid, 0)) tracker.drop(cid)
+    return false
+  }
+
+  #putOff(cid: string): void {
+    this.#needsPass = true
+    if (this.#isMoving(cid)) this.#outdated.add(cid)
   }
 
   /** Drops what the others are now seen to have; the rest is looked at again, less and less often. */
   async release(signal: AbortSignal): Promise<void> {
+    if (this.#init.pinsetIndex.isReplaying) return
     const pins = this.#leaving.due(ASKED_AT_ONCE).flatMap((cid) => this.#pin(cid) ?? [])
     const seen = await this.#init.observer.statuses(pins, { local: false }, signal)
     for (const [at, { cid, revision }] of pins.entries()) {
@@ -126,8 +242,21 @@ export class Reconciler {
     const pin = this.#mine(cid)
     if (pin === undefined) return false
     this.#leaving.delete(cid)
-    this.#init.tracker.want(wantedOf(pin, this.#init.self))
+    if (this.#admits(cid, pin.priority)) this.#init.tracker.want(wantedOf(pin, this.#init.self))
+    else this.#init.local.expectListed(cid)
     return true
+  }
+
+  /** A pin that is not admitted waits in the backlog for the next pass. */
+  #admits(cid: string, priority: number): boolean {
+    const { tracker } = this.#init
+    if (tracker.queued(priority) < this.#maxQueued || tracker.statusOf(cid) !== undefined) return true
+    this.#needsPass = true
+    return false
+  }
+
+  #isMoving(cid: string): boolean {
+    return this.#leaving.has(cid) || this.#init.tracker.statusOf(cid) !== undefined
   }
 
   #mine(cid: string): AgreedPin | undefined {

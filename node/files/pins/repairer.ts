@@ -1,8 +1,19 @@
-import { pins, planRepair, seats, type AgreedPin, type RepairPlan } from '../../../consensus/cell-state/index.ts'
+import { setImmediate } from 'node:timers/promises'
+import {
+  pinCount,
+  pinHolders,
+  pinOf,
+  pins,
+  planRepair,
+  seats,
+  type AgreedPin,
+  type RepairPlan,
+} from '../../../consensus/cell-state/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { RepairPlanDocument } from './schemas.ts'
 import type { Log } from '../../base/telemetry/log.ts'
+import type { PinsetIndex } from './pinset-index.ts'
 import type { Observer } from './status.ts'
 import type { PinCell, PinMesh, Proofs } from './ports.ts'
 
@@ -12,6 +23,8 @@ const PAGE = 512
 const ASKED_PER_MOVE = 2
 /** Moves that a plan shows. */
 const MAX_SHOWN = 1_000
+/** The walk through all pins. */
+const ALL = ''
 
 export interface RepairPolicy {
   /** false: only people move pins */
@@ -27,6 +40,7 @@ export interface RepairerInit {
   cell: PinCell
   mesh: PinMesh
   observer: Observer
+  pinsetIndex: Pick<PinsetIndex, 'find' | 'isReady'>
   proofs: Proofs
   policy: RepairPolicy
   log: Log
@@ -39,14 +53,17 @@ export interface RepairerInit {
 /**
  * The leader replaces lost copies, moves those of members that leave, and rebalances. It goes through the pinset a page
  * at a time, again and again, so that nothing is missed; the policy limits the pace, so that the loss of a member does
- * not flood the network.
+ * not flood the network. That walk takes hours in a large pinset, so the pins of each member that is lost, removed or
+ * being drained get a walk of their own.
  */
 export class Repairer {
   readonly #init: RepairerInit
   readonly #now: () => number
   /** since when members are away, Unix milliseconds */
   readonly #away = new Map<string, number>()
-  #after: string | undefined
+  /** Where each walk continues. A walk is `ALL`, or the peer id of the member whose pins it goes through. */
+  readonly #after = new Map<string, string | undefined>()
+  #steps = 0
   #allowance = 0
   #lookedAt: number | undefined
 
@@ -64,7 +81,7 @@ export class Repairer {
     }
   }
 
-  /** One page of the pinset. @returns how many moves were agreed on */
+  /** Repairs one page of each walk. @returns how many moves were agreed on */
   async step(signal: AbortSignal): Promise<number> {
     const { cell, policy } = this.#init
     const now = this.#now()
@@ -74,8 +91,32 @@ export class Repairer {
     )
     this.#lookedAt = now
     if (!cell.isLeader || !policy.enabled || this.#allowance < 1) return 0
-    const start = this.#after
-    const page = this.#affordable(take(pins(cell.tree, start), PAGE))
+    const walks = [ALL, ...this.#holdersToReplace()]
+    for (const walk of this.#after.keys()) if (!walks.includes(walk)) this.#after.delete(walk)
+    // Each walk gets the allowance first in its turn.
+    const first = this.#steps++ % walks.length
+    let made = 0
+    for (const walk of [...walks.slice(first), ...walks.slice(0, first)])
+      if (this.#allowance >= 1 && !signal.aborted) made += await this.#advance(walk, signal)
+    return made
+  }
+
+  /** Returns the members that are lost, removed or being drained, if a walk through all pins takes more than a step. */
+  #holdersToReplace(): string[] {
+    const { cell, pinsetIndex } = this.#init
+    if (pinCount(cell.tree) <= PAGE || !pinsetIndex.isReady) return []
+    const staying = seats(cell.tree).filter(
+      ({ peerId, draining }) => !draining && this.#downSince(peerId) === undefined,
+    )
+    return pinHolders(cell.tree).filter((holder) => !staying.some(({ peerId }) => peerId === holder))
+  }
+
+  /** Repairs the next page of a walk. @returns how many moves were agreed on */
+  async #advance(walk: string, signal: AbortSignal): Promise<number> {
+    const { cell } = this.#init
+    const start = this.#after.get(walk)
+    const found = await this.#read(walk, start)
+    const page = this.#affordable(found.slice(0, PAGE).map(({ pin }) => pin))
     const { moves } = await this.#plan(page, signal)
     let [tried, made] = [0, 0]
     for (const { cid, revision, add, drop, reason } of moves) {
@@ -86,11 +127,23 @@ export class Repairer {
       this.#allowance -= 1
       this.#init.onMoved?.(reason)
     }
-    const last = page.at(-1)?.cid
-    const end = take(pins(cell.tree, last), 1).length === 0 ? undefined : last
+    const end = found.length > page.length ? found[page.length - 1]?.cursor : undefined
     // Moves that the pace did not allow come first next time.
-    this.#after = tried < moves.length ? (moves[tried - 1]?.cid ?? start) : end
+    const lastTried = found.find(({ pin }) => pin.cid === moves[tried - 1]?.cid)
+    this.#after.set(walk, tried < moves.length ? (lastTried?.cursor ?? start) : end)
     return made
+  }
+
+  /** Reads one pin more than a page, which shows whether the walk goes on. */
+  async #read(walk: string, after: string | undefined): Promise<{ pin: AgreedPin; cursor: string }[]> {
+    const { cell, pinsetIndex } = this.#init
+    if (walk === ALL) return take(pins(cell.tree, after), PAGE + 1).map((pin) => ({ pin, cursor: pin.cid }))
+    const found = []
+    for await (const { cid, cursor } of pinsetIndex.find({ by: 'holder', peerId: walk }, after)) {
+      const pin = pinOf(cell.tree, cid)
+      if (pin !== undefined && found.push({ pin, cursor }) > PAGE) break
+    }
+    return found
   }
 
   /** What `step` would do on all pages of the state as it is applied here, without a limit to its pace. */
@@ -109,6 +162,8 @@ export class Repairer {
       document.short.push(...short.slice(0, MAX_SHOWN - document.short.length))
       if (page.length < PAGE) return document
       after = page.at(-1)!.cid
+      await setImmediate()
+      signal.throwIfAborted()
     }
   }
 

@@ -3,6 +3,7 @@ import {
   isQuarantined,
   pinCount,
   pinOf,
+  pinsHeldBy,
   allocate,
   defaultReplication,
   replicationOf,
@@ -46,8 +47,6 @@ const SPACE_MS = 30_000
 const EXPIRY_MS = 5_000
 const REPAIR_MS = 2_000
 const RELEASE_MS = 2_000
-/** Pins that the next start is told to look at; with more it looks at all. */
-const MAX_OPEN = 10_000
 /** Commands that expire pins, one after the other. */
 const MAX_EXPIRY_ROUNDS = 100
 const PIN = 'pin/'
@@ -70,6 +69,8 @@ export interface NodePinsInit {
   onEvent?: (event: PinEvent) => void
   /** The machine's time, Unix milliseconds. */
   system?: () => number
+  /** How many pins the tracker may queue in memory. */
+  maxQueued?: number
 }
 
 /** `agreed`, `removed` and `replaced` (the whole pinset) are about the cell, the others about the copy of this node. */
@@ -97,13 +98,12 @@ export class NodePins implements PinOperations, Service {
   readonly #stopped = new AbortController()
   #unsubscribe = (): void => {}
   #comparing: Promise<void> = Promise.resolve()
-  #isCompared = false
   #hasRead = false
-  /** Pins that have changed but could not be compared with what is held here. */
-  readonly #unlooked = new Set<string>()
+  /** The pins in the backlog that the tracker does not know, as last counted. */
+  #waiting = 0
 
   constructor(init: NodePinsInit) {
-    const { cell, mesh, content, local, pinsetIndex, proofs, policy, log, measure, system = machineTime } = init
+    const { cell, mesh, content, local, pinsetIndex, proofs, log, measure, system = machineTime } = init
     this.#init = init
     this.#tracker = new Tracker({
       now: system,
@@ -113,7 +113,8 @@ export class NodePins implements PinOperations, Service {
     })
     const agreed = (this.#agreed = new AgreedPins({ cell, content, mesh, pinsetIndex, system }))
     const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, system }))
-    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, proofs, system })
+    const hasBacklog = (): boolean => this.#reconciler.hasBacklog
+    this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, hasBacklog, proofs, system })
     this.#reconciler = new Reconciler({
       now: system,
       cell,
@@ -122,65 +123,65 @@ export class NodePins implements PinOperations, Service {
       tracker: this.#tracker,
       observer: this.#observer,
       pinsetIndex,
-      onFailed: (cid, error) => {
-        this.#unlooked.add(cid)
-        log.error('a changed pin was not looked at', { cid, reason: messageOf(error) })
-      },
+      maxQueued: init.maxQueued,
+      onFailed: (cid, error) => log.error('a changed pin was not looked at', { cid, reason: messageOf(error) }),
     })
     this.#pages = new StatusPages({ mesh, agreed, applied, observer: this.#observer })
     const [tracker, reconciler] = [this.#tracker, this.#reconciler]
     this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
-    this.#repairer = new Repairer({ cell, mesh, observer: this.#observer, proofs, policy, log, onMoved, now: system })
+    this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, now: system })
     this.#tasks = [
       { name: 'space', everyMs: SPACE_MS, run: () => reportSpace(cell, mesh.self, measure) },
       { name: 'expiry', everyMs: EXPIRY_MS, run: () => this.#expire() },
       { name: 'repair', everyMs: REPAIR_MS, run: (signal) => this.#repair(signal) },
-      { name: 'release', everyMs: RELEASE_MS, run: (signal) => this.#reconciler.release(signal) },
+      { name: 'release', everyMs: RELEASE_MS, run: (signal) => this.#release(signal) },
     ]
   }
 
   async start(): Promise<void> {
-    const { cell } = this.#init
+    const { cell, local, pinsetIndex } = this.#init
     this.#unsubscribe = cell.subscribe(
       (keys) => this.#changed(keys),
-      () => {
-        this.#look(Promise.resolve(undefined))
-        this.#init.onEvent?.({ change: 'replaced' })
-      },
+      () => this.#init.onEvent?.({ change: 'replaced' }),
     )
-    this.#init.local.onLost((root) => this.#reconciler.changed(root.toString()))
-    this.#look(this.#init.pinsetIndex.watch())
+    local.onLost((root) => this.#reconciler.changed(root.toString()))
+    local.listExpected(() => this.#reconciler.waiting())
+    pinsetIndex.onRebuild(() => this.#resume())
+    this.#resume()
     this.#scheduled = (this.#init.scheduler ?? new Scheduler(this.#init.log)).schedule(this.#tasks)
   }
 
   async stop(): Promise<void> {
-    const { pinsetIndex } = this.#init
     this.#stopped.abort()
     this.#unsubscribe()
-    pinsetIndex.unwatch()
+    this.#init.pinsetIndex.stopComparing()
     await this.#scheduled?.stop()
     await this.#reconciler.settled()
     await this.#tracker.stop()
     await this.#comparing
-    const open = [...this.#tracker.cids(), ...this.#reconciler.leaving, ...this.#unlooked]
-    if (this.#isCompared && open.length <= MAX_OPEN) pinsetIndex.looked(open)
+    // This waits for a running call, and reads nothing more.
+    await this.#reconciler.fill(this.#stopped.signal)
   }
 
   /** How many pins of this node are in each status that is not final. */
   get counts(): Partial<Record<Tracked['status'], number>> {
-    return this.#tracker.counts()
+    const counts = this.#tracker.counts()
+    return this.#waiting === 0 ? counts : { ...counts, pin_queued: (counts.pin_queued ?? 0) + this.#waiting }
   }
 
   async summary(): Promise<PinSummary> {
     const { cell, local, policy } = this.#init
-    return { agreed: pinCount(cell.tree), ...(await summaryOf(this.#tracker, local)), repair: policy.enabled }
+    await this.#countWaiting()
+    const here = await summaryOf({ counts: () => this.counts }, local)
+    return { agreed: pinCount(cell.tree), ...here, repair: policy.enabled }
   }
 
   /** For `doctor`. */
   async health(): Promise<PinHealth> {
     const cell = await cellHealth({ ...this.#init, isRepairing: this.#init.policy.enabled })
-    return { ...trackedHealth(this.#tracker, this.#init.system?.()), cell }
+    const { failed, underWay } = trackedHealth(this.#tracker, this.#init.system?.())
+    return { failed, underWay: { ...underWay, count: underWay.count + this.#waiting }, cell }
   }
 
   /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
@@ -261,8 +262,9 @@ export class NodePins implements PinOperations, Service {
   /** Resolves when this node knows what it is to hold, and has unpinned the rest. @throws {CodedError} E_NO_QUORUM */
   async known(): Promise<void> {
     await this.#init.cell.read()
-    await this.#comparing
-    await this.#reconciler.settled()
+    this.#hasRead = true
+    await this.caughtUp()
+    await this.#reconciler.fill(this.#stopped.signal)
     await this.#tracker.unpinned()
   }
 
@@ -275,6 +277,7 @@ export class NodePins implements PinOperations, Service {
   async caughtUp(): Promise<void> {
     if (!this.#hasRead) await this.#init.cell.read()
     this.#hasRead = true
+    await this.#init.pinsetIndex.caughtUp()
     await this.#comparing
     await this.#reconciler.settled()
   }
@@ -322,33 +325,39 @@ export class NodePins implements PinOperations, Service {
     if (tracked?.status === 'pin_error')
       this.#init.onEvent?.({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
     if (tracked !== undefined) return
+    // A stopping node no longer follows the changes, so the pin may need work again.
+    if (!this.#stopped.signal.aborted) this.#reconciler.finished(cid)
+    // If this fails, the periodic task tries again.
+    if (this.#reconciler.isStarving) this.#reconciler.fill(this.#stopped.signal).catch(() => undefined)
     const isOurs = pinOf(this.#init.cell.tree, cid)?.allocations.includes(this.#init.mesh.self) === true
     this.#init.onEvent?.({ change: isOurs ? 'pinned' : 'unpinned', cid })
   }
 
-  /** Compares agreed pins with what is held here, in the background: all of them can take long. */
-  #look(missed: Promise<string[] | undefined>): void {
+  /** Runs in the background, because it may have to compare all pins. */
+  #resume(): void {
     const { log } = this.#init
     const { signal } = this.#stopped
-    this.#isCompared = false
     this.#comparing = this.#comparing
-      .then(async () => {
-        const changed = await missed
-        const only = changed && (await this.#hasLost(changed)) ? undefined : changed
-        if (!signal.aborted) await this.#reconciler.compare(signal, only)
-        this.#isCompared = !signal.aborted
-      })
+      .then(() => (signal.aborted ? undefined : this.#reconciler.resume(signal)))
       .catch((error: unknown) => {
-        log.error('what is held here was not compared with what is agreed', { reason: messageOf(error) })
+        if (!signal.aborted)
+          log.error('what is held here was not compared with what is agreed', { reason: messageOf(error) })
       })
   }
 
-  /** @returns whether pins other than these are not whole here: a block was found lost while nobody was told of it */
-  async #hasLost(changed: readonly string[]): Promise<boolean> {
-    const { local } = this.#init
-    const { pinning, failed } = (await local.stat()).pins
-    const held = await Promise.all(changed.map((cid) => local.get(CID.parse(cid))))
-    return pinning + failed > held.filter((pin) => pin !== undefined && pin.state !== 'pinned').length
+  async #release(signal: AbortSignal): Promise<void> {
+    await this.#reconciler.fill(signal)
+    await this.#countWaiting()
+    await this.#reconciler.release(signal)
+  }
+
+  /** Derives the number from counters, because the backlog may have millions of rows. */
+  async #countWaiting(): Promise<void> {
+    const { cell, mesh, local } = this.#init
+    if (!this.#reconciler.hasBacklog) return void (this.#waiting = 0)
+    const { pinned } = (await local.stat()).pins
+    const { pin_queued = 0, pinning = 0, pin_error = 0 } = this.#tracker.counts()
+    this.#waiting = Math.max(0, pinsHeldBy(cell.tree, mesh.self) - pinned - pin_queued - pinning - pin_error)
   }
 
   async #expire(): Promise<void> {

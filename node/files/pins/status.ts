@@ -125,6 +125,8 @@ export interface ObserverInit {
   mesh: PinMesh
   local: Pick<LocalPins, 'get'>
   tracker: Pick<Tracker, 'statusOf'>
+  /** Whether pins may be waiting for room in the tracker. */
+  hasBacklog?: () => boolean
   proofs: Proofs
   /** The machine's time, Unix milliseconds. */
   system?: () => number
@@ -170,6 +172,7 @@ export class Observer {
     const held = await this.#init.local.get(CID.parse(cid))
     const since = timeOf(held?.since ?? (this.#init.system ?? machineTime)())
     const rest = { attempts: 0, since, progress: null }
+    if (held === undefined && this.#init.hasBacklog?.() === true) return { ...rest, status: 'pin_queued', reason: null }
     if (held === undefined) return { ...rest, status: 'unexpectedly_unpinned', reason: LOST }
     if (held.state === 'pinned') return { ...rest, status: 'pinned', reason: null }
     if (held.state === 'pinning' || held.error === undefined) return { ...rest, status: 'pin_queued', reason: null }

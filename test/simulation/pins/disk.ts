@@ -127,6 +127,14 @@ export class DiskPins implements Pick<LocalPins, 'pin' | 'unpin' | 'get' | 'list
     return pins.toSorted((a, b) => (a.cid < b.cid ? -1 : 1)).slice(0, limit)
   }
 
+  async stat() {
+    const pins = { pinning: 0, pinned: 0, failed: 0 }
+    for (const { state } of this.#init.disk.pins.values()) pins[state] += 1
+    return { pins, blocks: 0, bytes: 0 }
+  }
+
+  expectListed(): void {}
+
   #enter(cid: string, mode: LocalPin['mode'], state: LocalPin['state'], error?: LocalPin['error']): LocalPin {
     const pin = { cid, mode, state, blocks: 0, bytes: 0, since: this.#init.now(), ...(error && { error }) }
     this.#init.disk.pins.set(cid, pin)

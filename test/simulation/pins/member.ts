@@ -21,6 +21,8 @@ const EXPIRY_MS = 5_000
 const SUBMIT_MS = 1_500
 const ASK_MS = 5_000
 const UNPIN_MS = 2_000
+/** So few that pins have to wait in the backlog. */
+const MAX_QUEUED = 4
 const LOG = { debug: () => {} } as never
 
 /** One machine: its disk, and the process that runs on it now, made of the product's own parts. */
@@ -50,13 +52,14 @@ export class SimulatedMember {
 
   /** @returns what it has still to do */
   get waiting(): string | undefined {
-    const { tracker } = this.#parts!
+    const { tracker, reconciler } = this.#parts!
     for (const cid of tracker.cids()) return `${JSON.stringify(tracker.statusOf(cid))} ${cid}`
-    return undefined
+    return reconciler.hasBacklog ? 'its backlog' : undefined
   }
 
   isAtWork(cid: string): boolean {
-    return this.#parts!.tracker.statusOf(cid) !== undefined
+    const { tracker, reconciler } = this.#parts!
+    return tracker.statusOf(cid) !== undefined || reconciler.hasBacklog
   }
 
   start(): void {
@@ -68,16 +71,19 @@ export class SimulatedMember {
     pinsetIndex.open(cell.tree, cell.applied)
     cell.subscribe(
       (keys) => {
-        pinsetIndex.update(keys, cell.tree)
+        pinsetIndex.update(keys, cell.tree, cell.applied)
         for (const key of keys) if (key.startsWith(PIN)) void reconciler.follow(key.slice(PIN.length))
       },
       // Entries alone bring this cell's state.
       () => undefined,
     )
-    this.#watched(reconciler.compare(parts.stopping.signal))
+    this.#watched(reconciler.resume(parts.stopping.signal))
     this.#catchUp()
     this.#again(LOOK_MS, async () => tracker.look())
-    this.#again(RELEASE_MS, () => reconciler.release(parts.stopping.signal))
+    this.#again(RELEASE_MS, async () => {
+      await reconciler.fill(parts.stopping.signal)
+      await reconciler.release(parts.stopping.signal)
+    })
     this.#again(REPAIR_MS, async () => {
       repairer.watch()
       await repairer.step(parts.stopping.signal)
@@ -156,6 +162,7 @@ export class SimulatedMember {
       provenAt: () => undefined,
       badCopies: (cid: string) => [...world.members.keys()].filter((peerId) => world.bad.has(`${cid} ${peerId}`)),
     }
+    const stopping = new AbortController()
     const honest = new Tracker({
       pins: local,
       fetch: () => () => Promise.reject(new Error('unused')),
@@ -170,19 +177,31 @@ export class SimulatedMember {
       },
       now,
       random: () => this.#dice.next(),
-      onChange: (cid) => this.#note(cid),
+      onChange: (cid) => {
+        this.#note(cid)
+        if (!stopping.signal.aborted && honest.statusOf(cid) === undefined) reconciler.finished(cid)
+      },
     })
     const tracker = mutant?.tracker?.(honest) ?? honest
     const pinsetIndex = new PinsetIndex(new MemorySublevel(disk.pinsetIndex))
-    const seeing = { cell, mesh, local, tracker, proofs }
+    const seeing = { cell, mesh, local, tracker, proofs, hasBacklog: (): boolean => reconciler.hasBacklog }
     const observer = new Observer(seeing)
     const sight = mutant?.sight?.(observer) ?? observer
-    const reconciler = new Reconciler({ cell, self, local, tracker, observer: sight, pinsetIndex, now })
+    const reconciler = new Reconciler({
+      cell,
+      self,
+      local,
+      tracker,
+      observer: sight,
+      pinsetIndex,
+      now,
+      maxQueued: MAX_QUEUED,
+    })
     const { graceMs, movesPerMinute, rebalance } = profile
     const policy = { enabled: true, graceMs: mutant?.graceMs ?? graceMs, movesPerMinute, rebalance }
     const repairCell = mutant?.leads === true ? this.#cell(true) : cell
-    const repairer = new Repairer({ cell: repairCell, mesh, observer, proofs, policy, log: LOG, now })
-    return { pinsetIndex, tracker, observer, reconciler, repairer, stopping: new AbortController() }
+    const repairer = new Repairer({ cell: repairCell, mesh, observer, pinsetIndex, proofs, policy, log: LOG, now })
+    return { pinsetIndex, tracker, observer, reconciler, repairer, stopping }
   }
 
   #note(cid: string): void {

@@ -12,7 +12,12 @@ const NO_LINKS = /^E_(BLOCK_CORRUPT|CONTENT_|CODEC_|DAG_|HASH_)/
 /** Roots that are about to be pinned. Their stored blocks are not garbage, although no pin counts them yet. */
 export class ExpectedRoots {
   readonly #roots = new Set<string>()
+  /** The roots that were added to the list while sweeps were running, which may have read the list already. */
+  readonly #late = new Set<string>()
+  #sweeps = 0
   #version = 0
+  /** Lists further roots, of which there are too many to keep in memory. */
+  listed: () => AsyncIterable<string> | Iterable<string> = () => []
 
   /** Changes whenever a root is added. */
   get version(): number {
@@ -25,13 +30,25 @@ export class ExpectedRoots {
     this.#version++
   }
 
+  addListed(root: string): void {
+    if (this.#sweeps === 0) return
+    this.#late.add(root)
+    this.#version++
+  }
+
+  /** @returns the function to call when the sweep has ended */
+  beginSweep(): () => void {
+    this.#sweeps++
+    return () => void (--this.#sweeps === 0 && this.#late.clear())
+  }
+
   delete(root: CID): void {
     this.#roots.delete(root.toString())
   }
 
   /** @returns the roots that are not in the set, after adding them to it */
   unseen(seen: Set<string>): string[] {
-    const unseen = [...this.#roots].filter((root) => !seen.has(root))
+    const unseen = [...this.#roots, ...this.#late].filter((root) => !seen.has(root))
     for (const root of unseen) seen.add(root)
     return unseen
   }
@@ -60,7 +77,12 @@ export class Sparing {
   }
 
   async update(): Promise<void> {
-    const { expected } = this.#init
+    const { expected, lease } = this.#init
+    // A listed root may become an expected one and leave the list, so the expected roots are read afterwards.
+    for await (const root of this.#version === -1 ? expected.listed() : []) {
+      if (lease.isOfAll()) break
+      await this.#lease(asV1(CID.parse(root)))
+    }
     while (!this.isCurrent) {
       const { version } = expected
       for (const root of expected.unseen(this.#seen)) await this.#lease(asV1(CID.parse(root)))

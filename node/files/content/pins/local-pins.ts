@@ -121,6 +121,14 @@ class PinIndex implements LocalPins {
     this.#expected.add(cid)
   }
 
+  listExpected(roots: () => AsyncIterable<string>): void {
+    this.#expected.listed = roots
+  }
+
+  expectListed(cid: string): void {
+    this.#expected.addListed(cid)
+  }
+
   async get(cid: CID): Promise<LocalPin | undefined> {
     const bytes = await this.#sublevel.get(rows.pinKey(cid.bytes))
     return bytes === undefined ? undefined : rows.localPin(cid.bytes, rows.decodePin(bytes))
@@ -191,7 +199,13 @@ class PinIndex implements LocalPins {
     const [store, sublevel, leases, signal] = [this.#store, this.#sublevel, this.#leases, this.#closing]
     const lease = leases.hold()
     const sparing = new Sparing({ expected: this.#expected, store, lease, signal })
-    await discard(roots, { store, sublevel, leases, sparing, signal }).finally(() => lease.release())
+    const endSweep = this.#expected.beginSweep()
+    try {
+      await discard(roots, { store, sublevel, leases, sparing, signal })
+    } finally {
+      endSweep()
+      lease.release()
+    }
   }
 
   async *gc(signal: AbortSignal): AsyncGenerator<GcRow> {
@@ -201,9 +215,11 @@ class PinIndex implements LocalPins {
     const lease = (this.#young = this.#leases.hold())
     const [store, sublevel, leases] = [this.#store, this.#sublevel, this.#leases]
     const sparing = new Sparing({ expected: this.#expected, store, lease, signal })
+    const endSweep = this.#expected.beginSweep()
     try {
       yield* collectGarbage({ store, sublevel, leases, sparing, signal })
     } finally {
+      endSweep()
       lease.release()
       this.#young = undefined
     }

@@ -97,6 +97,10 @@ export interface LocalPins {
    * Announces a future pin. Until it is pinned or unpinned, gc spares its stored blocks. This is kept only in memory.
    */
   expect(cid: string): void
+  /** Sets the source of further future pins, of which there are too many to keep in memory. Each sweep reads it once. */
+  listExpected(roots: () => AsyncIterable<string>): void
+  /** Tells the running sweeps that the source of `listExpected` has gained a root. */
+  expectListed(cid: string): void
   get(cid: CID): Promise<LocalPin | undefined>
   /** In the order of the CIDs' bytes. */
   list(page: { after?: string; limit: number }): Promise<LocalPin[]>

@@ -11,6 +11,11 @@ export class TaskQueue {
     return this.#size
   }
 
+  /** Counts the tasks that a new task of this priority would wait behind. */
+  ahead(priority: number): number {
+    return this.#classes.slice(priority).reduce((sum, tasks) => sum + tasks.size, 0)
+  }
+
   add(task: Task): void {
     this.#classes[task.pin.priority]!.add(task)
     this.#size += 1

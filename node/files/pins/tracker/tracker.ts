@@ -45,6 +45,11 @@ export class Tracker {
     this.#aim(this.#tasks.get(cid)?.pin ?? { cid, mode: 'recursive', priority: 0, origins: [] }, 'unpin')
   }
 
+  /** Counts the first attempts and unpins that are queued with at least this priority. */
+  queued(priority = 0): number {
+    return this.#fresh.ahead(priority) + this.#unpins.ahead(priority)
+  }
+
   /** @returns undefined if the pin is in its wanted state */
   statusOf(cid: string): Tracked | undefined {
     const task = this.#tasks.get(cid)
@@ -205,6 +210,8 @@ export class Tracker {
     this.#running.delete(task)
     // The task may have ended before it noticed that its aim had changed.
     const isOther = task.aim !== running.aim || (task.aim === 'pin' && task.pin.mode !== mode)
+    // A completed unpin has ended the protection from garbage collection.
+    if (isOther && task.aim === 'pin') this.#init.pins.expect?.(task.pin.cid)
     if (isOther || codeOf(failure?.error) === 'E_ABORTED') this.#enqueue(task)
     else if (failure !== undefined) this.#fail(task, running, failure.error)
     else this.#done(task)

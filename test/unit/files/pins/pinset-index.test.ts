@@ -77,7 +77,7 @@ describe('pins: pinset index', () => {
     const [pinsetIndex, agreed] = [pinsetIndexOf(), new Agreed()]
     pinsetIndex.open(agreed.state.tree, 1)
     const set = (at: number, spec: Omit<PinSpec, 'owner' | 'cid'>, time: number) =>
-      pinsetIndex.update(agreed.pin({ cid: cids[at]!, ...spec }, time), agreed.state.tree)
+      pinsetIndex.update(agreed.pin({ cid: cids[at]!, ...spec }, time), agreed.state.tree, agreed.state.applied.index)
     set(0, { name: 'zoo', metadata: { kind: 'film' } }, 10)
     set(1, { name: 'zebra', expires: 500 }, 20)
     set(2, { name: 'ant', metadata: { kind: 'film', year: '1999' }, expires: 400 }, 30)
@@ -93,24 +93,36 @@ describe('pins: pinset index', () => {
   it('follows what changes and what goes, and leaves nothing behind', async () => {
     const [pinsetIndex, agreed] = [pinsetIndexOf(), new Agreed()]
     pinsetIndex.open(agreed.state.tree, 1)
-    await pinsetIndex.watch()
-    pinsetIndex.update(agreed.pin({ cid: cids[0]!, name: 'one', metadata: { a: 'b' } }), agreed.state.tree)
-    pinsetIndex.update(agreed.pin({ cid: cids[0]!, name: 'two', metadata: {} }), agreed.state.tree)
+    pinsetIndex.update(
+      agreed.pin({ cid: cids[0]!, name: 'one', metadata: { a: 'b' } }),
+      agreed.state.tree,
+      agreed.state.applied.index,
+    )
+    pinsetIndex.update(
+      agreed.pin({ cid: cids[0]!, name: 'two', metadata: {} }),
+      agreed.state.tree,
+      agreed.state.applied.index,
+    )
     expect(await found(pinsetIndex, { by: 'name', prefix: '' })).to.deep.equal([0])
     expect(await found(pinsetIndex, { by: 'name', prefix: 'one' })).to.deep.equal([])
     expect(await found(pinsetIndex, { by: 'metadata', key: 'a', value: 'b' })).to.deep.equal([])
-    pinsetIndex.update(agreed.do({ type: 'pin-unset', cid: cids[0]! }), agreed.state.tree)
+    pinsetIndex.update(agreed.do({ type: 'pin-unset', cid: cids[0]! }), agreed.state.tree, agreed.state.applied.index)
+    pinsetIndex.setBacklog(cids[0]!, false)
     await pinsetIndex.settled()
     const rows: unknown[] = []
-    for await (const key of database.sublevel('pin-catalog').keys()) rows.push(key)
-    expect(rows).to.deep.equal([])
+    for await (const key of database.sublevel('pin-catalog').keys()) rows.push(Buffer.from(key).toString())
+    expect(rows).to.deep.equal(['\u0000position'])
   })
 
   it('goes on after a cursor', async () => {
     const [pinsetIndex, agreed] = [pinsetIndexOf(), new Agreed()]
     pinsetIndex.open(agreed.state.tree, 1)
     for (let at = 0; at < 20; at++)
-      pinsetIndex.update(agreed.pin({ cid: cids[at]!, name: `n${at % 3}` }), agreed.state.tree)
+      pinsetIndex.update(
+        agreed.pin({ cid: cids[at]!, name: `n${at % 3}` }),
+        agreed.state.tree,
+        agreed.state.applied.index,
+      )
     const all = await found(pinsetIndex, { by: 'name', prefix: 'n' })
     const paged: number[] = []
     let after: string | undefined
@@ -134,8 +146,9 @@ describe('pins: pinset index', () => {
     it(`${how}: the next start makes it whole`, async () => {
       const [first, agreed] = [pinsetIndexOf(), new Agreed()]
       first.open(agreed.state.tree, 1)
-      for (let at = 0; at < 10; at++) first.update(agreed.pin({ cid: cids[at]!, name: 'old' }), agreed.state.tree)
-      if (how.startsWith('stopped')) await first.close(11)
+      for (let at = 0; at < 10; at++)
+        first.update(agreed.pin({ cid: cids[at]!, name: 'old' }), agreed.state.tree, agreed.state.applied.index)
+      if (how.startsWith('stopped')) await first.close()
       else await first.settled()
       if (how.startsWith('ahead')) {
         agreed.state = initialState()
@@ -159,10 +172,13 @@ describe('pins: pinset index', () => {
   it('after a clean stop the next start goes on from there and compares nothing', async () => {
     const [first, agreed] = [pinsetIndexOf(), new Agreed()]
     first.open(agreed.state.tree, 0)
-    first.update(agreed.pin({ cid: cids[0]!, name: 'agreed' }), agreed.state.tree)
-    await first.close(agreed.state.applied.index)
+    first.update(agreed.pin({ cid: cids[0]!, name: 'agreed' }), agreed.state.tree, agreed.state.applied.index)
+    await first.settled()
+    await first.close()
     const second = pinsetIndexOf()
-    second.open(initialState().tree, agreed.state.applied.index)
+    const other = new Agreed()
+    other.pin({ cid: cids[0]!, name: 'never read' })
+    second.open(other.state.tree, agreed.state.applied.index)
     expect(await found(second, { by: 'name', prefix: 'agreed' })).to.deep.equal([0])
   })
 
@@ -171,7 +187,7 @@ describe('pins: pinset index', () => {
     pinsetIndex.open(agreed.state.tree, 1)
     const names = ['a', 'a b', 'aé', 'a\u{1f600}', 'b']
     for (const [at, name] of names.entries())
-      pinsetIndex.update(agreed.pin({ cid: cids[at]!, name }), agreed.state.tree)
+      pinsetIndex.update(agreed.pin({ cid: cids[at]!, name }), agreed.state.tree, agreed.state.applied.index)
     expect(await found(pinsetIndex, { by: 'name', prefix: 'a' })).to.have.members([0, 1, 2, 3])
     expect(await found(pinsetIndex, { by: 'name', prefix: 'aé' })).to.deep.equal([2])
   })

@@ -45,9 +45,11 @@ class NodeA {
         drop: (cid) => void done.push(`drop ${nameOf(cid)}`),
         statusOf: (cid) => (this.tracked.has(cid) ? ({} as Tracked) : undefined),
         cids: () => this.tracked,
+        queued: () => 0,
       },
       observer: { statuses: (found) => this.#statuses(found) },
       pinsetIndex: {
+        setBacklog: () => {},
         find: async function* () {
           for (const cid of held.keys())
             if (pinOf(replica.tree, cid)?.allocations.includes(peer('A')) === true) yield { cid, cursor: cid }

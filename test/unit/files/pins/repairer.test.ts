@@ -1,19 +1,27 @@
 import { expect } from 'chai'
-import type { AgreedPin } from '../../../../consensus/cell-state/index.ts'
+import { pinCount, type AgreedPin } from '../../../../consensus/cell-state/index.ts'
 import type { Observer } from '../../../../node/files/pins/status.ts'
+import { PinsetIndex } from '../../../../node/files/pins/pinset-index.ts'
 import { Repairer } from '../../../../node/files/pins/repairer.ts'
+import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
-import { cellOf, holders, pin } from '../../consensus/cell-state/pins.ts'
+import { cellOf, cidOf, holders, pin } from '../../consensus/cell-state/pins.ts'
 
 const { signal } = new AbortController()
 const SEEN = { name: '', reason: null, attempts: 0, since: '', progress: null, proven: null }
 const PINS = 100
 
-/** The leader of a cell of four, B of which is away; each pin is at A and B. */
-function leader(movesPerMinute: number) {
+/** The leader of a cell of four, B of which is away; each pin is at A and B. @param others - further pins, at A and C */
+function leader(movesPerMinute: number, others = 0) {
   const replica = cellOf('ABCD')
   for (let number = 0; number < PINS; number++)
     pin(replica, number, { min: 2, max: 2, allocations: [peer('A'), peer('B')] })
+  for (let first = PINS; first < PINS + others; first += 10) {
+    const spec = { owner: peer('A'), min: 2, max: 2, allocations: [peer('A'), peer('C')] }
+    replica.run({ type: 'pin-set', pins: Array.from({ length: 10 }, (_, n) => ({ cid: cidOf(first + n), ...spec })) })
+  }
+  const pinsetIndex = new PinsetIndex(new MemorySublevel())
+  pinsetIndex.open(replica.tree, replica.state.applied.index)
   const time = { now: 0 }
   const asked: number[] = []
   const repairer = new Repairer({
@@ -24,7 +32,14 @@ function leader(movesPerMinute: number) {
       applied: 0,
       isLeader: true,
       read: async () => {},
-      submit: async (request) => replica.run(request as Body),
+      submit: async (request) => {
+        const { changes, state } = replica.command(request as Body)
+        pinsetIndex.update(
+          changes.map(({ key }) => key),
+          state.tree,
+          state.applied.index,
+        )
+      },
       subscribe: () => () => {},
     },
     mesh: { self: peer('A'), isConnected: (peerId: string) => peerId !== peer('B') } as never,
@@ -34,12 +49,14 @@ function leader(movesPerMinute: number) {
         return found.map(({ cid }) => ({ cid, copies: [{ ...SEEN, peerId: peer('A'), status: 'pinned' }] }))
       },
     } as unknown as Observer,
+    pinsetIndex,
     proofs: { provenAt: () => undefined, badCopies: () => [] },
     policy: { enabled: true, rebalance: false, graceMs: 1, movesPerMinute },
     log: { debug: () => {} } as never,
     now: () => time.now,
   })
-  const step = (): Promise<number> => {
+  const step = async (): Promise<number> => {
+    await pinsetIndex.settled()
     time.now += 60_000
     repairer.watch()
     return repairer.step(signal)
@@ -61,5 +78,12 @@ describe('pins: repair', () => {
     expect(left.at(-1)).to.equal(0)
     expect(Math.max(...asked)).to.equal(20)
     expect(holders(replica, 0)).to.match(/^A[CD]$/)
+  })
+
+  it('finds the pins of a lost member without going through all others', async () => {
+    const { step, lost, replica } = leader(60, 2500)
+    expect(pinCount(replica.tree)).to.equal(2600)
+    for (let steps = 0; steps < 3; steps++) await step()
+    expect(lost()).to.equal(0)
   })
 })

@@ -138,7 +138,7 @@ describe('the pins of a full node', () => {
     await first.known()
     await first.stop()
     cell.pin(2, 'n2')
-    await pinsetIndex.close(cell.applied)
+    await pinsetIndex.close()
     const second = await open()
     expect(await named(second)).to.deep.equal(['n1', 'n2'])
     await second.stop()
@@ -154,7 +154,7 @@ describe('the pins of a full node', () => {
     await until(() => isHeld(1))
     await first.stop()
     cell.pin(2, 'n2')
-    await pinsetIndex.close(cell.applied)
+    await pinsetIndex.close()
     const looked: string[] = []
     local.get = (cid) => {
       looked.push(cid.toString())
@@ -180,7 +180,7 @@ describe('the pins of a full node', () => {
       cell.pin(2, 'n2')
     })
     await stopped
-    await pinsetIndex.close(cell.applied)
+    await pinsetIndex.close()
     const second = await open()
     await until(async () => (await isHeld(2)) && !(await isHeld(1)))
     await second.stop()
@@ -198,7 +198,7 @@ describe('the pins of a full node', () => {
     await store.delete(cid)
     local.damaged(cid)
     await until(async () => (await local.get(cid))?.state === 'failed')
-    await pinsetIndex.close(cell.applied)
+    await pinsetIndex.close()
     const second = await open()
     await until(isHeld)
     await second.stop()
