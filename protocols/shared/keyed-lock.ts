@@ -10,23 +10,33 @@ interface Queue {
 export class KeyedLock {
   readonly #queues = new Map<string, Queue>()
 
-  /** The task gets a signal that is aborted by `signal`, by `end` or by `takeOver`. */
-  async run<T>(key: string, signal: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const queue = this.#queues.get(key) ?? { last: Promise.resolve(), controllers: new Set() }
-    this.#queues.set(key, queue)
+  /**
+   * The task gets a signal that is aborted by `signal`, by `end` or by `takeOver`.
+   *
+   * @param keys - distinct keys; the task starts when all earlier tasks of these keys have ended
+   */
+  async run<T>(
+    keys: string | readonly string[],
+    signal: AbortSignal | undefined,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const all = typeof keys === 'string' ? [keys] : keys
     const own = new LinkedAbort(signal)
-    const before = queue.last
     const over = Promise.withResolvers<void>()
-    queue.last = before.then(() => over.promise)
-    queue.controllers.add(own)
+    const before = Promise.all(all.flatMap((key) => this.#queues.get(key)?.last ?? []))
+    const last = before.then(() => over.promise)
+    for (const key of all)
+      this.#queues.set(key, { last, controllers: (this.#queues.get(key)?.controllers ?? new Set()).add(own) })
     try {
       await unlessAborted(before, own.signal)
       return await task(own.signal)
     } finally {
       own.unlink()
       over.resolve()
-      queue.controllers.delete(own)
-      if (queue.controllers.size === 0) this.#queues.delete(key)
+      for (const key of all) {
+        const controllers = this.#queues.get(key)?.controllers
+        if (controllers?.delete(own) && controllers.size === 0) this.#queues.delete(key)
+      }
     }
   }
 
@@ -41,5 +51,10 @@ export class KeyedLock {
     const queues = [...this.#queues.values()]
     for (const { controllers } of queues) for (const controller of controllers) controller.abort(reason)
     await Promise.all(queues.map(({ last }) => last))
+  }
+
+  /** Resolves when no task runs or waits. */
+  async idle(): Promise<void> {
+    while (this.#queues.size > 0) await Promise.all(this.#queues.values().map(({ last }) => last))
   }
 }

@@ -32,6 +32,11 @@ export class Semaphore {
     }
   }
 
+  /** Resolves when the tasks that a serial queue has now are over. */
+  settled(): Promise<void> {
+    return this.run(async () => {})
+  }
+
   /** The caller must give the weight back, unless this throws the signal's reason. */
   async take(signal?: AbortSignal, weight = 1): Promise<void> {
     signal?.throwIfAborted()

@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { equalBytes } from '../../light/bytes.ts'
 import type { Checkpoint } from '../../light/text.ts'
 import type { EpochPorts } from '../check-block.ts'
@@ -102,7 +103,7 @@ export class Recoverer {
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
   /** False until the engine has stopped in this process. */
   #hasStopped = false
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turn = new Semaphore(1)
 
   constructor(ports: RecovererPorts, memory: RecoveryMemory) {
     this.#ports = ports
@@ -171,7 +172,7 @@ export class Recoverer {
   request(terms: Pick<RecoveryRequest, 'without' | 'accept' | 'isWithdrawn' | 'futureTime'>): Promise<void> {
     // A step that is under way may complete a recovery. The request must then lapse, and not halt the recovered chain.
     const at = this.#ports.state().height
-    return this.#inTurn(() => {
+    return this.#turn.run(() => {
       const issued = Math.max(this.#ports.now(), (this.#newestRequest?.issued ?? 0) + 1)
       return this.#save({ request: { ...terms, at, issued } })
     })
@@ -179,17 +180,17 @@ export class Recoverer {
 
   /** Records that the operator has supplied the checkpoint of a recovery epoch. */
   trust(checkpoint: Checkpoint): Promise<void> {
-    return this.#inTurn(() => this.#trust(checkpoint))
+    return this.#turn.run(() => this.#trust(checkpoint))
   }
 
   /** Resolves when nothing is under way. */
   async settled(): Promise<void> {
-    await this.#turn
+    await this.#turn.settled()
   }
 
   /** Does what is possible now. @throws what the disk throws */
   step(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#turn.run(async () => {
       const newest = this.#newestRequest
       if (newest !== this.#memory.request) await this.#save({ request: newest })
       // The chain here has passed the statement, by the recovery itself or without it.
@@ -440,11 +441,5 @@ export class Recoverer {
     const memory = { ...this.#memory, ...changes }
     await this.#ports.save(memory)
     this.#memory = memory
-  }
-
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(run)
-    this.#turn = done.catch(() => undefined)
-    return done
   }
 }

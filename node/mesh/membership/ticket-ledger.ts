@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { certificateCodec, refuse, type Certificate, type Ticket } from '../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 
 /** Durable storage of small values. */
 export interface LedgerStore {
@@ -64,7 +65,7 @@ export class TicketLedger {
   readonly #fatal: (error: unknown) => void
   #ledger: Ledger | undefined
   #failure: unknown
-  #tail: Promise<unknown> = Promise.resolve()
+  readonly #redeeming = new Semaphore(1)
 
   /** @param fatal - told when a write failed: the node must stop, since the ledger may be behind what was promised */
   constructor(store: LedgerStore, fatal: (error: unknown) => void) {
@@ -80,9 +81,7 @@ export class TicketLedger {
    * @throws {CodedError} E_TICKET_EXPIRED, E_TICKET_USED, E_ADMISSION_UNAVAILABLE
    */
   redeem(ticket: Ticket, subject: string, now: number, issue: Issue): Promise<Certificate> {
-    const redeemed = this.#tail.then(() => this.#redeem(ticket, subject, now, issue))
-    this.#tail = redeemed.catch(() => undefined)
-    return redeemed
+    return this.#redeeming.run(() => this.#redeem(ticket, subject, now, issue))
   }
 
   async #redeem(ticket: Ticket, subject: string, now: number, issue: Issue): Promise<Certificate> {

@@ -1,6 +1,6 @@
 import { NotFoundError } from '@libp2p/interface'
 import type { AbortOptions, Peer, PeerData, PeerId, PeerQuery, PeerStore } from '@libp2p/interface'
-import { KeyQueue } from '../../../protocols/shared/key-queue.ts'
+import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { MAX_ADDRESSES_PER_PEER } from './limits.ts'
 import { copyOf, emptyPeer, isSamePeer, merged, patched } from './peer-changes.ts'
 
@@ -53,7 +53,7 @@ export class AddressBook {
   readonly getReadLock = noLock
   readonly getWriteLock = noLock
   readonly #disk: DiskStore
-  readonly #queue = new KeyQueue()
+  readonly #queue = new KeyedLock()
   readonly #cache = new Map<string, Cached>()
   /** Peers that were evicted from the cache and are not yet on disk. */
   readonly #evicted = new Map<string, Cached>()
@@ -129,7 +129,7 @@ export class AddressBook {
   /** A caller that fills the cache waits until the evicted peers are written. */
   async #inTurn<T>(id: PeerId, task: () => Promise<T>): Promise<T> {
     try {
-      return await this.#queue.run(id.toString(), task)
+      return await this.#queue.run(id.toString(), undefined, task)
     } finally {
       if (this.#cache.size > MAX_CACHED_PEERS) await this.#evictTo(MAX_CACHED_PEERS)
     }
@@ -176,7 +176,7 @@ export class AddressBook {
       this.#cache.delete(key)
       if (!cached.isDirty) continue
       this.#evicted.set(key, cached)
-      writes.push(this.#queue.run(key, () => this.#writeBack(cached.id)))
+      writes.push(this.#queue.run(key, undefined, () => this.#writeBack(cached.id)))
     }
     await Promise.all(writes)
   }

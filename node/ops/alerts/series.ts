@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import { slug } from './book.ts'
 import { EPISODE_GAP } from './detector.ts'
@@ -48,7 +49,7 @@ export class SeriesSet {
   /** How many of the series are signals, and how many sites each signal has. */
   #signals = 0
   readonly #sites = new Map<string, number>()
-  #saving: Promise<void> = Promise.resolve()
+  readonly #saving = new Semaphore(1)
 
   constructor(init: SeriesInit) {
     this.#init = init
@@ -137,8 +138,7 @@ export class SeriesSet {
 
   /** @param isLast - also stores detectors that have learned only a little since they were stored */
   save(isLast = false): Promise<void> {
-    const write = (): Promise<void> => this.#write(isLast)
-    return (this.#saving = this.#saving.then(write, write))
+    return this.#saving.run(() => this.#write(isLast))
   }
 
   async #write(isLast: boolean): Promise<void> {

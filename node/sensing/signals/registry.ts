@@ -1,5 +1,6 @@
 import { hash, randomBytes } from 'node:crypto'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
@@ -26,7 +27,7 @@ export class Registry {
   readonly #store: Sublevel
   readonly #onSlot: (event: SlotEvent) => void
   readonly #inputs = new Map<string, { secretHash: string | undefined; disconnect: (() => void) | undefined }>()
-  #changes: Promise<unknown> = Promise.resolve()
+  readonly #changes = new Semaphore(1)
 
   constructor(node: NodeContext, onSlot: (event: SlotEvent) => void) {
     this.#node = node
@@ -37,14 +38,14 @@ export class Registry {
   start(): Promise<void> {
     const configured = defaultSignal(this.#node, (slot) => this.#announce(DEFAULT_SIGNAL, slot))
     if (configured !== undefined) this.own.set(DEFAULT_SIGNAL, configured)
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       for await (const [, value] of this.#store.entries())
         await this.#run(JSON.parse(Buffer.from(value).toString()) as Stored)
     })
   }
 
   stop(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       for (const { disconnect } of this.#inputs.values()) disconnect?.()
       this.#inputs.clear()
     })
@@ -54,7 +55,7 @@ export class Registry {
   add(settings: SignalSettings): Promise<string | null> {
     const { name } = settings
     checkSettings(settings)
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       if (this.own.has(name))
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
           hint: `to change it, first run \`kairos signal rm ${name}\``,
@@ -72,7 +73,7 @@ export class Registry {
   }
 
   remove(name: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       if (name === DEFAULT_SIGNAL)
         throw new CodedError('E_INVALID_INPUT', 'the signal default comes from the configuration', {
           hint: 'run `kairos config set signal.source none` and restart the node',
@@ -116,12 +117,6 @@ export class Registry {
     if (series === undefined) return
     const { omega, slotUs } = series
     this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot })
-  }
-
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const done = this.#changes.then(change)
-    this.#changes = done.catch(() => undefined)
-    return done
   }
 }
 

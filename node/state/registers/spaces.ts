@@ -8,6 +8,7 @@ import {
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { decodeEntry, idOf, type Entry } from './entry.ts'
 import { USED_KEY } from './feature.ts'
@@ -40,7 +41,7 @@ export class Spaces {
   readonly #store: Sublevel
   readonly #onChange: (space: Space, keys: readonly string[]) => void
   readonly #byId = new Map<string, Space>()
-  #defining: Promise<unknown> = Promise.resolve()
+  readonly #defining = new Semaphore(1)
 
   constructor(store: Sublevel, onChange: (space: Space, keys: readonly string[]) => void) {
     this.#store = store
@@ -75,7 +76,7 @@ export class Spaces {
 
   /** Adds a space unless it is known. @throws {CodedError} E_SPACE_FULL */
   define(definition: SpaceDefinition, from: string): Promise<Space> {
-    const defined = this.#defining.then(async () => {
+    return this.#defining.run(async () => {
       const known = this.#byId.get(spaceIdOf(definition))
       if (known !== undefined) return known
       const { size } = this.#byId
@@ -91,8 +92,6 @@ export class Spaces {
       ])
       return this.#register(definition, from)
     })
-    this.#defining = defined.catch(() => undefined)
-    return defined
   }
 
   /** @returns the limit that an entry would exceed, or undefined */

@@ -1,6 +1,7 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { RateLimit } from '../../../protocols/shared/rate-limit.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import { frameCodec, MAX_MESSAGE_BYTES, shardOf, sizeOf, type WireMessage } from '../../../protocols/topics/index.ts'
@@ -30,7 +31,7 @@ export class TopicMesh {
   readonly #sent = new RateLimit(SEND_BYTES_PER_SECOND)
   readonly #received = new TokenBuckets(10_000)
   readonly #stopped = new AbortController()
-  #sending: Promise<unknown> = Promise.resolve()
+  readonly #sending = new Semaphore(1)
   #waitingBytes = 0
 
   constructor(network: Pick<Network, 'publish' | 'pubsub'>, topics: readonly string[]) {
@@ -77,9 +78,7 @@ export class TopicMesh {
         hint: 'publish more slowly, or with --local if the subscribers are on this node',
       })
     this.#waitingBytes += cost
-    const sent = this.#sending.then(() => this.#sendInTime(frames)).finally(() => (this.#waitingBytes -= cost))
-    this.#sending = sent.catch(() => undefined)
-    return sent
+    return this.#sending.run(() => this.#sendInTime(frames)).finally(() => (this.#waitingBytes -= cost))
   }
 
   async #sendInTime(frames: readonly Frame[]): Promise<void> {

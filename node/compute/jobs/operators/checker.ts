@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { faultOfVote, signVote, type Vote } from '../../../../protocols/jobs/index.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf } from '../../../state/kv/index.ts'
@@ -32,7 +33,7 @@ const broken = (message: string): CodedError => new CodedError('E_JOB_EXCHANGE',
 /** Has other operators run a job that this node has run, and compares the results (protocols/jobs/spec.md). */
 export class Checker {
   readonly #node: NodeContext
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #rounds = new Semaphore(1)
 
   constructor(node: NodeContext) {
     this.#node = node
@@ -40,8 +41,7 @@ export class Checker {
 
   /** Checks run one after another, because a peer keeps only one round for each asker. */
   check(spec: Spec, terms: Terms, own: Exited, signal: AbortSignal): Promise<End> {
-    const checked = this.#last.then(() => this.#round(specCodec.encode(spec), terms, own, signal))
-    this.#last = checked.catch(() => {})
+    const checked = this.#rounds.run(() => this.#round(specCodec.encode(spec), terms, own, signal))
     return unlessAborted(checked, signal)
   }
 

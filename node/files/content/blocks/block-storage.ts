@@ -2,7 +2,7 @@ import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
-import { KeyQueue } from '../../../../protocols/shared/key-queue.ts'
+import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import { BlockFiles } from './block-files.ts'
 import type { BlockIndex, State, Totals } from './block-index.ts'
@@ -59,7 +59,7 @@ export class BlockStorage {
   readonly #init: BlockStoreInit
   readonly #files: BlockFiles
   readonly #room: DiskRoom
-  readonly #queue = new KeyQueue()
+  readonly #queue = new KeyedLock()
   readonly #recent = new RecentRows()
   #index: BlockIndex | undefined
   #state: State = 'closed'
@@ -138,7 +138,9 @@ export class BlockStorage {
 
   /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
   async get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
-    return (await this.#sound(cid, check)) ?? this.#queue.run(textOf(cid.multihash), () => this.#examine(cid))
+    return (
+      (await this.#sound(cid, check)) ?? this.#queue.run(textOf(cid.multihash), undefined, () => this.#examine(cid))
+    )
   }
 
   delete(cid: CID): Promise<void> {
@@ -162,7 +164,7 @@ export class BlockStorage {
 
   #write(cids: readonly CID[], task: () => Promise<void>): Promise<void> {
     const keys = cids.map(({ multihash }) => textOf(multihash))
-    return this.#queue.run(keys, async () => {
+    return this.#queue.run(keys, undefined, async () => {
       if (this.#failed !== undefined) throw this.#failed
       try {
         await task()
@@ -303,7 +305,7 @@ export class BlockStorage {
   async #adoptAll(): Promise<void> {
     const limits = { tasks: ADOPTED_AT_ONCE, weight: ADOPTED_AT_ONCE, weightOf: () => 1 }
     const adopt = (multihash: MultihashDigest): Promise<Row | undefined> =>
-      this.#queue.run(textOf(multihash), () => this.#row(multihash))
+      this.#queue.run(textOf(multihash), undefined, () => this.#row(multihash))
     const adopted = pipelined(this.#files.list(), limits, adopt)
     for await (const _ of adopted) if (this.#state === 'closed') return
     this.#isAdopted = true

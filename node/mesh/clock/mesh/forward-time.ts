@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 
 const KEY = 'ceiling'
@@ -21,7 +22,7 @@ export class ForwardTime {
   #ceiling: number
   /** The ceiling of the times that came from the mesh. Later ones came only from this machine's clock. */
   #firm: number
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writing = new Semaphore(1)
 
   private constructor(store: Store, [ceiling = 0, firm = 0]: number[], now: number) {
     this.#store = store
@@ -72,7 +73,7 @@ export class ForwardTime {
 
   /** Stores the last reading, so that the next run does not start ahead. */
   async close(): Promise<void> {
-    await this.#writing
+    await this.#writing.settled()
     this.#firm = Math.min(this.#firm, this.#last)
     await this.#write(this.#last)
   }
@@ -84,12 +85,10 @@ export class ForwardTime {
   /** A lower ceiling applies at once, and a higher one when it is on disk. */
   #write(ceiling: number): Promise<void> {
     const value = Buffer.from(`${ceiling} ${this.#firm}`)
-    const written = this.#writing.then(async () => {
+    return this.#writing.run(async () => {
       this.#ceiling = Math.min(this.#ceiling, ceiling)
       await this.#store.put(KEY, value)
       this.#ceiling = ceiling
     })
-    this.#writing = written.catch(() => undefined)
-    return written
   }
 }

@@ -1,3 +1,4 @@
+import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import './platform/no-eval.ts'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { DEFAULT_TRUSTING_MS } from '../../../../../consensus/light/index.ts'
@@ -37,7 +38,7 @@ class LightWorker {
   #node: LightNode | undefined
   /** Why it did not start. */
   #problem: LightError | null = null
-  #fetching: Promise<unknown> = Promise.resolve()
+  readonly #fetching = new Semaphore(1)
 
   async run(): Promise<void> {
     this.#channel.addEventListener('message', ({ data }: MessageEvent<LightMessage>) => {
@@ -101,9 +102,7 @@ class LightWorker {
   #fetch(path: string): Promise<Blob> {
     const node = this.#node
     if (node === undefined) throw new CodedError('E_MEMBERSHIP_MISSING', 'this browser is no node of the mesh')
-    const file = this.#fetching.then(() => node.fetch(path))
-    this.#fetching = file.catch(() => undefined)
-    return file
+    return this.#fetching.run(() => node.fetch(path))
   }
 
   async #leave(): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { DirectorySyncs } from '../../../../../node/files/content/blocks/directory-syncs.ts'
-import { KeyQueue } from '../../../../../protocols/shared/key-queue.ts'
 import { pipelined } from '../../../../../node/files/content/blocks/pipelined.ts'
+import { KeyedLock } from '../../../../../protocols/shared/keyed-lock.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { codeThrown, collectAll } from '../../../../helpers/content-node.ts'
 
@@ -39,16 +39,16 @@ describe('queues of the block store', () => {
   })
 
   it('tasks of one key follow each other, also after one that failed; idle waits for all', async () => {
-    const queue = new KeyQueue()
+    const queue = new KeyedLock()
     const said: string[] = []
     const say = (text: string) => async () => {
       await tick()
       said.push(text)
       if (text === 'x1') throw new Error(text)
     }
-    const first = queue.run('x', say('x1')).catch(() => undefined)
-    void queue.run('x', say('x2'))
-    void queue.run('y', say('y1'))
+    const first = queue.run('x', undefined, say('x1')).catch(() => undefined)
+    void queue.run('x', undefined, say('x2'))
+    void queue.run('y', undefined, say('y1'))
     await queue.idle()
     await first
     expect(said).to.have.members(['x1', 'x2', 'y1'])
@@ -56,17 +56,17 @@ describe('queues of the block store', () => {
   })
 
   it('a task of several keys waits for each of them, and each waits for it', async () => {
-    const queue = new KeyQueue()
+    const queue = new KeyedLock()
     const said: string[] = []
     const say = (text: string) => async () => {
       await tick()
       said.push(text)
     }
     await Promise.all([
-      queue.run('x', say('x1')),
-      queue.run(['x', 'y'], say('both')),
-      queue.run('y', say('y1')),
-      queue.run('z', say('z1')),
+      queue.run('x', undefined, say('x1')),
+      queue.run(['x', 'y'], undefined, say('both')),
+      queue.run('y', undefined, say('y1')),
+      queue.run('z', undefined, say('z1')),
     ])
     expect(said).to.deep.equal(['x1', 'z1', 'both', 'y1'])
     await queue.idle()
