@@ -1,3 +1,4 @@
+import { TokenBuckets, type Allowance } from '../shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../shared/verdict.ts'
 import { MAX_RATED_PEERS } from './constants.ts'
 
@@ -8,54 +9,40 @@ export interface Rate {
 
 /** The burst size, in seconds of the rate. */
 const BURST_S = 2
-
-interface Spent {
-  /** How far the peer has run ahead of the clock, in ms at its rate, for accepted and for dropped frames. */
-  taken: { bytesUntil: number; framesUntil: number }
-  droppedUntil: number
-}
+const allowing = (ratePerSecond: number): Allowance => ({ ratePerSecond, burst: BURST_S * ratePerSecond })
+/** Dropped frames are counted in the milliseconds that they are worth at the peer's rate. */
+const DROPPED = allowing(1000)
 
 /**
  * Limits what each peer may send. Frames over the rate are dropped, and the peer is penalised once a whole burst has
  * been dropped. The state outlives streams and connections, and the least recently used peer is forgotten first.
  */
 export class PeerRate {
-  readonly #rate: Rate
-  readonly #peers = new Map<string, Spent>()
+  readonly #byteRate: Allowance
+  readonly #frameRate: Allowance
+  readonly #bytes = new TokenBuckets(MAX_RATED_PEERS)
+  readonly #frames = new TokenBuckets(MAX_RATED_PEERS)
+  readonly #dropped = new TokenBuckets(MAX_RATED_PEERS)
 
   constructor(rate: Rate) {
-    this.#rate = rate
+    this.#byteRate = allowing(rate.bytesPerSecond)
+    this.#frameRate = allowing(rate.framesPerSecond)
   }
 
   /** @param nowMs - monotonic. @returns E_BFT_RATE for what is to be dropped, E_BFT_FLOOD where that is abuse */
   spend(peer: string, bytes: number, nowMs: number): Verdict {
-    const spent = this.#of(peer)
-    const { taken } = spent
-    const most = nowMs + BURST_S * 1000
-    const bytesUntil = Math.max(taken.bytesUntil, nowMs) + (bytes * 1000) / this.#rate.bytesPerSecond
-    const framesUntil = Math.max(taken.framesUntil, nowMs) + 1000 / this.#rate.framesPerSecond
-    if (bytesUntil <= most && framesUntil <= most) {
-      spent.taken = { bytesUntil, framesUntil }
+    if (this.#bytes.left(peer, this.#byteRate, nowMs) >= bytes && this.#frames.take(peer, this.#frameRate, nowMs)) {
+      this.charge(peer, bytes, nowMs)
       return ACCEPT
     }
-    const cost = Math.max(bytes / this.#rate.bytesPerSecond, 1 / this.#rate.framesPerSecond) * 1000
-    spent.droppedUntil = Math.max(spent.droppedUntil, nowMs) + cost
-    if (spent.droppedUntil <= most) return ignore('E_BFT_RATE')
-    spent.droppedUntil = nowMs
+    const cost = Math.max(bytes / this.#byteRate.ratePerSecond, 1 / this.#frameRate.ratePerSecond) * 1000
+    if (this.#dropped.take(peer, DROPPED, nowMs, cost)) return ignore('E_BFT_RATE')
+    this.#dropped.forget(peer)
     return reject('E_BFT_FLOOD')
   }
 
   /** Charges a peer for work whose cost was not known in advance. Its next request has to wait for that cost. */
   charge(peer: string, bytes: number, nowMs: number): void {
-    const { taken } = this.#of(peer)
-    taken.bytesUntil = Math.max(taken.bytesUntil, nowMs) + (bytes * 1000) / this.#rate.bytesPerSecond
-  }
-
-  #of(peer: string): Spent {
-    const spent = this.#peers.get(peer) ?? { taken: { bytesUntil: 0, framesUntil: 0 }, droppedUntil: 0 }
-    this.#peers.delete(peer)
-    this.#peers.set(peer, spent)
-    if (this.#peers.size > MAX_RATED_PEERS) this.#peers.delete(this.#peers.keys().next().value!)
-    return spent
+    this.#bytes.charge(peer, this.#byteRate, nowMs, bytes)
   }
 }

@@ -3,7 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
-import { RateLimit } from '../shared/rate-limit.ts'
+import { createPace, type Pace } from '../shared/token-bucket.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
 import { ByteBudget } from './byte-budget.ts'
@@ -52,7 +52,7 @@ export function createBlocksHandler(init: BlocksHandlerInit): BlocksHandler {
 class Handler implements BlocksHandler {
   readonly #init: BlocksHandlerInit
   readonly #budget = new ByteBudget(limits.MAX_LOADED_BYTES, limits.MAX_LOADED_BYTES_PER_PEER)
-  readonly #pace: RateLimit
+  readonly #pace: Pace
   readonly #wants = new WorkCount(limits.MAX_WANT_STREAMS_PER_PEER, limits.MAX_WANT_STREAMS)
   readonly #pushes = new WorkCount(limits.MAX_PUSH_STREAMS_PER_PEER, limits.MAX_PUSH_STREAMS)
   readonly #leases: Leases
@@ -60,7 +60,7 @@ class Handler implements BlocksHandler {
 
   constructor(init: BlocksHandlerInit) {
     this.#init = init
-    this.#pace = new RateLimit(init.bytesPerSecondPerPeer ?? limits.BYTES_PER_SECOND_PER_PEER)
+    this.#pace = createPace(init.bytesPerSecondPerPeer ?? limits.BYTES_PER_SECOND_PER_PEER)
     this.#leases = new Leases(() => init.lease())
   }
 

@@ -2,7 +2,7 @@ import type { Stream } from '@libp2p/interface'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../shared/errors.ts'
-import type { RateLimit } from '../shared/rate-limit.ts'
+import type { Pace } from '../shared/token-bucket.ts'
 import type { ByteBudget } from './byte-budget.ts'
 import { answerCodec, type Block, type Request } from './codec.ts'
 import { BATCH_BYTES, MAX_BLOCK_BYTES } from './constants.ts'
@@ -20,7 +20,7 @@ export interface BlockSource {
 export interface WantService {
   readonly source: BlockSource
   readonly budget: ByteBudget
-  readonly pace: RateLimit
+  readonly pace: Pace
   readonly sent: (blocks: number, bytes: number) => void
 }
 
@@ -106,7 +106,7 @@ class Answering {
     const { stream, peer, signal } = this.#served
     try {
       const sizes = blocks.map(({ bytes }) => bytes.byteLength)
-      const waitMs = this.#service.pace.take(peer, costOf(sizes, absent.length), performance.now())
+      const waitMs = this.#service.pace(peer, costOf(sizes, absent.length), performance.now())
       if (waitMs > 0) await delay(waitMs, undefined, { signal })
       this.#queue.answered(blocks.length + absent.length)
       await writeFrame(stream, answerCodec.encode({ type: 'blocks', blocks, absent }), signal)

@@ -3,9 +3,9 @@ import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
 import { InboundLanes } from '../shared/inbound-lanes.ts'
-import { RateLimit } from '../shared/rate-limit.ts'
 import { readRequest } from '../shared/read-request.ts'
 import { refuse } from '../shared/refuse.ts'
+import { createPace } from '../shared/token-bucket.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
 import { answerCodec, requestCodec, type SyncRequest } from './codec.ts'
@@ -52,7 +52,7 @@ class Handler implements SyncHandler {
     this.#init = init
     this.#answerer = new Answerer({
       chain: init.chain,
-      pace: new RateLimit(init.limits?.bytesPerSecondPerPeer ?? limits.BYTES_PER_SECOND_PER_PEER),
+      pace: createPace(init.limits?.bytesPerSecondPerPeer ?? limits.BYTES_PER_SECOND_PER_PEER),
       heartbeatMs: init.limits?.heartbeatMs ?? limits.HEARTBEAT_MS,
       stallMs: init.limits?.stallMs ?? limits.STALL_MS,
     })

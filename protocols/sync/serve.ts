@@ -3,7 +3,7 @@ import type { Stream } from '@libp2p/interface'
 import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { sendFrames } from '../shared/frames.ts'
-import type { RateLimit } from '../shared/rate-limit.ts'
+import type { Pace } from '../shared/token-bucket.ts'
 import { answerCodec, type SyncAnswer, type SyncRequest } from './codec.ts'
 import { MIN_ANSWER_COST_BYTES } from './constants.ts'
 import type { SyncEpoch, SyncHead } from './types.ts'
@@ -30,7 +30,7 @@ export interface SyncChain {
 
 export interface AnswererInit {
   chain: SyncChain
-  pace: RateLimit
+  pace: Pace
   heartbeatMs: number
   stallMs: number
 }
@@ -121,7 +121,7 @@ export class Answerer {
     const { peer, signal, batch } = to
     const frame = answerCodec.encode(answer)
     const cost = Math.max(frame.byteLength, MIN_ANSWER_COST_BYTES)
-    const waitMs = this.#init.pace.take(peer, cost, performance.now())
+    const waitMs = this.#init.pace(peer, cost, performance.now())
     if (waitMs > 0) {
       await this.#flush(to)
       await delay(waitMs, undefined, { signal })

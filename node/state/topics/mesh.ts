@@ -1,8 +1,7 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
-import { RateLimit } from '../../../protocols/shared/rate-limit.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
-import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import { createPace, TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import { frameCodec, MAX_MESSAGE_BYTES, shardOf, sizeOf, type WireMessage } from '../../../protocols/topics/index.ts'
 import type { GossipMessage, Network, TopicSpec } from '../../mesh/network/index.ts'
@@ -28,7 +27,7 @@ interface Frame {
 export class TopicMesh {
   readonly #network: Pick<Network, 'publish' | 'pubsub'>
   readonly #topics: readonly string[]
-  readonly #sent = new RateLimit(SEND_BYTES_PER_SECOND)
+  readonly #pace = createPace(SEND_BYTES_PER_SECOND)
   readonly #received = new TokenBuckets(10_000)
   readonly #stopped = new AbortController()
   readonly #sending = new Semaphore(1)
@@ -84,7 +83,7 @@ export class TopicMesh {
   async #sendInTime(frames: readonly Frame[]): Promise<void> {
     const { signal } = this.#stopped
     for (const { topic, bytes } of frames) {
-      const waitMs = this.#sent.take('', bytes.length + FRAME_COST, performance.now())
+      const waitMs = this.#pace('', bytes.length + FRAME_COST, performance.now())
       if (waitMs > 0) await rest(waitMs, signal)
       if (signal.aborted) throw new CodedError('E_STOPPING', 'the node stopped before it had sent all messages')
       await this.#network.publish(topic, bytes)

@@ -5,7 +5,7 @@ import { MAX_BLOCK_BYTES, MAX_LEASES_PER_PEER, MAX_WANTS } from '../../../../pro
 import { costOf } from '../../../../protocols/blocks/cost.ts'
 import { Leases } from '../../../../protocols/blocks/leases.ts'
 import { servePush } from '../../../../protocols/blocks/serve-push.ts'
-import { RateLimit } from '../../../../protocols/shared/rate-limit.ts'
+import { createPace } from '../../../../protocols/shared/token-bucket.ts'
 import { randomBlocks } from '../../../helpers/block-peers.ts'
 import { codeThrown } from '../../../helpers/content-node.ts'
 
@@ -74,12 +74,12 @@ describe('the budget of loaded bytes', () => {
 
 describe('the pace of a peer', () => {
   it('lets one second go at once, and then keeps the rate', () => {
-    const pace = new RateLimit(100)
-    expect(pace.take('a', 100, 5000)).to.equal(0)
-    expect(pace.take('a', 50, 5000)).to.equal(0)
-    expect(pace.take('a', 50, 5000)).to.equal(500)
-    expect(pace.take('b', 50, 5000)).to.equal(0)
-    expect(pace.take('a', 50, 9000)).to.equal(0)
+    const pace = createPace(100)
+    expect(pace('a', 100, 5000)).to.equal(0)
+    expect(pace('a', 50, 5000)).to.equal(0)
+    expect(pace('a', 50, 5000)).to.equal(500)
+    expect(pace('b', 50, 5000)).to.equal(0)
+    expect(pace('a', 50, 9000)).to.equal(0)
   })
 })
 
@@ -121,9 +121,9 @@ describe('what an answer costs the asker', () => {
   it('is its bytes, and a look into the store also for what is small or absent', () => {
     expect(costOf([2_000_000, 10], 0)).to.equal(2_004_096)
     expect(costOf([], 500)).to.equal(500 * 4_096)
-    const pace = new RateLimit(costOf([], 500))
-    expect([pace.take('a', costOf([], 500), 5000), pace.take('a', costOf([], 500), 5000)]).to.deep.equal([0, 0])
-    expect(pace.take('a', costOf([], 1), 5000)).to.equal(1000)
+    const pace = createPace(costOf([], 500))
+    expect([pace('a', costOf([], 500), 5000), pace('a', costOf([], 500), 5000)]).to.deep.equal([0, 0])
+    expect(pace('a', costOf([], 1), 5000)).to.equal(1000)
   })
 })
 
