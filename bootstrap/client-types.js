@@ -6,7 +6,7 @@ const DIST = new URL('../dist/node/', import.meta.url)
 
 /**
  * @param routes - all routes of the API
- * @param table - the module `node/app/rpc/methods.ts`
+ * @param table - the module `node/base/http/methods.ts`
  */
 export function declareMethods(routes, table) {
   const tree = { children: {} }
@@ -73,6 +73,6 @@ function commentOf(text) {
 
 if (import.meta.main) {
   const { loadRoutes } = await import(new URL('routes.js', DIST).href)
-  const table = await import(new URL('app/rpc/methods.js', DIST).href)
+  const table = await import(new URL('base/http/methods.js', DIST).href)
   writeFileSync(new URL('app/rpc/client/methods.d.ts', DIST), declareMethods(await loadRoutes(), table))
 }

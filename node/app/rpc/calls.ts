@@ -6,7 +6,7 @@ import { EVENTS_TYPE, type Live } from '../../base/http/route.ts'
 import type { TypedBytes } from '../../base/http/serve.ts'
 import type { FeatureApi } from '../../base/http/server.ts'
 import type { Log } from '../../base/telemetry/log.ts'
-import { isEndless, type Method } from './methods.ts'
+import { isEndless, type Method } from '../../base/http/methods.ts'
 
 const MAX_CHUNK_BYTES = 65_536
 

@@ -1,7 +1,7 @@
 import type { Caller } from '../../base/http/caller.ts'
 import type { Route } from '../../base/http/route.ts'
 import type { MethodInfo } from './client/types.ts'
-import { paramsSchemaOf, type Method } from './methods.ts'
+import { paramsSchemaOf, type Method } from '../../base/http/methods.ts'
 
 const schemas = new WeakMap<Method, object>()
 

@@ -1,2 +1,2 @@
 // What other features may import from this one.
-export { isEndless, methodsOf } from './methods.ts'
+export { isEndless, methodsOf } from '../../base/http/methods.ts'

@@ -2,7 +2,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { callMethod, type Backend, type Item, type Params } from './calls.ts'
 import type { Link } from './link.ts'
-import { isEndless, type Method } from './methods.ts'
+import { isEndless, type Method } from '../../base/http/methods.ts'
 import { errorText, resultText, type Id, type Request } from './rpc-messages.ts'
 
 /** Delivers the response to a request, alone or as a part of a batch. */

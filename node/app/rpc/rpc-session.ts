@@ -5,7 +5,7 @@ import { describeMethods } from './describe.ts'
 import { MAX_OPEN_CALLS, MAX_OPEN_STREAMS } from './limits.ts'
 import type { Link, Receiver } from './link.ts'
 import type { Lobby } from './lobby.ts'
-import { isEndless } from './methods.ts'
+import { isEndless } from '../../base/http/methods.ts'
 import { RpcCall, type Respond } from './rpc-call.ts'
 import { errorText, parseMessage, resultText, type Id, type Refusal, type Request } from './rpc-messages.ts'
 

@@ -72,8 +72,8 @@ export async function startPins(
   })
   if (cell === undefined) return pins
   await life.start('epoch content', async () => {
-    const { EpochContent } = await import('../../mesh/chain/epoch-content.ts')
-    const agreed = (await import('../../mesh/chain/epoch-pins.ts')).agreedPins(pinsetIndex!, cell.state)
+    const { EpochContent } = await import('../../files/pins/epochs/epoch-content.ts')
+    const agreed = (await import('../../files/pins/epochs/epoch-pins.ts')).agreedPins(pinsetIndex!, cell.state)
     const { quota_bytes, epoch_share } = config.content
     const parts = { mesh: chain, content, pins: pins.operations, agreed, cell: cell.state }
     return new EpochContent({ ...parts, budgetBytes: quota_bytes * epoch_share, log: log.forComponent('kairos:mesh') })

@@ -1,4 +1,4 @@
-import { awaitStop } from './await-stop.ts'
+import { awaitStop } from '../../base/cli/await-stop.ts'
 import { stopNode } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { examples, type Register } from '../../base/cli/program.ts'

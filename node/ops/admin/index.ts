@@ -1,3 +1,3 @@
 // What other features may import from this one.
-export { awaitStop } from './await-stop.ts'
+export { awaitStop } from '../../base/cli/await-stop.ts'
 export { showLog } from './routes.ts'

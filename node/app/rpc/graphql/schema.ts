@@ -3,7 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { errorBody } from '../../../base/host/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { callMethod, type Backend, type Item, type Params } from '../calls.ts'
-import { jsonSchemaOf, paramsSchemaOf, rowSchemaOf, type Method } from '../methods.ts'
+import { jsonSchemaOf, paramsSchemaOf, rowSchemaOf, type Method } from '../../../base/http/methods.ts'
 import { capitalised, JSON_SCALAR, TypeMapper } from './types.ts'
 
 const MAX_ROWS = 10_000

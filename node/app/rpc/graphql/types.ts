@@ -11,7 +11,7 @@ import {
   type GraphQLNullableType,
   type GraphQLOutputType,
 } from 'graphql'
-import type { JsonSchema } from '../methods.ts'
+import type { JsonSchema } from '../../../base/http/methods.ts'
 
 export const JSON_SCALAR = new GraphQLScalarType({ name: 'JSON', description: 'Any JSON value.' })
 /** Integers become Float, because Int has only 32 bits. */

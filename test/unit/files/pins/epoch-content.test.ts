@@ -3,11 +3,11 @@ import { decode } from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState } from '../../../../consensus/chain/index.ts'
 import { partsCodec } from '../../../../consensus/chain/index.ts'
-import { EpochContent, type EpochContentInit } from '../../../../node/mesh/chain/epoch-content.ts'
-import { blocksOf, rootOf, segmentOf } from '../../../../node/mesh/chain/epoch-segments.ts'
+import { EpochContent, type EpochContentInit } from '../../../../node/files/pins/epochs/epoch-content.ts'
+import { blocksOf, rootOf, segmentOf } from '../../../../node/files/pins/epochs/epoch-segments.ts'
 import { Gaps } from '../../../../node/mesh/chain/gaps.ts'
 import { until } from '../../../helpers/libp2p-pair.ts'
-import { bytes, valueOf } from './mesh-directory.ts'
+import { bytes, valueOf } from '../../mesh/chain/mesh-directory.ts'
 
 const part = (text: string) => bytes(text)
 

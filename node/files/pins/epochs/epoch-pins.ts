@@ -1,9 +1,9 @@
 import { setTimeout as rest } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
-import { pinOf } from '../../../consensus/cell-state/index.ts'
-import type { CellState } from '../cell/index.ts'
-import type { Content } from '../../files/content/index.ts'
-import { EPOCH_MARK, EPOCH_PIN_NAME, type PinsetIndex, type PinOperations } from '../../files/pins/index.ts'
+import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import type { CellState } from '../../../mesh/cell/index.ts'
+import type { Content } from '../../content/index.ts'
+import { EPOCH_MARK, EPOCH_PIN_NAME, type PinsetIndex, type PinOperations } from '../index.ts'
 
 /** One pass removes at most this many pins, so that it never floods the cell's log. */
 const MAX_REMOVED = 64

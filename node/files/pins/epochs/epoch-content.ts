@@ -1,13 +1,13 @@
 import { code as DAG_CBOR } from '@ipld/dag-cbor'
 import type { CID } from 'multiformats/cid'
-import { messageOf } from '../../../protocols/shared/errors.ts'
-import type { CellState } from '../cell/index.ts'
-import type { Content, Lease } from '../../files/content/index.ts'
-import type { Service } from '../../base/host/service.ts'
-import type { Log } from '../../base/telemetry/log.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import type { CellState } from '../../../mesh/cell/index.ts'
+import type { Content, Lease } from '../../content/index.ts'
+import type { Service } from '../../../base/host/service.ts'
+import type { Log } from '../../../base/telemetry/log.ts'
 import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } from './epoch-pins.ts'
 import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
-import type { NodeMesh } from './service.ts'
+import type { NodeMesh } from '../../../mesh/chain/service.ts'
 
 /** The limit on epochs that wait to be stored as content. Beyond it, all but the last two segments are skipped. */
 const MAX_BACKLOG = 2_048

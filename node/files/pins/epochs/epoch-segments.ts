@@ -1,8 +1,8 @@
 import { CID } from 'multiformats/cid'
 import { z } from 'zod'
-import { cidOf, LISTS, partsCodec } from '../../../consensus/chain/index.ts'
-import { defineCodec } from '../../../protocols/shared/codec.ts'
-import { encode } from '../../../protocols/shared/dag-cbor.ts'
+import { cidOf, LISTS, partsCodec } from '../../../../consensus/chain/index.ts'
+import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { encode } from '../../../../protocols/shared/dag-cbor.ts'
 
 /** The number of epochs that are pinned together. */
 export const SEGMENT_EPOCHS = 256

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { chain, quorum } from '../../../../node/ops/risks/losses.ts'
+import { chain, quorum } from '../../../../../node/ops/status/risks/losses.ts'
 
 const operator = (...powers) => ({ members: powers.map((power) => ({ isValidator: true, power, isSelf: false })) })
 const withSelf = (...operators) => {

@@ -1,4 +1,4 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import { defineFeature } from '../../../base/host/feature.ts'
 
 /** Health and metrics for programs that watch the node, on a port of their own. */
 export const monitoring = defineFeature({

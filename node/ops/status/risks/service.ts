@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
-import { isGranted, pins, seats, type Tree } from '../../../consensus/cell-state/index.ts'
-import type { RunningFeature } from '../../base/host/feature.ts'
-import { asRisk, type Finding } from '../../base/host/findings.ts'
-import type { NodeContext } from '../../base/host/node-context.ts'
+import { isGranted, pins, seats, type Tree } from '../../../../consensus/cell-state/index.ts'
+import type { RunningFeature } from '../../../base/host/feature.ts'
+import { asRisk, type Finding } from '../../../base/host/findings.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
 import * as loss from './losses.ts'
 
 /** One check reads at most this many pins, and lets other work run after each batch. */

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { showVersion } from '../../base/http/identity-routes.ts'
+import { showVersion } from '../http/identity-routes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Client } from '../../base/cli/client.ts'
-import type { Io } from '../../base/cli/io.ts'
+import type { Client } from './client.ts'
+import type { Io } from './io.ts'
 
 const POLL_MS = 50
 const LONGEST_STOP_S = 30
@@ -20,8 +20,8 @@ export async function awaitStop(io: Io, client: Client): Promise<void> {
 /** The API closes first and the lock is released last, but the lock is visible only on this machine. */
 async function isRunning({ flags, env }: Io, client: Client): Promise<boolean> {
   if (flags.api === undefined) {
-    const { resolvePaths } = await import('../../base/config/paths.ts')
-    const { lockHolder } = await import('../../base/storage/lock.ts')
+    const { resolvePaths } = await import('../config/paths.ts')
+    const { lockHolder } = await import('../storage/lock.ts')
     if ((await lockHolder(resolvePaths({ path: flags.path, env }).lock)) !== undefined) return true
   }
   return client.ask(showVersion).then(

@@ -1,5 +1,5 @@
-import type { ValidatorsDocument } from '../../mesh/chain/index.ts'
-import { good, warning, type Finding } from '../../base/host/findings.ts'
+import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
+import { good, warning, type Finding } from '../../../base/host/findings.ts'
 
 /** @param others - the names of the other members that may invite */
 export function invitations(mayInvite: boolean, others: readonly string[], hasOtherMembers: boolean): Finding {

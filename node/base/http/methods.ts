@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { BYTES_TYPE, EVENTS_TYPE, JSON_TYPE, type Route } from '../../base/http/route.ts'
+import { BYTES_TYPE, EVENTS_TYPE, JSON_TYPE, type Route } from './route.ts'
 
 const PREFIX = '/api/v1/'
 /** These routes make sense only over HTTP: they set cookies, describe HTTP, or are transports themselves. */

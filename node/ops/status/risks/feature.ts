@@ -1,4 +1,4 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import { defineFeature } from '../../../base/host/feature.ts'
 
 /** Tells `kairos doctor` and the page what would be lost if this machine died now. */
 export const risks = defineFeature({
