@@ -47,7 +47,6 @@ import { tokens } from './state/tokens/feature.ts'
 import { transports } from './app/rpc/feature.ts'
 import { topics } from './state/topics/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
-import type { Register } from './base/cli/program.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
 export const FEATURES: readonly Feature[] = [
@@ -105,35 +104,3 @@ registerFeatures(FEATURES)
 
 /** Every error code, now that those of the features are known. A test compares the table with the sources. */
 export { ERRORS } from './base/host/errors.ts'
-
-/** Every verb. Only the one that is called gets loaded. */
-export const VERBS: NonNullable<Feature['verbs']> = Object.fromEntries(
-  FEATURES.flatMap(({ verbs = {} }) => Object.entries(verbs)).map(([name, load]) => [
-    name,
-    () => withSubcommands(name, load),
-  ]),
-)
-
-async function withSubcommands(
-  name: string,
-  load: () => Promise<{ register: Register }>,
-): Promise<{ register: Register }> {
-  const added = FEATURES.flatMap(({ subcommands }) => subcommands?.[name]?.() ?? [])
-  const [verb, ...others] = await Promise.all([load(), ...added])
-  return {
-    async register(program, io) {
-      await verb.register(program, io)
-      for (const { register } of others)
-        await register(
-          program.commands.find((one) => one.name() === name)!,
-          io,
-        )
-    },
-  }
-}
-
-/** Finds a verb by its name, or by the plural that some verbs have as an alias. */
-export function loaderOf(word: string): (typeof VERBS)[string] | undefined {
-  const name = [word, word.replace(/s$/, '')].find((one) => Object.hasOwn(VERBS, one))
-  return name === undefined ? undefined : VERBS[name]
-}

@@ -1,6 +1,6 @@
 import { CommanderError, type Command } from 'commander'
 import { CodedError } from '../protocols/shared/errors.ts'
-import { loaderOf, VERBS } from './features.ts'
+import { loaderOf, VERBS } from './verbs.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { usageError, report } from './base/cli/failure.ts'
 import { useOverview } from './base/cli/help.ts'

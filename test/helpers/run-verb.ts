@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from 'node:stream'
 import { createIo, type GlobalFlags } from '../../node/base/cli/io.ts'
 import { createProgram } from '../../node/base/cli/program.ts'
-import { loaderOf } from '../../node/features.ts'
+import { loaderOf } from '../../node/verbs.ts'
 import { TOKEN } from './start-api.ts'
 
 export interface VerbRun {

@@ -5,7 +5,7 @@ import { checkAction, checkResources, demand } from '../../base/http/rights.ts'
 import { JSON_TYPE, type Route } from '../../base/http/route.ts'
 import type { Content } from '../../base/http/serve.ts'
 import type { FeatureApi } from '../../base/http/server.ts'
-import { isEndless, methodsOf } from '../../app/rpc/index.ts'
+import { isEndless, methodsOf } from '../../base/http/methods.ts'
 import type { SkillCall } from './outcome.ts'
 import type { Skills } from './ports.ts'
 

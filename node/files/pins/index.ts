@@ -22,9 +22,7 @@ export {
 } from './mark-commands.ts'
 export { markRights, marksAskedBy } from './mark-rights.ts'
 export { markedPin, markedStatus } from './marked-documents.ts'
-export { EPOCH_MARK, EPOCH_PIN_NAME } from './marks.ts'
 export { contentMeant } from './meant.ts'
-export type { PinsetIndex } from './pinset-index.ts'
 export {
   changesMarks,
   cidsOfMark,

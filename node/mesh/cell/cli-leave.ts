@@ -1,5 +1,5 @@
 import { leaveCell } from './routes.ts'
-import { awaitStop } from '../../ops/admin/index.ts'
+import { awaitStop } from '../../base/cli/await-stop.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import type { Io } from '../../base/cli/io.ts'

@@ -4,14 +4,13 @@ import type { GossipSub } from '@libp2p/gossipsub'
 import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
 import type { z } from 'zod'
-import type { Member, Role } from '../../../protocols/admission/index.ts'
+import type { AdmissionHost, Member, Role } from '../../../protocols/admission/index.ts'
 import type { PeerStatus } from '../../../protocols/status/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { linkKind, PeerRow, PingRow, reachability, ReachSummary } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { DhtNamespace, GossipMessage, TopicSpec } from '../../base/host/network-hooks.ts'
-import type { Membership } from '../membership/index.ts'
 import type { ValueRecords } from './value-records.ts'
 
 export type { GossipMessage, TopicSpec }
@@ -40,9 +39,19 @@ export interface RelayConfig {
   maxDataBytes: number
 }
 
+/** What the network needs to know about the members of the mesh. `Membership` provides it. */
+interface NetworkMembers {
+  readonly meshId: string
+  readonly self: Member
+  readonly host: AdmissionHost
+  member(peerId: PeerId | string): Member | undefined
+  members(): Member[]
+  isRevoked(peerId: string, cell: string | undefined): boolean
+}
+
 export interface NetworkInit {
   privateKey: Ed25519PrivateKey
-  membership: Pick<Membership, 'meshId' | 'self' | 'host' | 'member' | 'members' | 'isRevoked'>
+  membership: NetworkMembers
   datastore: Datastore
   /** Bans, good peers and replay windows. */
   store: Pick<Sublevel, 'get' | 'put'>

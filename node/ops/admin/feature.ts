@@ -4,7 +4,6 @@ import { defineFeature } from '../../base/host/feature.ts'
 export const admin = defineFeature({
   name: 'admin',
   verbs: {
-    run: () => import('../../app/start/cli-run.ts'),
     stop: () => import('./cli-stop.ts'),
     config: () => import('./cli-config.ts'),
     key: () => import('./cli-key.ts'),

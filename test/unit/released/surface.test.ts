@@ -2,10 +2,11 @@ import { expect } from 'chai'
 import { Command } from 'commander'
 import { ROUTES } from '../../helpers/routes.ts'
 import { createProgram } from '../../../node/base/cli/program.ts'
-import { VERBS, ERRORS } from '../../../node/features.ts'
+import { ERRORS } from '../../../node/features.ts'
 import { KEYS } from '../../../node/configuration.ts'
 import { ENTRY_POINTS, pathsOf } from '../../helpers/export-shapes.ts'
 import { RELEASES, readExports, readSurface } from '../../helpers/releases.ts'
+import { VERBS } from '../../../node/verbs.ts'
 
 /** What a program that was written against a release relies on: it may grow, and nothing of it may go. */
 for (const release of RELEASES) {

@@ -7,7 +7,7 @@ import type { Service } from '../../../base/host/service.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { bytesOf, EpochPins, oldestOf, type EpochPinsInit, type SegmentPin } from './epoch-pins.ts'
 import { blocksOf, isSegmentRoot, rootOf, SEGMENT_EPOCHS, segmentOf, type Block } from './epoch-segments.ts'
-import type { NodeMesh } from '../../../mesh/chain/service.ts'
+import type { NodeMesh } from '../../../mesh/chain/index.ts'
 
 /** The limit on epochs that wait to be stored as content. Beyond it, all but the last two segments are skipped. */
 const MAX_BACKLOG = 2_048

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { useOverview } from '../../../../node/base/cli/help.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
-import { VERBS } from '../../../../node/features.ts'
+import { VERBS } from '../../../../node/verbs.ts'
 import { kairosHere } from '../../../helpers/here.ts'
 
 describe('kairos help', () => {
