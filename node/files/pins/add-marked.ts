@@ -8,7 +8,7 @@ import { names } from '../names/index.ts'
 import { pinCidOf } from './documents.ts'
 import { markedPin, markedStatus } from './marked-documents.ts'
 import { cellForMarks, isPublicPin, isWhollyPublic, outsideMarkOf, publishWhole, setMarks } from './public-marks.ts'
-import { doubtAbout, requirePublishable } from './publishable.ts'
+import { doubtAbout, requirePublishable } from '../external-ipfs/publishable.ts'
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from './schemas.ts'
 import { untilPinned } from './wait.ts'
 
