@@ -1,10 +1,5 @@
-import { CORE_COMMANDS, createCommandTable, type AnyDefinition } from '../consensus/cell-state/index.ts'
-import { FEATURES } from './features.ts'
+// oxlint-disable-next-line import/no-unassigned-import -- it registers the features
+import './features.ts'
+import { loadCommands } from './mesh/cell/command-table.ts'
 
-const modules = await Promise.all(FEATURES.map(({ commands }) => commands?.() ?? { COMMANDS: [] }))
-
-/** Every command that a cell can agree on, including those of features. All nodes of a release have the same table. */
-export const COMMANDS = createCommandTable<AnyDefinition>([
-  ...CORE_COMMANDS,
-  ...modules.flatMap(({ COMMANDS }) => COMMANDS),
-])
+export const COMMANDS = await loadCommands()

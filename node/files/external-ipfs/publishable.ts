@@ -3,8 +3,8 @@ import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { followedLinks, isInline, isLeaf } from '../content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { ipfs } from './index.ts'
-import { publicRoots } from '../pins/public-marks.ts'
+import { ipfs } from './feature.ts'
+import { publicRoots } from '../pins/index.ts'
 
 /** The search for a block within the public pins gives up after reading this many. */
 const MAX_SEARCHED = 100_000

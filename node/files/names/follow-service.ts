@@ -7,7 +7,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
-import { ipfs } from '../external-ipfs/index.ts'
+import { ipfs, requirePublishable } from '../external-ipfs/index.ts'
 import {
   cellForMarks,
   claimsOn,
@@ -20,7 +20,6 @@ import {
   marksAskedBy,
   publicMarks,
   publishesAll,
-  requirePublishable,
   setMarks,
 } from '../pins/index.ts'
 import { Follower } from './follower.ts'

@@ -4,15 +4,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import {
-  doubtAbout,
-  isWhollyPublic,
-  namesOf,
-  pinCidOf,
-  publishesAll,
-  requirePublishable,
-  timeOf,
-} from '../pins/index.ts'
+import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'
@@ -20,6 +12,7 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import * as route from './routes.ts'
 import { plainName } from './schemas.ts'
+import { doubtAbout, requirePublishable } from '../external-ipfs/index.ts'
 
 interface Names {
   /** @throws {CodedError} E_NOT_IN_ROLE */

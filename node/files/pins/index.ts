@@ -39,7 +39,6 @@ export {
   unclaimedMarks,
   type PublicRoot,
 } from './public-marks.ts'
-export { doubtAbout, requirePublishable } from '../external-ipfs/publishable.ts'
 export {
   addPin,
   getPin,

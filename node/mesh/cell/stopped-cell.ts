@@ -6,7 +6,6 @@ import { checkChain, meshIdOf, type Genesis, type Member } from '../../../protoc
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Io } from '../../base/cli/io.ts'
-import { COMMANDS } from '../../commands.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from '../../base/config/paths.ts'
 import { requireMembership } from '../membership/index.ts'
@@ -17,6 +16,7 @@ import { openStoredState } from './log-behind.ts'
 import type { LogOwner } from './log.ts'
 import { openCellStores } from './open.ts'
 import { readSnapshot } from './restore.ts'
+import { loadCommands } from './command-table.ts'
 
 /** The cell of a full node that does not run. */
 export interface StoppedCell {
@@ -96,7 +96,7 @@ async function openWithLog({ directory, owner }: StoppedCell): Promise<Survived 
     let start = tree === undefined ? initialState() : stateOf(tree)
     if (snapshot.index > applied)
       start = await readSnapshot({ index: snapshot.index, root: CID.decode(snapshot.root) }, stores)
-    const state = withWholeLog(start, entries, COMMANDS)
+    const state = withWholeLog(start, entries, await loadCommands())
     stores.state.throwIfFailed()
     const { index } = state.applied
     const unconfirmed = index - Math.max(hardState.commit, start.applied.index)
