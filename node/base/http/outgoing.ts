@@ -6,7 +6,7 @@ import { machineTime } from '../host/wall-clock.ts'
  * Without `agent`, a request uses Node's shared connections and its proxy settings, and with `false` it has a direct
  * connection of its own. An address that a remote party supplied can be guarded by an agent that checks where it dials.
  */
-interface Outgoing extends Pick<RequestOptions, 'method' | 'agent' | 'socketPath'> {
+interface Outgoing extends Pick<RequestOptions, 'method' | 'agent' | 'socketPath' | 'localAddress'> {
   headers?: Record<string, string>
   body?: string | undefined
   /** It also ends the reading of the answer. */
@@ -31,7 +31,10 @@ export async function sendRequest(url: URL, { body, headers, ...options }: Outgo
 }
 
 /** Reads a body until it ends or exceeds the limit. A result that is longer than the limit is incomplete. */
-export async function readUpTo(body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<Buffer> {
+export async function readUpTo(
+  body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  maxBytes: number,
+): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   let length = 0
   for await (const chunk of body) {

@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
+import { readUpTo } from '../../base/http/outgoing.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -11,7 +12,7 @@ import { checkPath, MAX_FILES } from './formats/paths.ts'
 import { Importer, type Stored } from './importer.ts'
 import { MANIFEST, MAX_MANIFEST_BYTES, parseManifest, sizeOf, type Manifest } from './manifest.ts'
 import { modelName } from './schemas.ts'
-import type { Model, ModelFile, NewModel } from './types.ts'
+import type { Model, NewModel } from './types.ts'
 
 const MAX_CACHED_MANIFESTS = 1024
 const MAX_DESCRIPTION_BYTES = 4_194_304
@@ -101,21 +102,12 @@ async function storeFiles(importer: Importer, files: NewModel['files']): Promise
     if (path === MANIFEST) throw new CodedError('E_INVALID_INPUT', `the registry writes ${MANIFEST} itself`)
     if (stored.length === MAX_FILES)
       throw new CodedError('E_INVALID_INPUT', `a model can have at most ${MAX_FILES} files`)
-    const bytes = DESCRIPTIONS.includes(path) && size <= MAX_DESCRIPTION_BYTES ? await whole(file) : undefined
+    // The importer reports a file that is longer than its stated size.
+    const isDescription = DESCRIPTIONS.includes(path) && size <= MAX_DESCRIPTION_BYTES
+    const bytes = isDescription ? await readUpTo(file.content, size) : undefined
     stored.push({ ...(await importer.file(bytes ? { ...file, content: [bytes] } : file)), path, bytes })
   }
   return stored
-}
-
-/** Stops soon after the stated size. The importer then reports the difference. */
-async function whole({ content, size }: ModelFile): Promise<Buffer> {
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of content) {
-    chunks.push(chunk)
-    if ((length += chunk.length) > size) break
-  }
-  return Buffer.concat(chunks)
 }
 
 export function noModel(name: string): CodedError {

@@ -1,7 +1,8 @@
-import { Agent, request as httpRequest, type IncomingMessage } from 'node:http'
-import { Agent as TlsAgent, request as httpsRequest } from 'node:https'
+import { Agent, type IncomingMessage } from 'node:http'
+import { Agent as TlsAgent } from 'node:https'
 import { isIP } from 'node:net'
 import { connect } from 'node:tls'
+import { readUpTo, sendRequest } from '../../base/http/outgoing.ts'
 import { dialPublic, type Wires } from './public-dialer.ts'
 
 export const REQUESTS_AT_ONCE = 8
@@ -46,25 +47,16 @@ export class Source {
 
   /** @throws {StatusError} for any status but 200 */
   async open(path: string, accept: string, signal: AbortSignal): Promise<IncomingMessage> {
-    const url = new URL(this.#base + path)
-    const request = url.protocol === 'https:' ? httpsRequest : httpRequest
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(url, { agent: this.#agent, headers: { accept }, signal }, resolve).on('error', reject).end()
-    })
+    const response = await sendRequest(new URL(this.#base + path), { agent: this.#agent, headers: { accept }, signal })
     if (response.statusCode === 200) return response
     response.destroy()
     throw new StatusError(response.statusCode ?? 0)
   }
 
   async read(path: string, accept: string, maxBytes: number, signal: AbortSignal): Promise<Buffer> {
-    const chunks: Buffer[] = []
-    let bytes = 0
-    for await (const chunk of await this.open(path, accept, signal)) {
-      bytes += (chunk as Buffer).length
-      if (bytes > maxBytes) throw new Error(`it sent more than ${maxBytes} bytes`)
-      chunks.push(chunk as Buffer)
-    }
-    return Buffer.concat(chunks)
+    const bytes = await readUpTo(await this.open(path, accept, signal), maxBytes)
+    if (bytes.length > maxBytes) throw new Error(`it sent more than ${maxBytes} bytes`)
+    return bytes
   }
 
   close(): void {

@@ -1,8 +1,8 @@
 import { createSocket } from 'node:dgram'
-import { request } from 'node:http'
 import { isIPv4 } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { readUpTo, sendRequest } from '../../../base/http/outgoing.ts'
 import { scopeOfHost } from '../address-scope.ts'
 
 const SSDP_GROUP = '239.255.255.250'
@@ -114,20 +114,16 @@ export async function callGateway(
 }
 
 /** Follows no redirect, and reads a bounded answer. */
-function http(url: URL, client: string, stop: AbortSignal, soap?: { body: string; action: string }): Promise<string> {
+async function http(
+  url: URL,
+  client: string,
+  stop: AbortSignal,
+  soap?: { body: string; action: string },
+): Promise<string> {
   const signal = AbortSignal.any([stop, AbortSignal.timeout(HTTP_TIMEOUT_MS)])
   const headers = soap === undefined ? {} : { 'Content-Type': 'text/xml; charset="utf-8"', SOAPAction: soap.action }
   const options = { method: soap === undefined ? 'GET' : 'POST', headers, signal, localAddress: client, agent: false }
-  return new Promise((resolve, reject) => {
-    const call = request(url, options, (response) => {
-      let text = ''
-      response.setEncoding('latin1').on('error', reject)
-      response.on('end', () => resolve(text))
-      response.on('data', (piece: string) => {
-        text += piece
-        if (text.length > MAX_DOCUMENT_BYTES) call.destroy(new CodedError('E_UPNP', 'the router’s answer is too long'))
-      })
-    })
-    call.on('error', reject).end(soap?.body)
-  })
+  const answer = await readUpTo(await sendRequest(url, { ...options, body: soap?.body }), MAX_DOCUMENT_BYTES)
+  if (answer.length > MAX_DOCUMENT_BYTES) throw new CodedError('E_UPNP', 'the router’s answer is too long')
+  return answer.toString('latin1')
 }
