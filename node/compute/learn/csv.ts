@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { fieldAt } from '../../base/storage/csv.ts'
 
 const DELIMITERS = [',', ';', '\t', '|']
 const SAMPLE_ROWS = 30
@@ -29,30 +30,16 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** Returns the position after the quote that closes a field, or −1. */
-function endOfQuoted(text: string, from: number): number {
-  let at = text.indexOf('"', from)
-  while (at >= 0 && text[at + 1] === '"') at = text.indexOf('"', at + 2)
-  return at < 0 ? -1 : at + 1
-}
-
 function* split(text: string, delimiter: string): Generator<Row> {
-  const plain = new RegExp(`[^${delimiter}\\r\\n]*`, 'y')
-  const plainAt = (at: number): string => ((plain.lastIndex = at), plain.exec(text)![0])
   for (let at = 0, line = 1; at < text.length; line++) {
     const row: Row = { line, cells: [] }
     do {
-      let cell = plainAt(at)
-      if (cell.trimStart().startsWith('"')) {
-        const from = at + cell.indexOf('"') + 1
-        at = endOfQuoted(text, from)
-        if (at < 0) throw new CodedError('E_DATA_MALFORMED', `line ${line}: a quotation mark is never closed`)
-        const [quoted, rest] = [text.slice(from, at - 1), plainAt(at)]
-        line += quoted.match(LINE_END)?.length ?? 0
-        at += rest.length
-        cell = quoted.replaceAll('""', '"') + rest
-      } else at += cell.length
-      row.cells.push(cell.trim())
+      const field = fieldAt(text, at, `${delimiter}\r\n`)
+      if (field === undefined)
+        throw new CodedError('E_DATA_MALFORMED', `line ${line}: a quotation mark is never closed`)
+      line += field.value.match(LINE_END)?.length ?? 0
+      row.cells.push((field.value + field.stray).trim())
+      at = field.end
     } while (text[at++] === delimiter)
     if (text[at - 1] === '\r' && text[at] === '\n') at++
     if (row.cells.some((cell) => cell !== '' && cell !== '\x1a')) yield row

@@ -1,10 +1,10 @@
 import { widthOf, type Settings } from '../../../protocols/learn/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { NUMBER } from '../../base/storage/csv.ts'
 import { Faults, readTable, type Row } from './csv.ts'
 import type { Slices } from './slices.ts'
 import type { Example } from './softmax.ts'
 
-const NUMBER = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i
 /** Scaled inputs are limited to this size, so that no score overflows. */
 const MAX_INPUT = 1e6
 const MAX_VALUES = 2 ** 26

@@ -1,4 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { NUMBER } from '../../../base/storage/csv.ts'
 
 /** The common markers for a missing value. */
 const MISSING = [
@@ -6,7 +7,6 @@ const MISSING = [
   '-|--|---|----|–|—|?|.|..|...|*|**|***',
   '#n/a|#n/a n/a|#div/0!|#value!|#ref!|#num!|#null!|#name?',
 ].flatMap((marks) => marks.split('|'))
-const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i
 const SPACED = /^([+-]?\d{1,3})((?:[ ']\d{3})+)(?=[.,]|$)/
 const GROUPED = { '.': /^[+-]?\d{1,3}(?:,\d{3})+(?:\.\d*)?$/, ',': /^[+-]?\d{1,3}(?:\.\d{3})+(?:,\d*)?$/ }
 /** Matches ambiguous numbers: the comma in 1,234 may be a decimal or a thousands mark, unlike in 0,123 and 12,34. */

@@ -1,3 +1,4 @@
+import { closingQuote, fieldAt } from '../../../base/storage/csv.ts'
 import { MAX_LINE_CHARS } from './lines.ts'
 
 /** A row of a file with the number of its first line; null for one that was too long. */
@@ -17,43 +18,18 @@ export function fieldsOf(text: string, separator: Separator): string[] | undefin
   if (separator === ' ') return spacedFields(text)
   if (!text.includes('"')) return text.split(separator)
   const fields: string[] = []
-  for (let at = 0; ;) {
-    const open = skipSpaces(text, at)
-    const end = text[open] === '"' ? closingQuote(text, open) : text.indexOf(separator, at)
-    if (text[open] !== '"') {
-      fields.push(end < 0 ? text.slice(at) : text.slice(at, end))
-      if (end < 0) return fields
-      at = end + 1
-      continue
-    }
-    const next = skipSpaces(text, end + 1)
-    if (end < 0 || (next < text.length && text[next] !== separator)) return undefined
-    fields.push(text.slice(open + 1, end).replaceAll('""', '"'))
-    if (next >= text.length) return fields
-    at = next + 1
+  for (let at = 0; at <= text.length;) {
+    const field = fieldAt(text, at, separator, /^ *"/)
+    if (field === undefined || /[^ ]/.test(field.stray)) return undefined
+    fields.push(field.value)
+    at = field.end + 1
   }
+  return fields
 }
 
 function spacedFields(text: string): string[] {
   const fields = text.trim().match(/"[^"]*"|\S+/g) ?? ['']
-  return fields.map(unquoted)
-}
-
-function unquoted(field: string): string {
-  return field.length > 1 && field.startsWith('"') && field.endsWith('"') ? field.slice(1, -1) : field
-}
-
-function skipSpaces(text: string, from: number): number {
-  let at = from
-  while (text[at] === ' ') at += 1
-  return at
-}
-
-/** @returns -1 when there is none */
-function closingQuote(text: string, open: number): number {
-  let at = text.indexOf('"', open + 1)
-  while (at >= 0 && text[at + 1] === '"') at = text.indexOf('"', at + 2)
-  return at
+  return fields.map((field) => /^"(.*)"$/s.exec(field)?.[1] ?? field)
 }
 
 const MAX_JOINED_LINES = 20
@@ -112,7 +88,7 @@ function quotesOf(text: string): 'closed' | 'open' | 'broken' {
     if (!isEdge(text.slice(0, at).trimEnd().at(-1))) continue
     at = closingQuote(text, at)
     if (at < 0) return 'open'
-    if (!isEdge(text[skipSpaces(text, at + 1)])) return 'broken'
+    if (!isEdge(/[^ ]/.exec(text.slice(at + 1))?.[0])) return 'broken'
   }
   return 'closed'
 }
