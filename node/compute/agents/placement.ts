@@ -1,22 +1,18 @@
-import { isQuarantined, labelsOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { certifiedName, standing } from '../../mesh/cell/index.ts'
+import { byRanks, certifiedName, rosterOf } from '../../mesh/cell/index.ts'
 import { agentRecords } from './records.ts'
 import type { Settings } from './settings.ts'
 
 type Wishes = Pick<Settings, 'labels' | 'near'>
 
-interface Place {
-  peerId: string
-  labels: Map<string, string>
-  /** Why the member takes no agent at all. */
-  obstacle: string | undefined
-}
+/** `obstacle` says why the member takes no agent at all. */
+type Place = ReturnType<typeof rosterOf>[number] & { obstacle?: string | undefined }
 
-function standingOf(tree: Tree, { peerId, draining, status }: ReturnType<typeof standing>[number]): string | undefined {
+function standingOf({ draining, status, isQuarantined }: Place): string | undefined {
   if (draining) return 'is being drained'
   if (status === 'joining') return 'is still joining'
-  return isQuarantined(tree, peerId) ? 'is in quarantine' : undefined
+  return isQuarantined ? 'is in quarantine' : undefined
 }
 
 /** Chooses owners among the members of the cell, for one round of decisions. */
@@ -28,11 +24,7 @@ export class Placement {
   /** @param absence - says why a member cannot run agents now, as far as this node has observed it */
   constructor(tree: Tree, absence: (peerId: string) => string | undefined) {
     this.#tree = tree
-    this.#places = standing(tree).map((member) => ({
-      peerId: member.peerId,
-      labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
-      obstacle: standingOf(tree, member) ?? absence(member.peerId),
-    }))
+    this.#places = rosterOf(tree).map((one) => ({ ...one, obstacle: standingOf(one) ?? absence(one.peerId) }))
   }
 
   /** Changes whenever a decision could. */
@@ -51,11 +43,10 @@ export class Placement {
   /** Prefers the wished region, and then the member with the fewest agents. */
   choose(wishes: Wishes, except?: string): string | undefined {
     const loads = (this.#loads ??= this.#count())
-    const cost = ({ peerId, labels }: Place): number =>
-      (wishes.near === undefined || labels.get('region') === wishes.near ? 0 : 1e6) + (loads.get(peerId) ?? 0)
+    const isFar = ({ labels }: Place): boolean => wishes.near !== undefined && labels.get('region') !== wishes.near
     const [best] = this.#places
       .filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
-      .sort((a, b) => cost(a) - cost(b))
+      .sort(byRanks((place) => [Number(isFar(place)), loads.get(place.peerId) ?? 0]))
     if (best !== undefined) loads.set(best.peerId, (loads.get(best.peerId) ?? 0) + 1)
     return best?.peerId
   }

@@ -1,3 +1,4 @@
+import { byRanks } from '../../mesh/cell/index.ts'
 import type { Offer, Terms } from './commands.ts'
 import { MIB } from './spec.ts'
 
@@ -44,10 +45,6 @@ export function place(need: Need, nodes: readonly Candidate[]): Candidate | unde
     -heldBy(need, node.peerId),
     node.ordinary + node.idle,
   ]
-  const compare = (a: Candidate, b: Candidate): number => {
-    const other = ranks(b)
-    const difference = ranks(a).map((rank, at) => rank - other[at]!)
-    return difference.find((one) => one !== 0) ?? (a.peerId < b.peerId ? -1 : 1)
-  }
+  const compare = (a: Candidate, b: Candidate): number => byRanks(ranks)(a, b) || (a.peerId < b.peerId ? -1 : 1)
   return nodes.filter((node) => obstacle(need, node) === undefined).sort(compare)[0]
 }

@@ -1,5 +1,5 @@
-import { isQuarantined, labelsOf, members } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { rosterOf } from '../../mesh/cell/index.ts'
 import type { Book, Entry } from './book.ts'
 import { offers } from './commands.ts'
 import { probe } from './peers.ts'
@@ -29,20 +29,15 @@ export class Roster {
     const { tree } = cellState!
     const connected = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
     const assigned = this.#book.open().filter(({ isAssigned }) => isAssigned)
-    const present = [...members(tree)].filter(({ status }) => status !== 'removed')
-    return present.map(({ peerId, draining }) => {
+    return rosterOf(tree).map(({ peerId, labels, draining, isQuarantined }) => {
       const own = assigned.filter(({ node }) => node === peerId)
       const idle = own.filter(({ terms }) => terms.isIdle).length
       const isAway = !connected.has(peerId) || this.isLost(peerId)
       return {
         peerId,
-        labels: new Map([...labelsOf(tree, peerId)].map(({ key, value }) => [key, value])),
+        labels,
         offer: offers.get(tree, peerId),
-        absence: isAway
-          ? 'it does not answer'
-          : isQuarantined(tree, peerId)
-            ? 'it is in quarantine'
-            : draining && 'it is draining',
+        absence: isAway ? 'it does not answer' : isQuarantined ? 'it is in quarantine' : draining && 'it is draining',
         ordinary: own.length - idle,
         idle,
       }

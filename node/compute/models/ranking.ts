@@ -1,3 +1,4 @@
+import { byRanks } from '../../mesh/cell/index.ts'
 import type { MemberState } from './schemas.ts'
 
 export interface Candidate {
@@ -28,8 +29,5 @@ export function rank<T extends Candidate>(candidates: readonly T[], { cid, forma
     const queued = (loaded ? [loaded] : state.loaded).reduce((sum, { running, waiting }) => sum + running + waiting, 0)
     return [tier, Number(!isInRegion), queued, Number(!isSelf)]
   }
-  const compare = (a: number[], b: number[]): number => a.map((value, i) => value - b[i]!).find(Boolean) ?? 0
-  return candidates
-    .filter(({ state }) => state.formats.includes(format))
-    .sort((a, b) => compare(scoreOf(a), scoreOf(b)))
+  return candidates.filter(({ state }) => state.formats.includes(format)).sort(byRanks(scoreOf))
 }

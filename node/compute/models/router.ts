@@ -1,6 +1,6 @@
-import { labelsOf, members, pinOf } from '../../../consensus/cell-state/index.ts'
+import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import { isOutdated, type CellState } from '../../mesh/cell/index.ts'
+import { isOutdated, standing, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { checkRunnable } from './engines/installed.ts'
 import { isCalled } from './engines/servers.ts'
@@ -141,8 +141,7 @@ export class Router implements Inference {
   }
 
   #members(): string[] {
-    const active = [...members(this.#cell.tree)].filter(({ status }) => status !== 'removed')
-    return [...new Set([this.#self, ...active.map(({ peerId }) => peerId)])]
+    return [...new Set([this.#self, ...standing(this.#cell.tree).map(({ peerId }) => peerId)])]
   }
 
   /** Asks every connected member for its state. */

@@ -2,7 +2,7 @@
 export { finishSwap, setAside } from './directory-swap.ts'
 export { openStoredState } from './log-behind.ts'
 export { corruptLog } from './log-records.ts'
-export { certifiedName, standing } from './membership-queries.ts'
+export { byRanks, certifiedName, rosterOf, standing } from './membership-queries.ts'
 export { cellReasons, cellSummaries, notInCell } from './operations.ts'
 export { isOutdated } from './outdated.ts'
 export { labelMember, listMembers, removePeer } from './routes.ts'

@@ -4,6 +4,8 @@ import {
   certificateOf,
   generationOf,
   isGranted,
+  isQuarantined,
+  labelsOf,
   memberGrant,
   requestOf,
   memberOf,
@@ -117,6 +119,20 @@ export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter
   return [...members(tree)].filter(
     (member): member is CellMember & { status: 'joining' | 'voter' } => member.status !== 'removed',
   )
+}
+
+/** Lists the members on which work may be placed, with what the cell has agreed about each. */
+export function rosterOf(tree: Tree) {
+  return standing(tree).map((member) => ({
+    ...member,
+    labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
+    isQuarantined: isQuarantined(tree, member.peerId),
+  }))
+}
+
+/** Orders candidates by their ranks, lowest first. A later rank breaks the ties of an earlier one. */
+export function byRanks<T>(ranksOf: (one: T) => number[]): (a: T, b: T) => number {
+  return (a, b) => ranksOf(b).reduce((order, rank, at) => order || ranksOf(a)[at]! - rank, 0)
 }
 
 /** Returns the recipients of Raft messages. A removed member is included until it leaves the configuration. */
