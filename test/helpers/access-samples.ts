@@ -26,6 +26,9 @@ export const PUBLIC_ROUTES: Record<string, string> = {
   '/api/v1/ws': 'a transport, which the table tests',
   '/api/v1/graphql': 'a transport, which the table tests',
   '/api/v1/graphql/ws': 'a transport, which the table tests',
+  '/version': 'it reveals nothing',
+  '/health': 'it reveals only whether the cell works, as in etcd',
+  '/v3/*': 'its handler checks the token or certificate, as gRPC does',
   '/write': 'its handler checks the signal’s secret or the token',
   '/api/v2/write': 'its handler checks the signal’s secret or the token',
 }

@@ -1,6 +1,10 @@
 import { readFile } from 'node:fs/promises'
+import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { connect } from 'node:http2'
+import { request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { json } from 'node:stream/consumers'
 import { FrameReader } from '../../node/state/etcd-api/frames.ts'
 import { METHODS } from '../../node/state/etcd-api/messages.ts'
 
@@ -86,4 +90,30 @@ export class EtcdClient {
       onEnd(status === 0 ? undefined : Object.assign(error(), { status }))
     })
   }
+}
+
+/** The files that `kairos token create --certificate` has written, as options of a TLS client. */
+export async function certificateIn(directory: string) {
+  const read = (file) => readFile(join(directory, file), 'utf8')
+  return { ca: await read('ca.crt'), cert: await read('client.crt'), key: await read('client.key') }
+}
+
+/** Sends a request on a connection of its own. It is a POST if it has a body, which is JSON unless it is a string. */
+export function openRequest(url: string, { body = undefined, ...options }: any = {}): Promise<IncomingMessage> {
+  const send = url.startsWith('https:') ? httpsRequest : httpRequest
+  return new Promise((resolve, reject) => {
+    send(url, { method: body === undefined ? 'GET' : 'POST', agent: false, ...options }, resolve)
+      .on('error', reject)
+      .end(typeof body === 'object' ? JSON.stringify(body) : body)
+  })
+}
+
+export async function requestJson(url: string, options = {}): Promise<any> {
+  const response = await openRequest(url, options)
+  return { status: response.statusCode, body: await json(response) }
+}
+
+/** Reads an answer that has one JSON object on each line. */
+export async function* linesOf(response: IncomingMessage): AsyncGenerator<any> {
+  for await (const line of createInterface({ input: response })) yield JSON.parse(line)
 }

@@ -1,10 +1,11 @@
 import { FEATURES } from '../../features.ts'
 import { hasPath } from '../../base/host/on-demand.ts'
-import type { Takeovers } from '../../base/http/first-bytes.ts'
+import type { Secure, Takeovers } from '../../base/http/first-bytes.ts'
 import type { RouteGroup } from '../../base/http/route-table.ts'
 import { ApiHost } from '../../base/http/server.ts'
 import { describeOwnApi, loadRoutes, routesOf } from '../../routes.ts'
 import { createToken, removeApiFiles, writeApiFiles } from '../../base/storage/api-file.ts'
+import { etcd } from '../../state/etcd-api/feature.ts'
 import { admitTokens } from '../../state/tokens/admit.ts'
 import { tokens } from '../../state/tokens/feature.ts'
 import type { Runtime } from './runtime.ts'
@@ -31,7 +32,8 @@ export class Api {
     const api = await life.start('api', async () => {
       const routes = await loadRoutes(FEATURES.filter(({ onDemand }) => onDemand === undefined))
       const served = { routes, handlers, groups: this.#groupsOnDemand() }
-      return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers() })
+      const secure: Secure = async (socket) => (await features.wake(etcd)) && (await features.load(etcd)).secure(socket)
+      return this.#host.serve(served, { directory: paths.root, takeovers: this.#takeovers(), secure })
     })
     await life.hold(
       'api file',

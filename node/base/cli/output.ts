@@ -133,7 +133,7 @@ export async function isPipeOrDevice(target: string): Promise<boolean> {
   return found !== undefined && (found.isFIFO() || found.isCharacterDevice())
 }
 
-async function refuseExisting(target: string): Promise<void> {
+export async function refuseExisting(target: string): Promise<void> {
   try {
     await lstat(target)
   } catch (error) {

@@ -3,7 +3,10 @@ import type { NodeContext } from './node-context.ts'
 
 /** Says when a feature is loaded that an idle node does not need. Once it is loaded, it runs until the node stops. */
 export interface OnDemand {
-  /** The paths of all its routes begin with one of these. A request for such a path loads the feature. */
+  /**
+   * The paths of all its routes begin with one of these. A request for such a path loads the feature. An entry that ends
+   * with `$` is a whole path.
+   */
   paths: readonly string[]
   /**
    * Requests for these paths load the feature before they are authenticated, because its routes find the token or word the
@@ -25,7 +28,7 @@ export interface OnDemand {
 }
 
 export function hasPath({ paths }: OnDemand, path: string): boolean {
-  return paths.some((prefix) => path.startsWith(prefix))
+  return paths.some((prefix) => `${path}$`.startsWith(prefix))
 }
 
 export function hasAgreedState({ maps = [] }: OnDemand, { cellState }: NodeContext): boolean {

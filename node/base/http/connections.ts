@@ -30,6 +30,12 @@ export class Connections {
     return true
   }
 
+  /** A TLS socket takes the place of the connection that it wraps. @returns false if it has been closed */
+  replace(inner: Socket, socket: Socket): boolean {
+    this.#remove(inner)
+    return this.add(socket)
+  }
+
   markActive(socket: Socket): void {
     this.#silent.delete(socket)
   }

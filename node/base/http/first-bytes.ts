@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 
 /** `lines` is JSON-RPC with one message on each line. It is offered only on the Unix socket. */
 export type RawProtocol = 'http2' | 'lines'
@@ -19,12 +20,23 @@ export interface RawConnection {
 /** For each protocol, a function that loads its server. It resolves to undefined if this node's role has none. */
 export type Takeovers = Partial<Record<RawProtocol, () => Promise<((connection: RawConnection) => void) | undefined>>>
 
+/**
+ * Answers a TLS handshake on a port that has no certificate of its own. If there is none to offer, it resolves to
+ * undefined and leaves the socket as it is. It rejects if the handshake fails.
+ */
+export type Secure = (socket: Socket) => Promise<TLSSocket | undefined>
+
+type Protocol = RawProtocol | 'http1' | 'tls'
+
+/** The type of a TLS handshake record (RFC 8446 §5.1). */
+const TLS_START = 22
 /** The start of the HTTP/2 preface (RFC 9113 §3.4). No HTTP/1.1 method is called PRI. */
 const HTTP2_START = 'PRI '
 const TIMED_OUT = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
 
 /** @returns undefined if more bytes are needed */
-export function protocolOf(bytes: Buffer): RawProtocol | 'http1' | undefined {
+export function protocolOf(bytes: Buffer): Protocol | undefined {
+  if (bytes[0] === TLS_START) return 'tls'
   const start = bytes.toString('latin1', 0, HTTP2_START.length)
   if (start === HTTP2_START) return 'http2'
   if (HTTP2_START.startsWith(start)) return undefined
@@ -36,13 +48,9 @@ export function protocolOf(bytes: Buffer): RawProtocol | 'http1' | undefined {
  *
  * @param done - gets undefined if the connection has ended or timed out first
  */
-export function readProtocol(
-  socket: Socket,
-  timeoutMs: number,
-  done: (protocol: RawProtocol | 'http1' | undefined) => void,
-): void {
+export function readProtocol(socket: Socket, timeoutMs: number, done: (protocol: Protocol | undefined) => void): void {
   let seen: Buffer | undefined
-  const finish = (protocol?: RawProtocol | 'http1'): void => {
+  const finish = (protocol?: Protocol): void => {
     clearTimeout(timer)
     socket.off('data', onData).off('end', abandon).off('close', abandon)
     done(protocol)

@@ -9,7 +9,7 @@ import type { Log } from '../telemetry/log.ts'
 import { App, type AppOptions } from './app.ts'
 import { Connections } from './connections.ts'
 import type { Dispatcher } from './dispatcher.ts'
-import { readProtocol, type RawProtocol, type Takeovers } from './first-bytes.ts'
+import { readProtocol, type RawProtocol, type Secure, type Takeovers } from './first-bytes.ts'
 
 // Slow or idle clients must not hold sockets or memory.
 const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
@@ -32,6 +32,10 @@ export interface ListenerOptions extends AppOptions {
   /** Upgraded connections have their own limit and do not count towards `maxConnections`. */
   maxUpgraded?: number
   takeovers?: Takeovers
+  /** Lets a port without `tls` serve TLS as well. */
+  secure?: Secure
+  /** Closes the connections that `secure` does not take. */
+  isSecureOnly?: boolean
 }
 
 /** An HTTP server on one port. The API is one, and features can have their own. */
@@ -106,20 +110,45 @@ export class Listener implements Service {
     const { tls, takeovers } = this.#options
     if (!this.#connections.add(socket)) return
     if (takeovers?.http2 === undefined) this.#serveHttp!(socket)
-    else if (tls === undefined) this.#choose(socket, ['http2'])
-    else if ((socket as TLSSocket).alpnProtocol === 'h2') void this.#handOver(socket, 'http2')
+    else if (tls === undefined) this.#choose(socket, ['http2'], this.#options.secure)
+    else this.#serveTls(socket as TLSSocket)
+  }
+
+  #serveTls(socket: TLSSocket): void {
+    if (socket.alpnProtocol === 'h2') void this.#handOver(socket, 'http2')
     else this.#serveHttp!(socket)
   }
 
-  #choose(socket: Socket, offered: readonly RawProtocol[]): void {
+  #choose(socket: Socket, offered: readonly RawProtocol[], secure?: Secure): void {
     this.#undecided.add(socket)
     readProtocol(socket, LIMITS.headersTimeout, (protocol) => {
       this.#undecided.delete(socket)
       if (protocol === undefined) return
-      if (protocol !== 'http1' && offered.includes(protocol)) return void this.#handOver(socket, protocol)
-      this.#serveHttp!(socket)
-      socket.resume()
+      const raw = offered.find((one) => one === protocol)
+      if (protocol === 'tls' && secure !== undefined) void this.#secure(socket, secure)
+      else if (raw !== undefined && !this.#options.isSecureOnly) void this.#handOver(socket, raw)
+      else this.#servePlain(socket)
     })
+  }
+
+  #servePlain(socket: Socket): void {
+    if (this.#options.isSecureOnly || socket.destroyed) return void socket.destroy()
+    this.#serveHttp!(socket)
+    socket.resume()
+  }
+
+  async #secure(socket: Socket, secure: Secure): Promise<void> {
+    this.#undecided.add(socket.on('error', destroy))
+    try {
+      const secured = await secure(socket)
+      if (secured === undefined) this.#servePlain(socket)
+      else if (this.#connections.replace(socket, secured)) this.#serveTls(secured)
+    } catch (error) {
+      this.#log.debug('a TLS handshake failed', { error })
+      socket.destroy()
+    } finally {
+      this.#undecided.delete(socket)
+    }
   }
 
   async #handOver(socket: Socket, protocol: RawProtocol): Promise<void> {

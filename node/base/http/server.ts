@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../config/schema.ts'
 import type { Service } from '../host/service.ts'
@@ -5,7 +6,6 @@ import type { NodeLog } from '../telemetry/log.ts'
 import type { Metrics } from '../telemetry/metrics.ts'
 import type { Admit, Caller } from './caller.ts'
 import { Dispatcher, type ApiCall, type Authorizer, type Ownership } from './dispatcher.ts'
-import type { Takeovers } from './first-bytes.ts'
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
@@ -31,6 +31,10 @@ export interface FeatureApi {
   call<R extends Route>(route: R, params: GivenParams<R>, options: CallOptions): Promise<ContentOf<R>>
   /** Finds the caller of a token that arrived by another transport. @throws {CodedError} E_UNAUTHORIZED */
   authenticate(token: string): Promise<Caller>
+  /** Finds the caller of a connection's client certificate. @throws {CodedError} E_UNAUTHORIZED */
+  authenticateConnection(socket: Socket): Promise<Caller>
+  /** The API's address for clients on this machine. It is empty until the API listens. */
+  url(): string
   /** Registers a check for every call of every transport. */
   authorize(authorizer: Authorizer): void
   /** Lets tokens use resources that they have made themselves, although their rights do not cover these. */
@@ -59,6 +63,8 @@ export interface ApiInit {
   log: Pick<NodeLog, 'forComponent'>
 }
 
+type ServeOptions = Pick<ListenerOptions, 'takeovers' | 'secure'> & { directory?: string }
+
 /** The node's API. Features register through `hooks`, and `serve` then makes the server for their handlers. */
 export class ApiHost {
   readonly hooks: {
@@ -71,6 +77,7 @@ export class ApiHost {
   readonly #stopping = new AbortController()
   #table: RouteTable | undefined
   #socket: UnixSocket | undefined
+  #listener: Listener | undefined
 
   constructor(init: ApiInit) {
     const dispatcher = new Dispatcher(init.token)
@@ -83,6 +90,8 @@ export class ApiHost {
         routes: () => init.loadRoutes(),
         call: (route, params, options) => this.#call(route, params, options) as Promise<never>,
         authenticate: (token) => dispatcher.authenticate({ headers: { authorization: `Bearer ${token}` } }),
+        authenticateConnection: (socket) => dispatcher.authenticate({ headers: {}, socket }),
+        url: () => this.#listener?.url ?? '',
         authorize: (authorizer) => void dispatcher.authorizers.push(authorizer),
         recognizeOwners: (ownership) => void dispatcher.ownerships.push(ownership),
         stopping: this.#stopping.signal,
@@ -98,7 +107,7 @@ export class ApiHost {
    *
    * @param options.directory - the node's directory; without it there is no Unix socket
    */
-  serve(served: ServedRoutes, { directory, takeovers = {} }: { directory?: string; takeovers?: Takeovers } = {}): Api {
+  serve(served: ServedRoutes, { directory, ...connections }: ServeOptions = {}): Api {
     const { config, metrics, log } = this.#init
     const { host, allow_hosts, cors_origins } = config.api
     this.#table = new RouteTable(served)
@@ -110,8 +119,9 @@ export class ApiHost {
       hosts: [host, ...allow_hosts],
       corsOrigins: cors_origins,
       onAnswer: requestMetrics(metrics),
-      takeovers,
+      ...connections,
     })
+    this.#listener = listener
     if (directory !== undefined)
       this.#socket = new UnixSocket(directory, config.api.socket, (socket) => listener.acceptLocal(socket))
     return {

@@ -4,6 +4,7 @@ import { alertMap } from '../alerts/index.ts'
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
 import { publications } from '../../files/names/index.ts'
+import { authorities } from '../../state/tokens/index.ts'
 import type { Identity } from './identity.ts'
 import { secrets } from '../../mesh/cell/index.ts'
 
@@ -43,13 +44,13 @@ function losesSealed(tree: Tree, { kind, peerId }: Identity): boolean {
 }
 
 /**
- * The keys of names, the agents and the channels need the old secret, and the cell makes a new one only if it has none.
- * Alerts keep the names of their channels, so `kairos doctor` warns until these are added again.
+ * The keys of names, the agents, the channels and the certificate authority need the old secret, and the cell makes a new
+ * one only if it has none. Alerts keep the names of their channels, so `kairos doctor` warns until these are added again.
  */
 function forgetSealed(draft: Draft): void {
   // A deletion may join two nodes of the tree, and none may be refused for that.
   draft.maxNodeBytes = Infinity
-  for (const map of [secrets, publications, channelMap, ...SEALED_MAPS])
+  for (const map of [secrets, publications, channelMap, authorities, ...SEALED_MAPS])
     for (const key of map.keys(draft.tree)) map.delete(draft, key)
   // A channel that is added again has not been told of any alert.
   for (const key of alertMap.keys(draft.tree, 'told/')) alertMap.delete(draft, key)

@@ -1,4 +1,5 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
 import { FrameReader } from './frames.ts'
 import { CODES, etcdError, GrpcError } from './status.ts'
 
@@ -32,8 +33,13 @@ export class Budget {
   }
 }
 
+/** A call as its method sees it. It comes by gRPC or through the JSON gateway. */
+export type Call = Pick<GrpcCall, keyof GrpcCall>
+
 /** One gRPC call on an HTTP/2 stream. */
-export class Call {
+export class GrpcCall {
+  /** The connection, which may have a client certificate. */
+  readonly socket: Socket
   readonly headers: IncomingHttpHeaders
   readonly #stream: ServerHttp2Stream
   readonly #budget: Budget
@@ -45,11 +51,12 @@ export class Call {
   #drained: PromiseWithResolvers<void> | undefined
 
   constructor(
-    stream: ServerHttp2Stream,
+    { socket, stream }: { socket: Socket; stream: ServerHttp2Stream },
     headers: IncomingHttpHeaders,
     budget: Budget,
     onEnd: (status: keyof typeof CODES) => void,
   ) {
+    this.socket = socket
     this.headers = headers
     this.#stream = stream
     this.#budget = budget

@@ -54,8 +54,8 @@ export interface WatchResponse {
 }
 
 const responseHeader = new Message({
-  clusterId: [1, 'id'],
-  memberId: [2, 'id'],
+  clusterId: [1, 'uid'],
+  memberId: [2, 'uid'],
   revision: [3, 'int'],
   raftTerm: [4, 'int'],
 })
@@ -104,34 +104,49 @@ const putResponse = new Message({ header, prevKv: [2, () => keyValue] })
 const deleteRequest = new Message<Partial<kv.DeleteRangeRequest>>({ ...keys, prevKv: [3, 'bool'] })
 const deleteResponse = new Message({ header, deleted: [2, 'int'], prevKvs: [3, () => keyValue, 'repeated'] })
 
-const compare = new Message<Compare>({
-  result: [1, ['equal', 'greater', 'less', 'notEqual']],
-  target: [2, ['version', 'create', 'mod', 'value', 'lease']],
-  key: [3, 'bytes'],
-  version: [4, 'int'],
-  create: [5, 'int'],
-  mod: [6, 'int'],
-  value: [7, 'bytes'],
-  lease: [8, 'id'],
-  rangeEnd: [64, 'bytes'],
+const operationNames = (side: string) => ({
+  range: `${side}_range`,
+  put: `${side}_put`,
+  deleteRange: `${side}_delete_range`,
+  txn: `${side}_txn`,
 })
-const requestOp = new Message<RequestOp>({
-  range: [1, () => rangeRequest],
-  put: [2, () => putRequest],
-  deleteRange: [3, () => deleteRequest],
-  txn: [4, () => txnRequest],
-})
+const compare = new Message<Compare>(
+  {
+    result: [1, ['equal', 'greater', 'less', 'notEqual']],
+    target: [2, ['version', 'create', 'mod', 'value', 'lease']],
+    key: [3, 'bytes'],
+    version: [4, 'int'],
+    create: [5, 'int'],
+    mod: [6, 'int'],
+    value: [7, 'bytes'],
+    lease: [8, 'id'],
+    rangeEnd: [64, 'bytes'],
+  },
+  { create: 'create_revision', mod: 'mod_revision' },
+)
+const requestOp = new Message<RequestOp>(
+  {
+    range: [1, () => rangeRequest],
+    put: [2, () => putRequest],
+    deleteRange: [3, () => deleteRequest],
+    txn: [4, () => txnRequest],
+  },
+  operationNames('request'),
+)
 const txnRequest: Message<TxnRequest> = new Message({
   compare: [1, () => compare, 'repeated'],
   success: [2, () => requestOp, 'repeated'],
   failure: [3, () => requestOp, 'repeated'],
 })
-const responseOp = new Message({
-  range: [1, () => rangeResponse],
-  put: [2, () => putResponse],
-  deleteRange: [3, () => deleteResponse],
-  txn: [4, () => txnResponse],
-})
+const responseOp = new Message(
+  {
+    range: [1, () => rangeResponse],
+    put: [2, () => putResponse],
+    deleteRange: [3, () => deleteResponse],
+    txn: [4, () => txnResponse],
+  },
+  operationNames('response'),
+)
 const txnResponse: Message<object> = new Message({
   header,
   succeeded: [2, 'bool'],
@@ -148,11 +163,14 @@ const watchCreate = new Message<WatchCreate>({
   fragment: [8, 'bool'],
 })
 const watchCancel = new Message({ watchId: [1, 'id'] })
-const watchRequest = new Message<{ create?: WatchCreate; cancel?: { watchId?: string }; progress?: object }>({
-  create: [1, () => watchCreate],
-  cancel: [2, () => watchCancel],
-  progress: [3, () => empty],
-})
+const watchRequest = new Message<{ create?: WatchCreate; cancel?: { watchId?: string }; progress?: object }>(
+  {
+    create: [1, () => watchCreate],
+    cancel: [2, () => watchCancel],
+    progress: [3, () => empty],
+  },
+  { create: 'create_request', cancel: 'cancel_request', progress: 'progress_request' },
+)
 const event = new Message({ type: [1, ['put', 'delete']], kv: [2, () => keyValue], prevKv: [3, () => keyValue] })
 const watchResponse = new Message<WatchResponse>({
   header,
@@ -175,19 +193,25 @@ const leaseDetails = new Message({
   keys: [5, 'bytes', 'repeated'],
 })
 
-const member = new Message({
-  id: [1, 'id'],
-  name: [2, 'string'],
-  peerUrls: [3, 'string', 'repeated'],
-  clientUrls: [4, 'string', 'repeated'],
-  isLearner: [5, 'bool'],
-})
-const alarm = new Message({ memberId: [1, 'id'], alarm: [2, ['none', 'noSpace', 'corrupt']] })
-const statusResponse = new Message({
+const member = new Message(
+  {
+    id: [1, 'uid'],
+    name: [2, 'string'],
+    peerUrls: [3, 'string', 'repeated'],
+    clientUrls: [4, 'string', 'repeated'],
+    isLearner: [5, 'bool'],
+  },
+  { peerUrls: 'peerURLs', clientUrls: 'clientURLs', isLearner: 'isLearner' },
+)
+const alarm = new Message(
+  { memberId: [1, 'uid'], alarm: [2, ['none', 'noSpace', 'corrupt']] },
+  { memberId: 'memberID' },
+)
+const statusFields = {
   header,
   version: [2, 'string'],
   dbSize: [3, 'int'],
-  leader: [4, 'id'],
+  leader: [4, 'uid'],
   raftIndex: [5, 'int'],
   raftTerm: [6, 'int'],
   raftAppliedIndex: [7, 'int'],
@@ -196,7 +220,11 @@ const statusResponse = new Message({
   isLearner: [10, 'bool'],
   storageVersion: [11, 'string'],
   dbSizeQuota: [12, 'int'],
-})
+} as const
+const statusResponse = new Message(
+  statusFields,
+  Object.fromEntries(Object.keys(statusFields).map((name) => [name, name])),
+)
 
 function method<Request extends object, Response extends object>(
   service: string,

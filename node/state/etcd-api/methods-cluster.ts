@@ -1,16 +1,20 @@
 import { MAX_STORE_BYTES } from '../../../consensus/kv/index.ts'
+import type { Addresses } from './addresses.ts'
 import { etcdIdOf, type Backend, type UnaryMethods } from './backend.ts'
 import { GrpcError } from './status.ts'
 
 /** Clients such as Kubernetes choose features by this version. */
-const VERSION = '3.6.0'
+export const VERSION = '3.6.0'
 
 /** Each method first asks for the status of the store, which also checks that the caller may read keys. */
-export function clusterMethods({ node, keys, header }: Backend): UnaryMethods<'Status' | 'Alarm' | 'MemberList'> {
+export function clusterMethods(
+  { node, keys, header }: Backend,
+  addresses: Addresses,
+): UnaryMethods<'Status' | 'Alarm' | 'MemberList'> {
   const { self } = node.membership
   return {
     async Status(_, caller) {
-      const { revision, bytes, historyBytes, isFull } = await keys.status(caller)
+      const { revision, bytes, historyBytes, isFull, quotaBytes } = await keys.status(caller)
       const cell = node.cell?.status
       return {
         header: header(revision),
@@ -18,7 +22,7 @@ export function clusterMethods({ node, keys, header }: Backend): UnaryMethods<'S
         storageVersion: VERSION,
         dbSize: bytes + historyBytes,
         dbSizeInUse: bytes + historyBytes,
-        dbSizeQuota: MAX_STORE_BYTES,
+        dbSizeQuota: quotaBytes ?? MAX_STORE_BYTES,
         leader: cell?.leader ? etcdIdOf(cell.leader) : '',
         raftIndex: cell?.commitIndex,
         raftTerm: cell?.term,
@@ -34,16 +38,15 @@ export function clusterMethods({ node, keys, header }: Backend): UnaryMethods<'S
       const alarms = isFull && alarm !== 'corrupt' ? [{ memberId: etcdIdOf(self.peerId), alarm: 'noSpace' }] : []
       return { header: header(revision), alarms }
     },
-    async MemberList({ linearizable }, caller, { headers }) {
+    async MemberList({ linearizable }, caller, call) {
       const { revision } = await keys.status(caller)
       const rows = (await node.cell?.members({ stale: !linearizable })) ?? [{ ...self, counts: 'voter' }]
-      // Members do not know each other's API addresses. Our own is the one by which the client has reached us.
-      const ownUrl = `${headers[':scheme']}://${headers[':authority']}`
-      const members = rows.map(({ peerId, name, counts }) => ({
+      const urls = await Promise.all(rows.map(({ peerId }) => addresses.urlsOf(peerId, call)))
+      const members = rows.map(({ peerId, name, counts }, at) => ({
         id: etcdIdOf(peerId),
         name: name || peerId,
         peerUrls: [`/p2p/${peerId}`],
-        clientUrls: peerId === self.peerId && URL.canParse(ownUrl) ? [ownUrl] : [],
+        clientUrls: urls[at],
         isLearner: counts !== 'voter',
       }))
       return { header: header(revision), members }

@@ -4,25 +4,29 @@ import { etcdError, GrpcError } from './status.ts'
 /**
  * - `int` is an int64 as a number. A value beyond the safe integers becomes the nearest safe one.
  * - `id` is all 64 bits of an integer as 16 hexadecimal digits. Zero is the empty string.
+ * - `uid` is the same, but unsigned in JSON.
  * - A list of names is an enum.
  * - A function returns a nested message, which may be defined later.
  */
-type Kind = 'bytes' | 'string' | 'bool' | 'int' | 'id' | readonly string[] | (() => Message<object>)
+export type Kind = 'bytes' | 'string' | 'bool' | 'int' | 'id' | 'uid' | readonly string[] | (() => Message<object>)
 type Field = readonly [number: number, kind: Kind, repeated?: 'repeated']
-type Values = Record<string, unknown>
+export type Values = Record<string, unknown>
 
 /** Only transactions nest and repeat. These limits are above those of the store, and stop the decoder early. */
-const MAX_DEPTH = 20
+export const MAX_DEPTH = 20
 const MAX_ELEMENTS = 16_384
 
 /** The codec of one protobuf message. Fields that are not on the wire are absent, except for repeated ones. */
 export class Message<T extends object> {
-  readonly #fields: readonly (readonly [name: string, field: Field])[]
+  /** etcd's names of the fields, where they are not ours in snake case. */
+  readonly jsonNames: Readonly<Record<string, string>>
+  readonly fields: readonly (readonly [name: string, field: Field])[]
   readonly #byNumber: ReadonlyMap<number, readonly [name: string, field: Field]>
 
-  constructor(fields: Readonly<Record<string, Field>>) {
-    this.#fields = Object.entries(fields)
-    this.#byNumber = new Map(this.#fields.map((entry) => [entry[1][0], entry]))
+  constructor(fields: Readonly<Record<string, Field>>, jsonNames: Readonly<Record<string, string>> = {}) {
+    this.jsonNames = jsonNames
+    this.fields = Object.entries(fields)
+    this.#byNumber = new Map(this.fields.map((entry) => [entry[1][0], entry]))
   }
 
   /** Returns the message with gRPC's prefix: a flag for compression, and the length. */
@@ -46,7 +50,7 @@ export class Message<T extends object> {
   }
 
   #write(writer: BinaryWriter, values: Values): void {
-    for (const [name, [number, kind, repeated]] of this.#fields) {
+    for (const [name, [number, kind, repeated]] of this.fields) {
       const value = values[name]
       if (value === undefined) continue
       if (repeated) for (const one of value as unknown[]) Message.#writeValue(writer, number, kind, one)
@@ -63,7 +67,7 @@ export class Message<T extends object> {
     else if (kind === 'bytes') writer.bytes(value as Uint8Array)
     else if (kind === 'string') writer.string(value as string)
     else if (kind === 'bool') writer.bool(value as boolean)
-    else if (kind === 'id') writer.uint64(BigInt(`0x0${value as string}`))
+    else if (kind === 'id' || kind === 'uid') writer.uint64(BigInt(`0x0${value as string}`))
     else if (value === (value as number) >>> 0) writer.uint32(value as number)
     else writer.int64(BigInt(value as number))
   }
@@ -71,7 +75,7 @@ export class Message<T extends object> {
   #read(reader: BinaryReader, end: number, depth: number, left: { elements: number }): Values {
     if (depth > MAX_DEPTH) throw etcdError('E_KV_TOO_MANY_OPERATIONS')
     const values: Values = {}
-    for (const [name, field] of this.#fields) if (field[2]) values[name] = []
+    for (const [name, field] of this.fields) if (field[2]) values[name] = []
     while (reader.pos < end) {
       const [number, wireType] = reader.tag()
       const entry = this.#byNumber.get(number)
@@ -103,7 +107,7 @@ function readScalar(reader: BinaryReader, kind: Exclude<Kind, () => unknown>, na
   if (kind === 'string') return reader.string()
   if (kind === 'bool') return reader.bool()
   const number = BigInt(reader.int64())
-  if (kind === 'id') return idOf(number)
+  if (kind === 'id' || kind === 'uid') return idOf(number)
   if (kind === 'int') return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(number)))
   const known = kind[Number(number)]
   if (known !== undefined) return known

@@ -1,5 +1,7 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { bearerOf, type Caller } from '../../base/http/caller.ts'
+import { clientCertificateOf } from '../tokens/index.ts'
+import type { Addresses } from './addresses.ts'
 import { MAX_STREAMED_BYTES, type Backend, type StreamName, type UnaryMethods, type UnaryName } from './backend.ts'
 import type { Call } from './call.ts'
 import { METHODS, type MethodName } from './messages.ts'
@@ -29,9 +31,9 @@ export class Router {
   readonly #streams = new Set<Call>()
   #leaderless = 0
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, addresses: Addresses) {
     this.#backend = backend
-    this.#unary = { ...kvMethods(backend), ...leaseMethods(backend), ...clusterMethods(backend) }
+    this.#unary = { ...kvMethods(backend), ...leaseMethods(backend), ...clusterMethods(backend, addresses) }
   }
 
   /** @param onAuthenticated - may throw to refuse the call */
@@ -40,10 +42,10 @@ export class Router {
       throw new GrpcError('Unimplemented', `kairos: ${call.headers[':path']} is not served; see docs/etcd.md`)
     if (name === 'Authenticate') return this.#authenticate(call, onAuthenticated)
     // No byte of the request is read before its token is known to be valid.
-    const caller = await this.#backend.node.api.authenticate(tokenOf(call))
+    const caller = await this.#callerOf(call)
     onAuthenticated()
     this.#backend.node.api.stopping.throwIfAborted()
-    if (requiresLeader(call) && !this.#hasLeader) throw etcdError('E_NO_QUORUM')
+    if (requiresLeader(call) && !this.hasLeader) throw etcdError('E_NO_QUORUM')
     if (name === 'Watch' || name === 'LeaseKeepAlive') return this.#stream(name, caller, call)
     const { request, response } = METHODS[name]
     const message = request.decode(await call.request(MAX_MESSAGE_BYTES))
@@ -52,7 +54,7 @@ export class Router {
 
   /** Call this every second. */
   checkLeader(): void {
-    this.#leaderless = this.#hasLeader ? 0 : this.#leaderless + 1
+    this.#leaderless = this.hasLeader ? 0 : this.#leaderless + 1
     if (this.#leaderless < LEADERLESS_CHECKS) return
     for (const call of this.#streams) if (requiresLeader(call)) call.end(etcdError('E_NO_QUORUM'))
   }
@@ -62,8 +64,17 @@ export class Router {
   }
 
   /** A light node does not know. Its requests and watches fail when the full node has no leader. */
-  get #hasLeader(): boolean {
+  get hasLeader(): boolean {
     return this.#backend.node.cellState?.leadership.leader !== 0
+  }
+
+  /** etcd takes the token from either of two headers, and prefers it to a client certificate. */
+  #callerOf({ headers: { token, authorization, origin }, socket }: Call): Promise<Caller> {
+    const { api } = this.#backend.node
+    const given = token ?? bearerOf(authorization) ?? authorization
+    if (typeof given === 'string' && given !== '') return api.authenticate(given)
+    if (origin === undefined && clientCertificateOf(socket) !== undefined) return api.authenticateConnection(socket)
+    throw new GrpcError('InvalidArgument', 'etcdserver: user name is empty')
   }
 
   /** The password is one of the node's tokens, and the client gets it back as its session token. */
@@ -98,11 +109,4 @@ export class Router {
 
 function requiresLeader({ headers }: Call): boolean {
   return headers['hasleader'] === 'true'
-}
-
-/** etcd takes the token from either of two headers. */
-function tokenOf({ headers: { token, authorization } }: Call): string {
-  const given = token ?? bearerOf(authorization) ?? authorization
-  if (typeof given === 'string' && given !== '') return given
-  throw new GrpcError('InvalidArgument', 'etcdserver: user name is empty')
 }

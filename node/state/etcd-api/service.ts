@@ -1,13 +1,21 @@
 import { performServerHandshake, type ServerHttp2Session } from 'node:http2'
+import type { Socket } from 'node:net'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Listener } from '../../base/http/listener.ts'
+import type { Handler } from '../../base/http/serve.ts'
 import type { RawConnection } from '../../base/http/first-bytes.ts'
 import { kv } from '../kv/index.ts'
+import { Addresses } from './addresses.ts'
 import { openConnection } from './authority.ts'
 import { createBackend } from './backend.ts'
-import { Budget, Call } from './call.ts'
+import { Budget, GrpcCall } from './call.ts'
+import type { EtcdConfig } from './config.ts'
+import type { CellTls } from './feature.ts'
+import { gatewayHandlers } from './gateway.ts'
 import { methodAt, Router } from './router.ts'
-import { etcdError, grpcErrorOf, type GrpcError } from './status.ts'
+import { etcdError, grpcErrorOf, type CODES, type GrpcError } from './status.ts'
+import { ServerTls } from './tls.ts'
 
 const MIB = 1_048_576
 const SESSION_OPTIONS = {
@@ -26,13 +34,42 @@ const MAX_ANONYMOUS_STREAMS = 16
 const REPAIRED_CALLS = 16
 const KEEP_ALIVE_MS = 30_000
 
-export async function create(node: NodeContext): Promise<RunningFeature> {
-  const router = new Router(createBackend(node, await node.load(kv)))
+export async function create(node: NodeContext, config: EtcdConfig): Promise<RunningFeature<CellTls>> {
+  const backend = createBackend(node, await node.load(kv))
+  const addresses = new Addresses(node, config)
+  const router = new Router(backend, addresses)
   const server = new GrpcServer(node, router)
+  const tls = new ServerTls(node, () => addresses.hosts())
+  const provides: CellTls = { secure: (socket) => tls.secure(socket) }
+  const accept = (connection: RawConnection): void => server.accept(connection)
+  const handlers = gatewayHandlers(backend, router, server)
+  const own = createOwnPort(node, config, { handlers, accept, ...provides })
   return {
-    accept: (connection) => server.accept(connection),
+    provides,
+    accept,
+    handlers,
+    start: async () => own?.start(),
+    stop: async () => own?.stop(),
+    checks: () => (own === undefined ? [] : tls.check()),
+    answers: {
+      async *etcd() {
+        yield addresses.announced()
+      },
+    },
     tasks: [{ name: 'end gRPC streams that have no leader', everyMs: 1000, run: () => router.checkLeader() }],
   }
+}
+
+/** This port serves nothing but etcd's protocol, and only with TLS, so other machines may reach it. */
+function createOwnPort(
+  { api }: NodeContext,
+  { host, port }: EtcdConfig,
+  { handlers, accept, secure }: CellTls & { handlers: Handler[]; accept(connection: RawConnection): void },
+): Listener | undefined {
+  if (port === undefined) return undefined
+  const connections = { takeovers: { http2: async () => accept }, secure, isSecureOnly: true }
+  // The certificate already limits the names by which a client can reach the port.
+  return api.createListener({ name: 'etcd', host, port, hosts: 'any', handlers, ...connections })
 }
 
 /** Serves gRPC on the HTTP/2 connections that the API hands over. */
@@ -47,7 +84,7 @@ class GrpcServer {
   constructor({ api, log, metrics }: NodeContext, router: Router) {
     this.#router = router
     this.#log = log.forComponent('kairos:api')
-    this.#calls = metrics.counter('kairos_etcd_calls_total', 'Finished gRPC calls', ['method', 'status'])
+    this.#calls = metrics.counter('kairos_etcd_calls_total', 'Finished calls by gRPC or JSON', ['method', 'status'])
     const connections = metrics.gauge('kairos_etcd_connections_entries', 'Open gRPC connections')
     const open = metrics.gauge('kairos_etcd_open_calls_entries', 'Open gRPC calls and streams')
     metrics.beforeScrape(() => {
@@ -70,7 +107,7 @@ class GrpcServer {
       const session = performServerHandshake(socket, SESSION_OPTIONS)
       let calls = 0
       if (wasRepaired) session.on('stream', () => ++calls === REPAIRED_CALLS && setImmediate(() => session.close()))
-      this.#serve(session, () => {
+      this.#serve(socket, session, () => {
         if (!keep()) throw etcdError('E_CELL_BUSY')
         clearTimeout(deadline)
       })
@@ -78,7 +115,7 @@ class GrpcServer {
   }
 
   /** @param keep - called when the connection first shows a valid token */
-  #serve(session: ServerHttp2Session, keep: () => void): void {
+  #serve(socket: Socket, session: ServerHttp2Session, keep: () => void): void {
     const budget = new Budget(CONNECTION_BUDGET_BYTES, this.#budget)
     let [isKept, anonymousStreams] = [false, 0]
     const onAuthenticated = (): void => {
@@ -96,7 +133,7 @@ class GrpcServer {
       }
       const name = methodAt(headers[':path'])
       const method = name ?? 'other'
-      const call = new Call(stream, headers, budget, (status) => this.#calls.inc({ method, status }))
+      const call = new GrpcCall({ socket, stream }, headers, budget, (status) => this.count(method, status))
       const isAnonymous = !isKept && name === 'Authenticate'
       this.#openCalls += 1
       anonymousStreams += Number(isAnonymous)
@@ -107,12 +144,16 @@ class GrpcServer {
       if (this.#openCalls > MAX_CALLS || (isAnonymous && anonymousStreams > MAX_ANONYMOUS_STREAMS))
         return call.end(etcdError('E_CELL_BUSY'))
       this.#router.serve(name, call, onAuthenticated).catch((error: unknown) => {
-        if (!call.isEnded) call.end(this.#failureOf(method, error))
+        if (!call.isEnded) call.end(this.failureOf(method, error))
       })
     })
   }
 
-  #failureOf(method: string, error: unknown): GrpcError {
+  count(method: string, status: keyof typeof CODES): void {
+    this.#calls.inc({ method, status })
+  }
+
+  failureOf(method: string, error: unknown): GrpcError {
     const failure = grpcErrorOf(error)
     if (failure.status === 'Internal') this.#log.error('a gRPC call failed', { method, error })
     return failure

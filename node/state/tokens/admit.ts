@@ -1,26 +1,45 @@
+import type { X509Certificate } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { bearerOf, type Admit } from '../../base/http/caller.ts'
+import { bearerOf, type Admit, type Credentials } from '../../base/http/caller.ts'
 import type { Tokens } from './types.ts'
 
 /** Every Biscuit is longer than this, and the node's other secrets are shorter. */
 const MIN_TOKEN_CHARS = 150
 
-/** Every node runs this authenticator. It loads the feature when the first capability token arrives. */
+const certificates = new WeakMap<Socket, X509Certificate | undefined>()
+
+/** Every node runs this authenticator. It loads the feature when the first capability token or certificate arrives. */
 export function admitTokens(load: () => Promise<Tokens>): Admit {
   let loaded: Tokens | undefined
-  const first = async (token: string) => {
+  const first = async (proof: string | X509Certificate) => {
     loaded = await load().catch((error: unknown) => {
       if (codeOf(error) !== 'E_NOT_IN_ROLE') throw error
       throw new CodedError('E_UNAUTHORIZED', 'this node is not a full node, so it cannot check capability tokens', {
         hint: 'call a full node of the token’s cell with --api URL (`kairos peers` shows the roles), or use this node’s own api.token',
       })
     })
-    return loaded.authenticate(token)
+    return loaded.authenticate(proof)
   }
-  return ({ headers: { authorization } }) => {
-    if (authorization === undefined || authorization.length < MIN_TOKEN_CHARS) return undefined
-    const token = bearerOf(authorization)
-    if (token === undefined || token.length < MIN_TOKEN_CHARS) return undefined
-    return loaded === undefined ? first(token) : loaded.authenticate(token)
+  return (credentials) => {
+    const proof = proofIn(credentials)
+    if (proof === undefined) return undefined
+    return loaded === undefined ? first(proof) : loaded.authenticate(proof)
   }
+}
+
+/** Returns the certificate whose key the client of a connection has proved to hold. */
+export function clientCertificateOf(socket: Socket): X509Certificate | undefined {
+  if (!('encrypted' in socket)) return undefined
+  if (!certificates.has(socket)) certificates.set(socket, (socket as TLSSocket).getPeerX509Certificate())
+  return certificates.get(socket)
+}
+
+function proofIn({ headers: { authorization, origin }, socket }: Credentials): string | X509Certificate | undefined {
+  // A browser presents its certificate for the pages of every site, so it does not count in their requests.
+  if (authorization === undefined) return origin === undefined ? socket && clientCertificateOf(socket) : undefined
+  if (authorization.length < MIN_TOKEN_CHARS) return undefined
+  const token = bearerOf(authorization)
+  return token === undefined || token.length < MIN_TOKEN_CHARS ? undefined : token
 }

@@ -8,9 +8,20 @@ import { counted, printable, table } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import { withCertificate } from './cli-certificate.ts'
 import { covers, describeRights, parseRights, rightText } from './rights.ts'
 import { createToken, listActions, listTokens, refreshToken, revokeToken, type IssuedToken } from './routes.ts'
 import { narrowToken, readToken } from './token.ts'
+
+const YEAR_SECONDS = 365 * 86_400
+
+interface CreateOptions {
+  allow: string[]
+  for?: number
+  renewFor?: number
+  certificate?: string
+  newAuthority?: true
+}
 
 export const register: Register = (program, io) => {
   const token = program.command('token').description('give programs limited access to the cell').helpGroup('Cluster')
@@ -37,9 +48,11 @@ export const register: Register = (program, io) => {
   const refresh = token
     .command('refresh [token]')
     .description('renew a token that was created with --renew-for, and print the new one')
-    .action(async (given?: string) => {
+    .option('--certificate <directory>', 'also write a new client certificate there, in place of the old one')
+    .action(async (given: string | undefined, options: { certificate?: string }) => {
       const client = createClient({ ...io, flags: { ...io.flags, token: tokenOf(io, given) } })
-      await printToken(io, await client.ask(refreshToken, {}))
+      const place = { directory: options.certificate, replaces: true }
+      await printToken(io, await withCertificate(io, place, (params) => client.ask(refreshToken, params)))
     })
   examples(refresh, 'kairos token refresh "$TOKEN"')
   routeVerb(token, io, revokeToken, {
@@ -63,11 +76,33 @@ function registerCreate(token: Command, io: Io): void {
       'ACTION or ACTION:PREFIX; repeat it (see `kairos token actions`)',
       repeatedArgument,
     )
-    .option('--for <duration>', 'how long the token is valid; one day by default', durationArgument)
+    .option(
+      '--for <duration>',
+      'how long the token is valid; one day by default, or a year with --certificate',
+      durationArgument,
+    )
     .option('--renew-for <duration>', 'for how long its holder can renew it', durationArgument)
-    .action(async (subject: string, options: { allow: string[]; for?: number; renewFor?: number }) => {
-      const { allow, for: forSeconds, renewFor: renewForSeconds } = options
-      await printToken(io, await createClient(io).ask(createToken, { subject, allow, forSeconds, renewForSeconds }))
+    .option(
+      '--certificate <directory>',
+      'also write a client certificate that stands for the token, for etcd’s clients',
+    )
+    .option(
+      '--new-authority',
+      'replace the cell’s certificate authority after a theft; all clients then need the new ca.crt',
+    )
+    .action(async (subject: string, options: CreateOptions) => {
+      const { allow, renewFor: renewForSeconds, certificate: directory, newAuthority } = options
+      if (newAuthority && directory === undefined)
+        throw new CodedError('E_USAGE', '--new-authority needs --certificate', {
+          hint: 'the new ca.crt is written there',
+        })
+      // A program that reads a certificate from a file does not renew it, and would stop working after a day.
+      const forSeconds =
+        options.for ?? (directory !== undefined && renewForSeconds === undefined ? YEAR_SECONDS : undefined)
+      const issued = await withCertificate(io, { directory, replaces: false }, (params) =>
+        createClient(io).ask(createToken, { subject, allow, forSeconds, renewForSeconds, newAuthority, ...params }),
+      )
+      await printToken(io, issued)
       if (allow.some((right) => right.endsWith('*'))) io.note('A prefix is no pattern: its * matches only a star.')
     })
   spelled(command, { forSeconds: '--for', renewForSeconds: '--renew-for' })
@@ -75,6 +110,7 @@ function registerCreate(token: Command, io: Io): void {
     command,
     'kairos token create site --allow name.set:site- --allow content.add --for 1h',
     'kairos token create dashboard --allow pin.read --for 1h --renew-for 90d',
+    'kairos token create kube --allow kv.read --allow kv.write --certificate kube-pki',
   )
 }
 

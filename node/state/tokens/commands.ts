@@ -25,6 +25,14 @@ export const keys = defineFeatureMap('token-keys', z.array(keySchema).max(MAX_KE
 export const stolen = defineFeatureMap('token-stolen', whole, { maxKeys: 4096, maxBytes: 524_288 })
 /** The deflated text of the policy, in parts whose keys sort in their order. */
 export const policyParts = defineFeatureMap<Uint8Array>('policy', partSchema, { maxKeys: 16, maxBytes: 131_072 })
+const authoritySchema = { cert: z.string().max(2000), sealedKey: partSchema.refine(({ length }) => length <= 1000) }
+/** The cell's certificate authority, under the key `AUTHORITY`. */
+export const authorities = defineFeatureMap<{ cert: string; sealedKey: Uint8Array }>(
+  'token-authority',
+  z.strictObject(authoritySchema),
+  { maxKeys: 1, maxBytes: 8192 },
+)
+export const AUTHORITY = 'current'
 
 /** A recovery or restore may have lost revocations, so it voids all earlier tokens. */
 export function endOf(tree: Tree, { isRevoked, by, index }: TokenRecord): 'revoked' | 'stolen' | 'void' | undefined {
@@ -68,6 +76,31 @@ export const tokenRenew = defineCommand({
       return { ok: false, code: 'E_TOKEN_NOT_RENEWABLE' }
     const valid = (keys.get(draft.tree, name) ?? []).filter(([, expires]) => expires > draft.time)
     return keys.set(draft, name, [...valid, key].slice(-MAX_KEYS))
+  },
+})
+
+/** If two members make the first authority at once, the earlier one counts. */
+export const tokenAuthority = defineCommand({
+  type: 'token-authority',
+  since: 6,
+  schema: { ...authoritySchema, replaces: z.boolean() },
+  grows: 1,
+  apply: (draft, { cert, sealedKey, replaces }) =>
+    replaces || authorities.get(draft.tree, AUTHORITY) === undefined
+      ? authorities.set(draft, AUTHORITY, { cert, sealedKey })
+      : { ok: true },
+})
+
+/** Records a client certificate as one more key of a token. */
+export const tokenCertify = defineCommand({
+  type: 'token-certify',
+  since: 6,
+  schema: { name: nameSchema, key: keySchema },
+  grows: 0,
+  apply(draft, { name, key }) {
+    const known = keys.get(draft.tree, name)
+    if (!known?.some(([, expires]) => expires >= key[1])) return { ok: false, code: 'E_TOKEN_UNKNOWN' }
+    return keys.set(draft, name, [...known, key].slice(-MAX_KEYS))
   },
 })
 
@@ -125,4 +158,13 @@ export const policySet = defineCommand({
   },
 })
 
-export const COMMANDS = [tokenIssue, tokenRenew, tokenRevoke, tokenStolen, tokenForget, policySet]
+export const COMMANDS = [
+  tokenIssue,
+  tokenRenew,
+  tokenAuthority,
+  tokenCertify,
+  tokenRevoke,
+  tokenStolen,
+  tokenForget,
+  policySet,
+]

@@ -6,6 +6,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { checkAction, type Actions } from './actions.ts'
 import type { Grant } from './blocks.ts'
+import type { Certificates } from './certificates.ts'
 import { policySet } from './commands.ts'
 import type { Ledger } from './ledger.ts'
 import { parseRules, validateRules } from './policy-rules.ts'
@@ -23,7 +24,14 @@ interface Parts extends Pick<Tokens, 'checkedRights'> {
   policy(): Policy | undefined
 }
 
-export function tokenHandlers({ cell, ledger, verifier, actions, checkedRights }: Parts): Handler[] {
+export function tokenHandlers({
+  cell,
+  ledger,
+  certificates,
+  verifier,
+  actions,
+  checkedRights,
+}: Parts & { certificates: Certificates }): Handler[] {
   const grantOf = (caller: Caller): Grant => {
     const grant = verifier.grantOf(caller)
     if (grant !== undefined) return grant
@@ -32,10 +40,16 @@ export function tokenHandlers({ cell, ledger, verifier, actions, checkedRights }
     })
   }
   return [
-    serve(route.createToken, async ({ params: { subject, allow, forSeconds, renewForSeconds } }) =>
-      ledger.issue(subject, await checkedRights(allow), forSeconds, renewForSeconds),
-    ),
-    serve(route.refreshToken, ({ caller }) => ledger.renew(grantOf(caller))),
+    serve(route.createToken, async ({ params }) => {
+      const { subject, allow, forSeconds, renewForSeconds, certificate, newAuthority } = params
+      const rights = await checkedRights(allow)
+      const issue = () => ledger.issue(subject, rights, forSeconds, renewForSeconds)
+      return certificate || newAuthority ? certificates.certify(issue, newAuthority) : issue()
+    }),
+    serve(route.refreshToken, ({ caller, params }) => {
+      const grant = grantOf(caller)
+      return params.certificate ? certificates.certify(() => ledger.renew(grant)) : ledger.renew(grant)
+    }),
     serve(route.showOwnToken, ({ caller }) => ledger.describe(grantOf(caller))),
     serve(route.listTokens, async ({ params }) => {
       if (params.stale !== true) await cell.read()

@@ -1,4 +1,6 @@
 // What other features may import from this one.
+export { clientCertificateOf } from './admit.ts'
+export { authorities, AUTHORITY } from './commands.ts'
 export { tokens } from './feature.ts'
 export { demandNameIn } from './named-paths.ts'
 export { checkGrant, parseRights, rightText, type Right } from './rights.ts'

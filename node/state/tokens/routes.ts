@@ -12,6 +12,7 @@ const subject = z
     'must be 1 to 64 of a–z, 0–9, ".", "_" and "-", and begin with a letter or digit',
   )
 const seconds = z.number().min(1, 'must be at least one second').max(TEN_YEARS, 'is over the limit of 10 years')
+const certificate = z.boolean().exactOptional().describe('Also issue a client certificate that stands for the token')
 
 const terms = z.object({
   id: z.string(),
@@ -21,7 +22,13 @@ const terms = z.object({
   renewUntil: isoTime.nullable().describe('The latest expiry that a renewal can have'),
 })
 const issued = terms
-  .extend({ token: z.string().describe('The secret; the cell does not keep it') })
+  .extend({
+    token: z.string().describe('The secret; the cell does not keep it'),
+    certificate: z
+      .object({ ca: z.string(), cert: z.string(), key: z.string() })
+      .exactOptional()
+      .describe('The cell’s authority, the client certificate and its secret key, in PEM'),
+  })
   .meta({ id: 'IssuedToken' })
 export type IssuedToken = z.output<typeof issued>
 
@@ -45,6 +52,11 @@ export const createToken = defineRoute({
     allow: z.array(z.string()).min(1, 'name at least one right').describe('Each is ACTION or ACTION:PREFIX'),
     forSeconds: seconds.default(86_400).describe('The lifetime of the token'),
     renewForSeconds: seconds.exactOptional().describe('For how long from now the holder can renew it'),
+    certificate,
+    newAuthority: z
+      .boolean()
+      .exactOptional()
+      .describe('Replace the cell’s authority, and issue a certificate from the new one'),
   }),
   answers: { document: issued },
 })
@@ -57,7 +69,7 @@ export const refreshToken = defineRoute({
   // A token that may only read must not make the journal grow with refused calls. A renewal is recorded as an event.
   isUnnoted: true,
   summary: 'Renews the token of the call. The old token stays valid until it expires.',
-  params: nothing,
+  params: z.strictObject({ certificate }),
   answers: { document: issued },
 })
 

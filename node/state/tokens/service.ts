@@ -1,11 +1,15 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { declaredList } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { secretsOf } from '../../mesh/cell/index.ts'
 import { actionsOf, checkAction, type Actions } from './actions.ts'
 import { limitedCaller } from './caller.ts'
+import { Certificates } from './certificates.ts'
 import { MAX_TOKENS, records } from './commands.ts'
 import { policyHandlers, tokenHandlers } from './handlers.ts'
+import { checkExpiry } from './expiry.ts'
 import { Ledger } from './ledger.ts'
 import { authorizeNames } from './named-paths.ts'
 import { agreedPolicy, type Policy } from './policy.ts'
@@ -14,8 +18,6 @@ import type { TokenRow } from './routes.ts'
 import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
-import { secretsOf } from '../../mesh/cell/index.ts'
-import { declaredList } from '../../base/host/catalog.ts'
 
 const POLICY_KEYS = featureMapKeys('policy')
 
@@ -26,6 +28,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
   let known: Actions | undefined
   const actions = async () => (known ??= actionsOf(await node.api.routes(), declaredList('actions')))
   const ledger = new Ledger(node, cell)
+  const certificates = new Certificates(node, cell, secretsOf(node))
   const verifier = new Verifier(cell, node.clock.now, policy)
   const onChange = (keys?: readonly string[]): void => {
     if (keys?.some((key) => key.startsWith(POLICY_KEYS)) ?? true) agreed = undefined
@@ -34,7 +37,8 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
   const unsubscribe = cell.subscribe(onChange, onChange)
   const retained: (() => Iterable<string>)[] = []
   const provides: Tokens = {
-    authenticate: (token) => verifier.authenticate(token),
+    authenticate: (proof) => verifier.authenticate(proof),
+    certifyServer: (hosts, expires) => certificates.forServer(hosts, expires),
     callerOf: (holder) => limitedCaller({ ...holder, policy }),
     async checkedRights(texts) {
       const rights = parseRights(texts)
@@ -59,12 +63,16 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
   return {
     provides,
     stop: async () => void unsubscribe(),
-    handlers: [...tokenHandlers(parts), ...policyHandlers(parts)],
+    handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
       { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired(retained) },
     ],
-    checks: () => [...checkTokens(ledger.rows()), ...checkPolicy(policy())],
+    checks: () => [
+      ...checkTokens(ledger.rows()),
+      ...checkExpiry(ledger.rows(), node.clock.now()),
+      ...checkPolicy(policy()),
+    ],
   }
 }
 

@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Right } from './rights.ts'
 
@@ -13,10 +14,19 @@ interface Holder {
   tokenSigner?: string | undefined
 }
 
+/** The cell's authority, a certificate that it has signed, and that certificate's key, all in PEM. */
+export interface TlsFiles {
+  ca: string
+  cert: string
+  key: string
+}
+
 /** What other features get from `await node.load(tokens)`. */
 export interface Tokens {
   /** @throws {CodedError} E_UNAUTHORIZED, or E_NO_QUORUM if the token may be newer than this node's state */
-  authenticate(token: string): Caller | Promise<Caller>
+  authenticate(proof: string | X509Certificate): Caller | Promise<Caller>
+  /** Signs a server certificate for these names and addresses. @returns undefined if the cell has no authority yet */
+  certifyServer(hosts: readonly string[], expires: number): Promise<TlsFiles | undefined>
   /** Returns a caller that has exactly these rights and is subject to the cell's policy. */
   callerOf(holder: Holder): Caller
   /** Parses rights, and checks that their actions exist. @throws {CodedError} E_INVALID_INPUT */

@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -5,6 +6,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Grant } from './blocks.ts'
 import { limitedCaller } from './caller.ts'
+import { grantOfCertificate } from './certificates.ts'
 import type { Policy } from './policy.ts'
 import { endError, recordName, signerOf, standingOf, type Standing } from './standing.ts'
 import { readToken } from './token.ts'
@@ -28,7 +30,7 @@ export class Verifier {
   readonly #cell: Pick<CellState, 'tree' | 'read'>
   readonly #now: () => number
   readonly #policy: () => Policy | undefined
-  readonly #cache = new Map<string, Verified>()
+  readonly #cache = new Map<string | bigint, Verified>()
   readonly #byCaller = new WeakMap<Caller, Verified>()
   /** Tokens whose `ended` signal is in use. They are held weakly, because a holder can derive any number of tokens. */
   readonly #watched = new Set<WeakRef<Verified>>()
@@ -43,9 +45,9 @@ export class Verifier {
   }
 
   /** @throws {CodedError} E_UNAUTHORIZED, E_NO_QUORUM */
-  authenticate(token: string): Caller | Promise<Caller> {
-    const cached = this.#cache.get(token)
-    if (cached === undefined) return this.#verify(token)
+  authenticate(proof: string | X509Certificate): Caller | Promise<Caller> {
+    const cached = this.#cache.get(cacheKeyOf(proof))
+    if (cached === undefined) return this.#verify(proof)
     return this.#callerOf(cached)
   }
 
@@ -78,17 +80,18 @@ export class Verifier {
     }
   }
 
-  async #verify(token: string): Promise<Caller> {
-    let verified = this.#verifiedOf(grantIn(token))
+  async #verify(proof: string | X509Certificate): Promise<Caller> {
+    const read = () => (typeof proof === 'string' ? grantIn(proof) : grantOfCertificate(this.#cell.tree, proof))
+    let verified = this.#verifiedOf(read())
     const isUnrecorded = verified.standing === 'unknown' || verified.standing === 'replaced'
     if (isUnrecorded && this.#now() < verified.grant.expires) {
       // Another member may have issued the token a moment ago.
       await this.#cell.read()
-      verified = this.#verifiedOf(verified.grant)
+      verified = this.#verifiedOf(read())
     }
     const caller = this.#callerOf(verified)
     if (this.#cache.size >= MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
-    this.#cache.set(token, verified)
+    this.#cache.set(cacheKeyOf(proof), verified)
     return caller
   }
 
@@ -134,6 +137,11 @@ export class Verifier {
     }
     return verified.ending.signal
   }
+}
+
+/** Fingerprints are public, so no text that is sent as a token may have the same key in the cache. */
+function cacheKeyOf(proof: string | X509Certificate): string | bigint {
+  return typeof proof === 'string' ? proof : BigInt(`0x${proof.fingerprint256.replaceAll(':', '')}`)
 }
 
 function grantIn(token: string): Grant {

@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { expect } from 'chai'
 import { METHODS } from '../../../node/state/etcd-api/messages.ts'
-import { endpointOf, EtcdClient } from '../../helpers/etcd-client.ts'
+import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/etcd-client.ts'
 import { Operators } from '../../helpers/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 
@@ -58,7 +58,7 @@ describe('etcd’s gRPC protocol', () => {
     const cases = [
       [put('', 'x'), '3 etcdserver: key is not provided'],
       [put('a', 'x', { lease: '07' }), '5 etcdserver: requested lease not found'],
-      [put('a', Buffer.alloc(1_048_577)), '3 etcdserver: request is too large'],
+      [put('a', Buffer.alloc(1_572_865)), '3 etcdserver: request is too large'],
       [put('a', Buffer.alloc(3e6)), '8 grpc: received message larger than max'],
       [client.call('Range', { key: b('a'), revision: 2 ** 62 }), '11 etcdserver: mvcc: required revision is a future'],
       [client.call('Txn', nested(500)), '3 etcdserver: too many operations in txn request'],
@@ -153,6 +153,81 @@ describe('etcd’s gRPC protocol', () => {
     other.close()
     for (const name of ['kairos_kv_watch_entries', 'kairos_etcd_open_calls_entries'])
       await eventually(name, async () => (await gauge(name)) === 0)
+  })
+
+  describe('the JSON gateway', () => {
+    const base64 = (text) => b(text).toString('base64')
+    let url, headers
+    const post = (path, body, more = {}) => requestJson(`${url}/v3/${path}`, { body, headers, ...more })
+    before(async () => {
+      const endpoint = await endpointOf(mesh.stage.path('alpha'))
+      url = endpoint.url
+      const { body } = await post('auth/authenticate', { name: 'any', password: endpoint.token })
+      headers = { authorization: body.token }
+    })
+
+    it('tells its version and health without a token', async () => {
+      expect((await requestJson(`${url}/version`)).body).to.include({ etcdserver: '3.6.0', etcdcluster: '3.6.0' })
+      for (const query of ['', '?serializable=true&exclude=NOSPACE'])
+        expect(await requestJson(`${url}/health${query}`)).to.deep.equal({
+          status: 200,
+          body: { health: 'true', reason: '' },
+        })
+    })
+
+    it('serves keys, transactions and leases with etcd’s names, and keeps every digit of an id', async () => {
+      const [key, value, ID] = [base64('json/a'), base64('1'), '9007199254740993']
+      expect((await post('lease/grant', `{"ID":${ID},"TTL":600}`)).body).to.include({ ID, TTL: '600' })
+      const compare = [{ key, target: 'CREATE', create_revision: 0 }]
+      const success = [{ request_put: { key, value, lease: ID } }, { requestRange: { key } }]
+      const { body } = await post('kv/txn', { compare, success })
+      expect(body.responses[1].response_range.kvs[0]).to.include({
+        value,
+        lease: ID,
+        mod_revision: body.header.revision,
+      })
+      expect((await post('lease/keepalive', { ID })).body.result).to.include({ ID, TTL: '600' })
+      await post('kv/lease/revoke', { ID })
+      expect((await post('kv/range', { key })).body).to.have.keys('header')
+      expect((await post('cluster/member/list', '')).body.members[0].clientURLs).to.deep.equal([url])
+    })
+
+    it('refuses bad calls with etcd’s codes', async () => {
+      const cases = [
+        [post('kv/range', { key: 'YQ==' }, { headers: {} }), '400 3 etcdserver: user name is empty'],
+        [post('kv/range', {}, { headers: { authorization: 'wrong' } }), '401 16 etcdserver: invalid auth token'],
+        [post('kv/range', '{"key":'), '400 3 kairos: the body must be valid JSON'],
+        [post('kv/range', '{}{}'), '400 3 kairos: this method takes exactly one message'],
+        [post('kv/range', { key: 'not base64' }), '400 3 kairos: key must be base64'],
+        [post('kv/range', { key: 'YQ==', limit: 1.5 }), '400 3 kairos: limit must be an integer'],
+        [post('kv/range', { key: 'YQ==', sort_order: 'UP' }), '400 3 kairos: sort_order must be one of NONE'],
+        [post('kv/txn', { success: {} }), '400 3 kairos: success must be a list'],
+        [
+          post('kv/txn', `${'{"success":[{"request_txn":'.repeat(50)}{}${'}]}'.repeat(50)}`),
+          '400 3 etcdserver: too many',
+        ],
+        [post('kv/put', { key: 'YQ==', value: 'A'.repeat(3e6) }), '400 3 etcdserver: request is too large'],
+        [post('kv/put', { key: 'YQ==', lease: 7 }), '404 5 etcdserver: requested lease not found'],
+        [post('maintenance/snapshot', {}), '501 12 kairos: /v3/maintenance/snapshot is not served'],
+      ]
+      const answers = await Promise.all(cases.map(([call]) => call))
+      for (const [at, { status, body }] of answers.entries())
+        expect(`${status} ${body.code} ${body.message}`).to.include(cases[at][1])
+    })
+
+    it('streams a watch until its client goes', async () => {
+      const key = base64('json/w')
+      const response = await openRequest(`${url}/v3/watch`, { headers, body: { create_request: { key } } })
+      const lines = linesOf(response)
+      expect((await lines.next()).value.result.created).to.equal(true)
+      await put('json/w', '1')
+      expect((await lines.next()).value.result.events[0].kv).to.include({ key, value: base64('1') })
+      await post('kv/deleterange', { key })
+      expect((await lines.next()).value.result.events[0].type).to.equal('DELETE')
+      await lines.return(undefined)
+      response.destroy()
+      await eventually('no watch', async () => (await gauge('kairos_kv_watch_entries')) === 0)
+    })
   })
 
   it('is served by a light node, whose streams end when it stops', async () => {
