@@ -10,7 +10,9 @@ import { serve } from '../shared/serve.ts'
 
 export const AGENTS_PROTOCOL = '/kairos/agents/1.0.0'
 const MAX_CALLS = 64
-const MAX_CALL_CHARS = 16_384
+const MAX_CALL_CHARS = 147_456
+/** Earlier releases accept no longer call. */
+const SHORT_CALL_CHARS = 16_384
 const MAX_FRAME_BYTES = 4_194_304
 const MAX_STREAMS = 512
 const REQUEST_TIMEOUT_MS = 10_000
@@ -45,15 +47,28 @@ export class CallSender {
     this.#open = open
   }
 
-  /** @throws {CodedError} the peer's error; E_PEER_UNREACHABLE if nothing was sent; E_OUTCOME_UNKNOWN */
-  call(json: string, signal: AbortSignal): Promise<string> {
-    if (json.length > MAX_CALL_CHARS) return Promise.reject(new CodedError('E_FRAME_TOO_LARGE', 'the call is too long'))
+  /**
+   * @param mayBeLong - the caller has checked that the peer accepts a call of this length
+   * @throws {CodedError} the peer's error; E_PEER_UNREACHABLE if nothing was sent; E_OUTCOME_UNKNOWN
+   */
+  call(json: string, signal: AbortSignal, mayBeLong = false): Promise<string> {
+    if (json.length > (mayBeLong ? MAX_CALL_CHARS : SHORT_CALL_CHARS))
+      return Promise.reject(new CodedError('E_FRAME_TOO_LARGE', 'the call is too long'))
     return new Promise((resolve, reject) => {
       if (this.#queue.push({ json, signal, resolve, reject }) > 1) return
       setImmediate(() => {
-        while (this.#queue.length > 0) void this.#send(this.#queue.splice(0, MAX_CALLS))
+        while (this.#queue.length > 0) void this.#send(this.#take())
       })
     })
+  }
+
+  /** Takes as many calls as fit into a frame. */
+  #take(): Pending[] {
+    let chars = 0
+    const end = this.#queue.findIndex(
+      ({ json }, at) => (chars += json.length) > MAX_CALLS * SHORT_CALL_CHARS || at === MAX_CALLS,
+    )
+    return this.#queue.splice(0, end < 0 ? MAX_CALLS : end)
   }
 
   async #send(batch: Pending[]): Promise<void> {

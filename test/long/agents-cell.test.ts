@@ -55,7 +55,7 @@ describe('the triggers, failures and collectives of agents', () => {
         deep: () => deep(0), parse: () => JSON.parse('['.repeat(1e6)), never: () => new Promise(() => {}),
         search: () => 'a'.repeat(8e6).indexOf('a'.repeat(4e6) + 'b'),
         flood(_, me) { for (let n = 0; n < 1000; n++) console.log('x'.repeat(5000)); return 'x'.repeat(1e6) },
-        hoard(_, me) { me.state.total = 'x'.repeat(4000) } }`
+        hoard(_, me) { me.state.total = 'x'.repeat(140_000) } }`
     await start('wild', source)
     for (const method of ['loop', 'bomb', 'deep', 'parse', 'never', 'search', 'flood'])
       expect(await ask('wild', method), method).to.equal('E_AGENT_FAILED')

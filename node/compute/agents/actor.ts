@@ -1,7 +1,8 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { MAX_FAILED, MAX_MAIL, MAX_VALUE_BYTES, RETRY_WINDOW_MS } from './limits.ts'
+import { MAX_FAILED, MAX_MAIL, MAX_WAITING_BYTES, RETRY_WINDOW_MS, SMALL_VALUE_BYTES } from './limits.ts'
 import { Outbox, type EffectResult } from './outbox.ts'
 import { NOTHING, type Effect } from './outcome.ts'
+import { wholeBox } from './parts.ts'
 import type { Ports } from './ports.ts'
 import { data, heads, ids, type AgentRecord } from './records.ts'
 import { blameOf, Retries, type Blame } from './retries.ts'
@@ -50,6 +51,7 @@ export class Actor {
   readonly #retries = new Retries()
   #stepper: Stepper | undefined
   #queuedBytes = 0
+  #askedBytes = 0
   #hasGap = false
   #isTickQueued = false
   #isRunning = false
@@ -91,11 +93,15 @@ export class Actor {
   /** The caller must have passed a read barrier, and found this generation in the tree after it. */
   ask(question: Question): Promise<unknown> {
     checkMethod(this.#name, this.settings, question.method)
-    if (this.#queue.length >= MAX_MAIL) throw new CodedError('E_AGENT_BUSY', `${this.#name} has too many questions`)
+    if (this.#queue.length >= MAX_MAIL || this.#askedBytes > MAX_WAITING_BYTES)
+      throw new CodedError('E_AGENT_BUSY', `${this.#name} has too many questions`)
     const deadline = this.#ports.clock.now() + question.timeoutMs
+    const bytes = JSON.stringify(question.arg ?? null).length
+    this.#askedBytes += bytes
     return new Promise((resolve, reject) => {
       const drop = (): void => reject(moved(this.#name))
       const run = async (stepper: Stepper): Promise<void> => {
+        this.#askedBytes -= bytes
         if (this.#ports.clock.now() > deadline) return drop()
         await this.#answer(stepper, question).then(({ reply }) => resolve(reply), reject)
       }
@@ -143,8 +149,10 @@ export class Actor {
     const key = `f/${id}`
     return new Promise((resolve, reject) => {
       const run = async (stepper: Stepper): Promise<void> => {
-        const box = data.get(this.#ports.cell.tree, `${this.#name}/${key}`)
-        if (box === undefined || !stepper.work.failed.has(key)) return resolve(false)
+        const { tree } = this.#ports.cell
+        const first = data.get(tree, `${this.#name}/${key}`)
+        if (first === undefined || !stepper.work.failed.has(key)) return resolve(false)
+        const box = wholeBox(tree, data, `${this.#name}/${key}`, first)
         const { message, effect } = isDropped ? ({} as Partial<Failed>) : this.#ports.vault.read<Failed>(box)
         const again = { ...NOTHING, effects: effect ? [effect] : [] }
         this.#blockedUntil = 0
@@ -332,7 +340,7 @@ export class Actor {
       if (this.settings.methods.includes('result')) {
         const whole = messageWith(result)
         const error = { code: 'E_AGENT_TOO_LARGE', message: 'the result was too large to be set aside' }
-        const isSmall = Buffer.byteLength(JSON.stringify(whole)) <= MAX_VALUE_BYTES
+        const isSmall = Buffer.byteLength(JSON.stringify(whole)) <= SMALL_VALUE_BYTES
         await this.#handle(stepper, key, whole, book, isSmall ? whole : messageWith({ error }))
       } else if ('error' in result) this.#setAside(stepper, book, result.error.message, { effect })
       else void stepper.commit(NOTHING, book)

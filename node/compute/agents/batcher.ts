@@ -1,8 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { MAX_GROWTH } from '../../../consensus/cell-state/index.ts'
-import { MAX_BATCH } from './limits.ts'
-
-const MAX_BATCH_BYTES = 64_000
+import { MAX_BATCH, MAX_BATCH_BYTES } from './limits.ts'
 
 export interface Entry<Item> {
   item: Item
@@ -20,6 +18,7 @@ export class Batcher<Item> {
   readonly #submit: (items: Item[]) => Promise<string>
   readonly #queue: Entry<Item>[] = []
   #isRunning = false
+  waitingBytes = 0
 
   /** @param submit - returns one letter for each item */
   constructor(submit: (items: Item[]) => Promise<string>) {
@@ -32,6 +31,7 @@ export class Batcher<Item> {
 
   add(entry: Entry<Item>): void {
     this.#queue.push(entry)
+    this.waitingBytes += entry.bytes
     if (!this.#isRunning) void this.#run()
   }
 
@@ -58,6 +58,7 @@ export class Batcher<Item> {
         batch.push(entry)
       } else entry.settle(undefined)
       taken += 1
+      this.waitingBytes -= entry.bytes
     }
     this.#queue.splice(0, taken)
     return batch

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineCommand, MAX_GROWTH, type Draft, type Result } from '../../../consensus/cell-state/index.ts'
 import { MAX_AGENTS, MAX_BATCH, MAX_MEMBERS, RETRY_WINDOW_MS } from './limits.ts'
 import * as record from './records.ts'
-import { agentSend, agentSteps } from './step-commands.ts'
+import { agentSend, agentSendLarge, agentSteps, agentStepsLarge } from './step-commands.ts'
 
 const { agentRecords, box, codeParts, collectives, data, heads, ids, mail, memberName, program, whole, word } = record
 const OK = { ok: true } as const
@@ -224,7 +224,9 @@ export const COMMANDS = [
   agentMove,
   agentStop,
   agentSend,
+  agentSendLarge,
   agentSteps,
+  agentStepsLarge,
   agentForget,
   agentGranted,
   agentPause,

@@ -9,6 +9,10 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { agentMove, agentPause, agentStart, agentStop } from './commands.ts'
 import { nameOfMember, type Context } from './context.ts'
 import { noteGrantIndexes, suspensionOf } from './grantors.ts'
+import { requireLarge } from './large.ts'
+import { MAX_WAITING_BYTES } from './limits.ts'
+import { excessOf } from './outcome.ts'
+import { partsIn } from './parts.ts'
 import { awaitReady, prepare, update } from './program.ts'
 import { agentRecords, collectives, data, heads, isPaused, padded } from './records.ts'
 import * as route from './routes.ts'
@@ -29,8 +33,9 @@ const CODE_OF: Record<string, string> = {
 const iso = (time: number): string => new Date(time).toISOString()
 
 /** Refuses a message that is too large, or whose time would outlive the cell's memory of its id. */
-export function checkMessage({ node }: Context, { arg, sentAt = 0 }: { arg?: unknown; sentAt?: number }): void {
-  smallJson('the message', arg)
+export async function checkMessage({ node, cell }: Context, { arg, sentAt = 0 }: { arg?: unknown; sentAt?: number }) {
+  const excess = excessOf(({ valueBytes }) => smallJson('the message', arg, valueBytes))
+  if (excess !== undefined) await requireLarge(cell, excess)
   if (sentAt > node.clock.now() + 60_000)
     throw new CodedError('E_INVALID_INPUT', 'sentAt lies in the future', { hint: 'check the clock of the sender' })
 }
@@ -62,17 +67,17 @@ async function placeOf(context: Context, name: string) {
 
 async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>, caller: Caller, signal: AbortSignal) {
   const { name, method, arg, id, sentAt = null } = params
-  checkMessage(context, params)
+  await checkMessage(context, params)
   let settings = settingsOf(await context.router.find(name))
   if (!settings.methods.includes(method)) settings = settingsOf(await current(context, name))
   checkMethod(name, settings, method)
   const vault = await context.store.vault()
-  if (context.letters.waiting >= MAX_WAITING_LETTERS)
+  if (context.letters.waiting >= MAX_WAITING_LETTERS || context.letters.waitingBytes > MAX_WAITING_BYTES)
     throw new CodedError('E_CELL_BUSY', 'too many messages are waiting; this one was not stored')
   const message = vault.seal(JSON.stringify({ method, arg, from: caller.name }))
   const item = { agent: name, message, hash: id === undefined ? null : vault.hash(`${name}/${id}`), sentAt }
   const verdict = await new Promise<string | Error | undefined>((settle) => {
-    const size = { bytes: message.length + 160, keys: id === undefined ? 1 : 2 }
+    const size = { bytes: message.length + 160, keys: partsIn(message.length) + (id === undefined ? 1 : 2) }
     context.letters.add({ item, ...size, isWanted: () => !signal.aborted, settle })
   })
   if (typeof verdict !== 'string') throw verdict ?? signal.reason
@@ -155,7 +160,7 @@ function changingHandlers(context: Context): Handler[] {
     serve(route.retryFailed, ({ params, signal }) => retry(context, params, signal)),
     serve(route.sendToAgent, ({ params, caller, signal }) => send(context, params, caller, signal)),
     serve(route.askAgent, async ({ params: { name, ...question }, caller, signal }) => {
-      checkMessage(context, question)
+      await checkMessage(context, question)
       const call = { op: 'ask', agent: name, ...question, from: caller.name } as const
       return { reply: await router.callOwner(call, question.timeoutMs, signal) }
     }),

@@ -5,23 +5,30 @@ export const MAX_AWAKE = 256
 export const MAX_AWAKE_BYTES = 536_870_912
 /** The instance of an ordinary script stays below this size. */
 export const SMALL_INSTANCE_BYTES = 2_097_152
-/** The JSON of a state value, a message's argument, a timer's data, an effect's parameters or an agent's settings. */
-export const MAX_VALUE_BYTES = 3072
+/** The JSON of an agent's settings, or of a reply that the cell keeps. */
+export const SMALL_VALUE_BYTES = 3072
 /** A sealed entry of the agreed state. */
 export const MAX_BOX_BYTES = 4080
-export const MAX_STATE_BYTES = 131_072
+/**
+ * Bytes of JSON. A value is that of a state key, a message's argument, a timer's data or an effect's parameters. The
+ * limit of a step is for what it changes, and also for its reply.
+ */
+export const LIMITS = { valueBytes: 131_072, stepBytes: 229_376, stateBytes: 524_288 }
+/** These apply while a member of the cell knows commands only up to version 5. */
+export const EARLIER_LIMITS = { valueBytes: SMALL_VALUE_BYTES, stepBytes: 49_152, stateBytes: 131_072 }
 export const MAX_STATE_KEYS = 1000
 export const MAX_MAIL = 1000
 export const MAX_TIMERS = 100
 export const MAX_OUTBOX = 100
 export const MAX_FAILED = 256
-/** What one step may change, and the size of its reply. */
-export const MAX_STEP_BYTES = 49_152
 export const MAX_STEP_ENTRIES = 100
 export const STEP_CPU_MS = 1000
 export const STEP_MEMORY_BYTES = 33_554_432
 /** The steps or messages in one command. */
 export const MAX_BATCH = 256
+export const MAX_BATCH_BYTES = 64_000
+/** The messages that wait in a node's memory for the cell, or the questions that wait for one agent. */
+export const MAX_WAITING_BYTES = 33_554_432
 /** The cell remembers the id of a message for this long. */
 export const RETRY_WINDOW_MS = 300_000
 export const OWNER_TIMEOUT_MS = 5000

@@ -1,5 +1,6 @@
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Effect } from './outcome.ts'
+import { wholeBox } from './parts.ts'
 import type { Ports } from './ports.ts'
 import { agentRecords, data } from './records.ts'
 import { blameOf } from './retries.ts'
@@ -61,7 +62,7 @@ export class Outbox {
     if (signal.aborted) return undefined
     for (const [key, box] of data.entries(cell.tree, undefined, `${name}/o/`)) {
       const isOwner = agentRecords.get(cell.tree, name)?.generation === generation
-      return isOwner ? [key.slice(name.length + 1), vault.read<Effect>(box)] : undefined
+      return isOwner ? [key.slice(name.length + 1), vault.read<Effect>(wholeBox(cell.tree, data, key, box))] : undefined
     }
     return undefined
   }

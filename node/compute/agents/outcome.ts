@@ -3,9 +3,12 @@ import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { parseDuration } from '../../base/config/units.ts'
 import { describeException } from '../sandbox/index.ts'
-import { MAX_STATE_BYTES, MAX_STATE_KEYS, MAX_STEP_BYTES, MAX_STEP_ENTRIES } from './limits.ts'
+import { EARLIER_LIMITS, LIMITS, MAX_STATE_KEYS, MAX_STEP_ENTRIES } from './limits.ts'
+import { partsIn } from './parts.ts'
 import { smallJson } from './settings.ts'
 
+/** More than a box adds to a value: the seal, the names of the fields, a key or a method, and the sender. */
+const WRAPPING_BYTES = 512
 const MAX_DELAY_MS = 10 * 366 * 86_400_000
 
 const name = z.string().refine((text) => Buffer.byteLength(JSON.stringify(text)) <= 130, 'may have at most 128 bytes')
@@ -63,23 +66,50 @@ export function parseOutput(text: string): Outcome | SkillCall[] {
 
 const sizeOf = (key: string, json: string): number => Buffer.byteLength(key) + Buffer.byteLength(json)
 
-/** @throws {CodedError} if the step or the state after it is over a limit */
-export function checkLimits(state: ReadonlyMap<string, string>, done: Outcome): void {
-  smallJson('the reply', done.reply, MAX_STEP_BYTES)
+/**
+ * @returns the error for a step that is only over the earlier limits
+ * @throws {CodedError} if the step or the state after it is over a limit
+ */
+export function checkLimits(state: ReadonlyMap<string, string>, done: Outcome): Error | undefined {
+  smallJson('the reply', done.reply, LIMITS.stepBytes)
+  return excessOf((limits) => checkChanges(state, done, limits))
+}
+
+/** @returns what `check` throws under the earlier limits @throws what it throws under the present limits */
+export function excessOf(check: (limits: typeof LIMITS) => unknown): Error | undefined {
+  try {
+    check(EARLIER_LIMITS)
+    return undefined
+  } catch (excess) {
+    check(LIMITS)
+    return excess as Error
+  }
+}
+
+function checkChanges(state: ReadonlyMap<string, string>, done: Outcome, limits: typeof LIMITS): void {
   const { set, removed, timers, sends, effects } = done
-  const entries = set.length + removed.length + timers.length + sends.length + effects.length
+  let entries = set.length + removed.length + timers.length + sends.length + effects.length
   if (entries === 0) return
   if (entries > MAX_STEP_ENTRIES) throw stepFailed(`the step changes ${entries} entries, and the limit is 100`)
+  const counted = (what: string, item: unknown): string => {
+    const json = smallJson(what, item, limits.valueBytes)
+    entries += partsIn(Buffer.byteLength(json) + WRAPPING_BYTES)
+    return json
+  }
   const after = new Map(state)
   for (const key of removed) after.delete(key)
-  for (const [key, item] of set) after.set(key, smallJson(`the state "${key}"`, item))
-  for (const timer of timers) smallJson(`the data of the timer "${timer.name}"`, timer.data)
-  for (const { to, arg } of sends) smallJson(`the message to ${to}`, arg)
-  for (const { skill, params, tag } of effects) smallJson(`the call of ${skill}`, [params, tag])
-  if (Buffer.byteLength(JSON.stringify([set, timers, sends, effects])) > MAX_STEP_BYTES)
-    throw stepFailed('the step changes more than the limit of 48 KiB')
+  for (const [key, item] of set) after.set(key, counted(`the state "${key}"`, item))
+  for (const timer of timers) counted(`the data of the timer "${timer.name}"`, timer.data)
+  for (const { to, arg } of sends) counted(`the message to ${to}`, arg)
+  for (const { skill, params, tag } of effects) counted(`the call of ${skill}`, [params, tag])
+  if (Buffer.byteLength(JSON.stringify([set, timers, sends, effects])) > limits.stepBytes)
+    throw stepFailed(`the step changes more than the limit of ${limits.stepBytes / 1024} KiB`)
+  if (entries > MAX_STEP_ENTRIES)
+    throw stepFailed(`the step changes ${entries} entries, counting every 4 KiB of a value, and the limit is 100`)
   let bytes = 0
   for (const [key, json] of after) bytes += sizeOf(key, json)
-  if (after.size > MAX_STATE_KEYS || bytes > MAX_STATE_BYTES)
-    throw stepFailed(`the state would have ${after.size} keys and ${bytes} bytes; the limits are 1000 keys and 128 KiB`)
+  if (after.size > MAX_STATE_KEYS || bytes > limits.stateBytes) {
+    const limit = `the limits are 1000 keys and ${limits.stateBytes / 1024} KiB`
+    throw stepFailed(`the state would have ${after.size} keys and ${bytes} bytes; ${limit}`)
+  }
 }

@@ -7,13 +7,13 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
-import { MAX_AGENTS, MAX_BOX_BYTES, MAX_VALUE_BYTES } from './limits.ts'
+import { MAX_AGENTS, MAX_BOX_BYTES, SMALL_VALUE_BYTES } from './limits.ts'
 
 export const whole = z.int().min(0)
 export const word = z.string().regex(/^[\w./-]{1,128}$/)
 export const box = bytes(1, MAX_BOX_BYTES)
 /** `code` is the CID of the packed script, and `settings` is the JSON of `Settings`. */
-export const program = { code: word, settings: z.string().max(MAX_VALUE_BYTES) }
+export const program = { code: word, settings: z.string().max(SMALL_VALUE_BYTES) }
 
 const LARGE = { maxKeys: MAX_FEATURE_KEYS, maxBytes: MAX_FEATURE_BYTES }
 const PER_AGENT = { maxKeys: MAX_AGENTS, maxBytes: MAX_FEATURE_BYTES }

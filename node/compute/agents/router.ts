@@ -59,7 +59,8 @@ export class Router {
     if (peerId === this.#node.membership.self.peerId)
       return unlessAborted(this.#answer(call), signal) as Promise<Result>
     if (!this.#senders.has(peerId)) this.#senders.set(peerId, new CallSender((ended) => this.#open(peerId, ended)))
-    return JSON.parse(await this.#senders.get(peerId)!.call(JSON.stringify(call), signal)) as Result
+    const isChecked = call.op === 'ask'
+    return JSON.parse(await this.#senders.get(peerId)!.call(JSON.stringify(call), signal, isChecked)) as Result
   }
 
   /** Calls an agent's owner, and follows the agent when it moves. A question is repeated only if that is safe. */

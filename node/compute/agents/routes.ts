@@ -50,7 +50,7 @@ const shownSettings = z.object({
 
 const message = {
   method: z.string().min(1).max(64),
-  arg: value.optional().describe('Any JSON of at most 3 KiB'),
+  arg: value.optional().describe('Any JSON of at most 128 KiB'),
   id: z.string().min(1).max(128).exactOptional().describe('A retry with the same id within five minutes counts once'),
   sentAt: z.int().min(0).exactOptional().describe('Unix milliseconds of the first try; a late retry is then refused'),
 }

@@ -1,4 +1,4 @@
-import { execute, memberOf } from '../../../consensus/cell-state/index.ts'
+import { memberOf } from '../../../consensus/cell-state/index.ts'
 import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -15,13 +15,13 @@ import { Engine } from './engine.ts'
 import { suspensionOf, tokensInUse } from './grantors.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
+import { requireLarge, submitLetters, submitSteps } from './large.ts'
 import type { Ports } from './ports.ts'
-import { agentRecords, data, mail, vaultKeys } from './records.ts'
+import { agentRecords, data, heads, vaultKeys } from './records.ts'
 import { EventRelay } from './relay.ts'
 import { Router } from './router.ts'
 import { settingsOf, type Settings } from './settings.ts'
 import { createSkills, skillsOf } from './skills.ts'
-import { agentSend, agentSteps } from './step-commands.ts'
 import { moved } from './stepper.ts'
 import { Store } from './store.ts'
 import { Supervisor } from './supervisor.ts'
@@ -40,7 +40,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
   const router = new Router(node, barrier, answer)
   const supervisor = new Supervisor(node, cell, router, enabled)
-  const letters: Context['letters'] = new Batcher((items) => execute(cell, agentSend, { items }))
+  const letters: Context['letters'] = new Batcher((items) => submitLetters(cell, items))
   const context: Context = { node, cell, tokens, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
   const relay = new EventRelay(node, router)
@@ -127,7 +127,8 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
       barrier,
       vault,
       engine,
-      steps: new Batcher((items) => execute(cell, agentSteps, { items })),
+      steps: new Batcher((items) => submitSteps(cell, items)),
+      requireLarge: (excess) => requireLarge(cell, excess),
       script: (code) => store.script(vault, code),
       clock: { now: node.clock.now, after },
       count: (result) => steps.inc({ result }),
@@ -161,10 +162,11 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
 }
 
 function measure({ node: { metrics }, cell }: Context, own: () => { owned: number; awake: number }): void {
+  const waiting = (): number => heads.entries(cell.tree).reduce((sum, [, head]) => sum + head[2], 0)
   const gauges = [
     [metrics.gauge('kairos_agents_owned_entries', 'Agents that this node owns'), () => own().owned],
     [metrics.gauge('kairos_agents_awake_entries', 'Agents that are awake on this node'), () => own().awake],
-    [metrics.gauge('kairos_agents_mail_entries', 'Messages that wait in the cell'), () => mail.use(cell.tree).keys],
+    [metrics.gauge('kairos_agents_mail_entries', 'Messages that wait in the cell'), waiting],
     [metrics.gauge('kairos_agents_stored_bytes', 'Size of the state of all agents'), () => data.use(cell.tree).bytes],
   ] as const
   metrics.beforeScrape(() => {

@@ -1,7 +1,7 @@
 import { Cron } from 'croner'
 import { canonicalJson } from '../../../protocols/shared/canonical-json.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { MAX_VALUE_BYTES } from './limits.ts'
+import { SMALL_VALUE_BYTES } from './limits.ts'
 
 /** What an agent was started with. */
 export interface Settings {
@@ -39,7 +39,7 @@ export function checkMethod(name: string, { methods }: Settings, method: string)
 }
 
 /** @returns the JSON of a value that fits into an entry of the agreed state */
-export function smallJson(what: string, value: unknown, maxBytes = MAX_VALUE_BYTES): string {
+export function smallJson(what: string, value: unknown, maxBytes = SMALL_VALUE_BYTES): string {
   let text: string
   try {
     canonicalJson(value)

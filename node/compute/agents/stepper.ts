@@ -6,7 +6,7 @@ import type { Ports } from './ports.ts'
 import { agentRecords, heads, type AgentRecord } from './records.ts'
 import { HinderedStep } from './retries.ts'
 import { checkMethod, settingsOf, type Settings } from './settings.ts'
-import { VERDICT, type Step } from './step-commands.ts'
+import { sizeOf, VERDICT } from './step-commands.ts'
 import { Work, type Bookkeeping } from './work.ts'
 
 export const moved = (name: string): CodedError =>
@@ -17,11 +17,6 @@ export const moved = (name: string): CodedError =>
 interface Listener {
   /** An uncommitted step was settled. With an error, the working copy was discarded. */
   onSettled(error?: Error): void
-}
-
-function sizeOf({ writes, sends, reply }: Step): number {
-  const entries = [...writes, ...sends, ...(reply === null ? [] : [reply])]
-  return entries.reduce((sum, [key, box]) => sum + key.length + (box?.length ?? 0) + 8, 200)
 }
 
 /** Runs single steps on one working copy of an agent, and commits them. After a refusal the owner makes a new one. */
@@ -71,7 +66,8 @@ export class Stepper {
   async run(message: Message, book: Bookkeeping): Promise<Outcome> {
     try {
       const done = await this.#ports.engine.run(this.#guest, message)
-      this.work.check(done, book)
+      const excess = this.work.check(done, book)
+      if (excess !== undefined) await this.#ports.requireLarge(excess)
       if (done.timers.some(({ delay }) => delay !== null) && !this.#settings.methods.includes('timer'))
         throw stepFailed('me.after needs a method named timer')
       for (const effect of done.effects) await this.#ports.skills.check(effect)

@@ -1,6 +1,7 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
-import { MAX_BOX_BYTES, MAX_OUTBOX, MAX_TIMERS, MAX_VALUE_BYTES } from './limits.ts'
+import { MAX_BOX_BYTES, MAX_OUTBOX, MAX_TIMERS, SMALL_VALUE_BYTES } from './limits.ts'
 import { checkLimits, stepFailed, type Effect, type Outcome } from './outcome.ts'
+import { isPart, partsIn, wholeBox } from './parts.ts'
 import { data, heads, mail, mailKey, padded } from './records.ts'
 import { HinderedStep } from './retries.ts'
 import type { Step } from './step-commands.ts'
@@ -43,7 +44,7 @@ export interface Bookkeeping {
 /** Lists one kind of an agent's entries, by their key within the agent. */
 export function* entriesOf<Value>(tree: Tree, vault: Vault, name: string, kind: string): Generator<[string, Value]> {
   for (const [key, box] of data.entries(tree, undefined, `${name}/${kind}/`))
-    yield [key.slice(name.length + 1), vault.read<Value>(box)]
+    yield [key.slice(name.length + 1), vault.read<Value>(wholeBox(tree, data, key, box))]
 }
 
 /** The owner's working copy of an agent: the agreed state, and the steps that are not committed yet. */
@@ -91,20 +92,25 @@ export class Work {
   /** The oldest message that no step has consumed. */
   nextMail(): { number: number; read(): Mail } | undefined {
     const after = this.#lastMail === undefined ? undefined : mailKey(this.#name, this.#lastMail)
-    for (const [key, box] of mail.entries(this.#cell.tree, after, `${this.#name}/`))
-      return { number: parseInt(key.slice(this.#name.length + 1), 36), read: () => this.#vault.read<Mail>(box) }
+    const { tree } = this.#cell
+    for (const [key, box] of mail.entries(tree, after, `${this.#name}/`)) {
+      if (isPart(key)) break
+      const read = (): Mail => this.#vault.read<Mail>(wholeBox(tree, mail, key, box))
+      return { number: parseInt(key.slice(this.#name.length + 1), 36), read }
+    }
     return undefined
   }
 
-  /** @throws {CodedError} if the outcome is over a limit */
-  check(done: Outcome, { timer, finished = [] }: Bookkeeping): void {
-    checkLimits(this.state, done)
+  /** @returns as `checkLimits` does @throws {CodedError} if the outcome is over a limit */
+  check(done: Outcome, { timer, finished = [] }: Bookkeeping): Error | undefined {
+    const excess = checkLimits(this.state, done)
     if (done.effects.length > 0 && this.outbox.size - finished.length + done.effects.length > MAX_OUTBOX)
       throw new HinderedStep('more than 100 calls of me.do would be waiting')
-    if (done.timers.length === 0) return
+    if (done.timers.length === 0) return excess
     const names = new Set(this.timers.keys().filter((name) => name !== timer))
     for (const { name, delay } of done.timers) names[delay === null ? 'delete' : 'add'](name)
     if (names.size > MAX_TIMERS) throw stepFailed('the agent would have more than 100 timers')
+    return excess
   }
 
   /** Applies a checked outcome to this copy. @returns what to commit, or undefined if nothing has changed */
@@ -119,13 +125,14 @@ export class Work {
     ])
     if (book.requeued !== undefined) sends.push([this.#name, vault.seal(JSON.stringify(book.requeued))])
     const json = book.idHash === undefined ? '' : JSON.stringify(done.reply ?? null)
-    const kept = json === '' || Buffer.byteLength(json) > MAX_VALUE_BYTES ? null : vault.seal(json)
+    const kept = json === '' || Buffer.byteLength(json) > SMALL_VALUE_BYTES ? null : vault.seal(json)
     const reply: Step['reply'] = book.idHash === undefined ? null : [book.idHash, kept]
     this.#lastMail = book.mail ?? this.#lastMail
     this.slot = book.slot ?? this.slot
     const consumed = { mail: book.mail ?? null, slot: book.slot ?? null }
     const step = { agent: this.#name, step: this.step++, ...consumed, reply, writes, sends }
-    return { step, keys: keys + sends.length + Number(reply !== null) }
+    const parts = [...writes, ...sends].reduce((sum, [, box]) => sum + partsIn(box?.length ?? 0), 0)
+    return { step, keys: keys + parts + sends.length + Number(reply !== null) }
   }
 
   #write(done: Outcome, book: Bookkeeping, now: number): { writes: Step['writes']; keys: number } {
@@ -162,8 +169,10 @@ export class Work {
   }
 }
 
-/** Shortens the reason until the entry fits into a box. */
+/** Shortens the reason until the entry fits into a box, unless the message is too large for one anyway. */
 function fitted(failed: Failed): Failed {
+  if (Buffer.byteLength(JSON.stringify({ ...failed, reason: '' })) > MAX_BOX_BYTES - 32)
+    return { ...failed, reason: failed.reason.slice(0, 1000).toWellFormed() }
   const fits = failed.reason === '' || Buffer.byteLength(JSON.stringify(failed)) <= MAX_BOX_BYTES - 32
   return fits ? failed : fitted({ ...failed, reason: failed.reason.slice(0, failed.reason.length >> 1).toWellFormed() })
 }

@@ -6,7 +6,7 @@ import { GUEST } from './guest.ts'
 import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'
 
-const MAX_OUTPUT_CHARS = 262_144
+const MAX_OUTPUT_CHARS = 524_288
 const MAX_LOG_LINES = 100
 /** Less memory in discarded instances is not worth a collection. */
 const GARBAGE_BYTES = 16_777_216
@@ -80,7 +80,7 @@ function drive({ vm, drive: guest }: Instance, input: string): string {
   using argument = vm.newString(input)
   using result = vm.callFunction(guest, vm.undefined, argument)
   if (!result.isString) return ''
-  if (result.length > MAX_OUTPUT_CHARS) throw new RangeError('the step’s changes and reply are far over 48 KiB')
+  if (result.length > MAX_OUTPUT_CHARS) throw new RangeError('the step’s changes and reply are far over 224 KiB')
   return result.toString()
 }
 

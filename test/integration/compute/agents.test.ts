@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { COUNTER, scriptOf } from '../../helpers/agent-scripts.ts'
 import { RealCell } from '../../helpers/cell.ts'
@@ -38,6 +38,32 @@ describe('agents in a cell', () => {
     await did('members', 'undrain', next)
     expect(await ask('count', 'twice')).to.equal(6)
     expect((await shown('count')).agent.steps, 'a question that changes nothing is not written').to.equal(2)
+  })
+
+  it('keeps values and messages of 128 KiB through a move, and leaves no part of them behind', async () => {
+    const source = `export default {
+      pass: (text, me) => me.send('big', 'keep', text),
+      keep: (text, me) => void (me.state.text = text),
+      fail(text, me) { if (me.state.text !== 'mended') throw new Error('not yet'); me.state.late = text.length },
+      get: (_, me) => me.state.text }`
+    const read = async (file) => (await readFile(cell.stage.path('a', file), 'utf8')).trim()
+    const [url, headers] = [`${await read('api')}/metrics`, { authorization: `Bearer ${await read('api.token')}` }]
+    const storedBytes = async () =>
+      Number(/^kairos_agents_stored_bytes (\d+)/m.exec(await (await fetch(url, { headers })).text())[1])
+    const { node } = await start('big', source)
+    const [before, text] = [await storedBytes(), 'ü'.repeat(65_535)]
+    await cell.post('a', 'agents/send', { name: 'big', method: 'fail', arg: text })
+    await until('big', ({ agent }) => agent.failed === 1)
+    await cell.post(node === 'a' ? 'b' : 'a', 'agents/ask', { name: 'big', method: 'pass', arg: text })
+    await until('big', ({ state }) => state.text === text)
+    await cell.post('c', 'agents/move', { name: 'big' })
+    expect((await ask('big', 'get')) === text).to.equal(true)
+    expect(await ask('big', 'keep', `${text}x`)).to.equal('E_AGENT_TOO_LARGE')
+    await ask('big', 'keep', 'mended')
+    await did('agent', 'retry', 'big')
+    await until('big', ({ state }) => state.late === text.length)
+    await eventually('the parts are gone', async () => (await storedBytes()) < before + 500)
+    await did('agent', 'rm', 'big')
   })
 
   it('keeps the state, mailbox and log of a paused agent, and does not pause a later one of its name', async () => {

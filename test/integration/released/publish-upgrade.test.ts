@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { Checkout } from '../../helpers/checkout.ts'
@@ -35,6 +36,21 @@ describe('publishing in a cell with a member of release 754b92c', () => {
   after(async () => {
     await stage?.close()
     await checkout?.remove()
+  })
+
+  it('names the member to upgrade for a recursive schema and for a large value of an agent', async () => {
+    const add = (schema) => run('new', ['schema', 'add', 'tree', '-'], JSON.stringify(schema))
+    expect((await add({ items: { $ref: '#' } })).stderr).to.include('old does not know')
+    expect((await add({ type: 'array' })).code).to.equal(0)
+    const script = stage.path('fill.js')
+    await writeFile(script, 'export default { fill(n, me) { me.state.text = "x".repeat(n) } }')
+    await did('new', ['agent', 'start', 'fill', script])
+    const ask = async (arg) =>
+      (await run('new', ['agent', 'ask', 'fill', 'fill', JSON.stringify(arg)])).stderr.replace(/\s+/g, ' ')
+    await did('new', ['agent', 'move', 'fill', 'new'])
+    await did('new', ['agent', 'ask', 'fill', 'fill', '3000'])
+    for (const arg of [5000, 'x'.repeat(5000)])
+      expect(await ask(arg)).to.match(/limit is 3072 until .* old does not know/)
   })
 
   it('accepts what either member has added and refuses a foreign block, before and after the upgrade', async function () {
