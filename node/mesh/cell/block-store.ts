@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { blocks, linksOf as linksOfNode, root as rootOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
@@ -49,7 +50,7 @@ export class SnapshotBlocks {
   #reached: ReadonlySet<string> | undefined
   #holders = 0
   #sweeping: Promise<number> | undefined
-  #keeping: Promise<void> = Promise.resolve()
+  readonly #keeping = new Semaphore(1)
 
   constructor(database: Database) {
     this.#database = database
@@ -150,9 +151,7 @@ export class SnapshotBlocks {
   /** Durably records a snapshot and forgets all but the last `most`. The caller must have stored all of its blocks. */
   keep(snapshot: KeptSnapshot, most: 1 | typeof KEPT_SNAPSHOTS = KEPT_SNAPSHOTS): Promise<void> {
     // Calls are serialised, because two concurrent updates of the roots would lose one of them.
-    const kept = this.#keeping.then(() => this.#keep(snapshot, most))
-    this.#keeping = kept.catch(() => undefined)
-    return kept
+    return this.#keeping.run(() => this.#keep(snapshot, most))
   }
 
   async #keep(snapshot: KeptSnapshot, most: number): Promise<void> {

@@ -18,6 +18,7 @@ import {
   type Application,
   type Wal,
 } from '../../../consensus/bft/index.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
 import { ignore, reject } from '../../../protocols/shared/verdict.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
@@ -65,7 +66,7 @@ export class Validating {
   /** Until the node has learned its peers' heights, it only follows. */
   #isReleased = false
   /** Serialises the commits of synced epochs with the starts and stops of the driver. */
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turn = new Semaphore(1)
   /** The number of epochs that arrived, while the driver ran, with a signature of ours that the log does not know. */
   #unknownOwnSignatures = 0
   #hasForgotten = false
@@ -96,12 +97,12 @@ export class Validating {
   /** Allows voting, which begins once this node has all epochs before the height of its write-ahead log. */
   release(): Promise<void> {
     this.#isReleased = true
-    return this.#serialised(() => this.#startIfReady())
+    return this.#turn.run(() => this.#startIfReady())
   }
 
   /** Stops the driver. It starts again only when `mayVote` allows it. */
   hold(): Promise<void> {
-    return this.#serialised(async () => {
+    return this.#turn.run(async () => {
       await this.#driver?.stop()
       this.#driver = undefined
     })
@@ -114,7 +115,7 @@ export class Validating {
   }
 
   resume(): Promise<void> {
-    return this.#serialised(async () => (this.isRunning ? undefined : this.#startIfReady()))
+    return this.#turn.run(async () => (this.isRunning ? undefined : this.#startIfReady()))
   }
 
   async #startIfReady(): Promise<void> {
@@ -156,7 +157,7 @@ export class Validating {
 
   /** Commits consecutive epochs that others decided. */
   synced(decided: readonly Decided[]): Promise<void> {
-    return this.#serialised(async () => {
+    return this.#turn.run(async () => {
       if (this.#driver === undefined && !decided.some(({ certificate }) => this.#hasUnknownOwnSignature(certificate))) {
         await this.#init.record.application.commitAll(decided)
         await this.#startIfReady()
@@ -199,12 +200,6 @@ export class Validating {
       this.#init.log.error('another machine signs with the key of this node: this one stops voting', { height })
     await this.#driver?.stop()
     this.#driver = undefined
-  }
-
-  #serialised<T>(run: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(run)
-    this.#turn = done.catch(() => undefined)
-    return done
   }
 
   #events(): BftEvents {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import * as kv from '../../../consensus/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { encodeRequest, isOperation, kvError, leavesOf, needsVersion6 } from './check.ts'
 import { ERRORS } from './errors.ts'
@@ -25,31 +26,11 @@ interface Pending extends PromiseWithResolvers<kv.Answer> {
   readonly write: kv.Write
 }
 
-/** Lets a limited number of tasks run, and a limited number wait. */
-class Slots {
-  readonly #maxWaiting: number
-  readonly #waiting: (() => void)[] = []
-  #free: number
-
-  constructor(size: number, maxWaiting: number) {
-    this.#free = size
-    this.#maxWaiting = maxWaiting
-  }
-
-  async run<T>(task: () => Promise<T>): Promise<T> {
-    const began = performance.now()
-    if (this.#free > 0) this.#free -= 1
-    else if (this.#waiting.length >= this.#maxWaiting) throw busy()
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    try {
-      if (performance.now() - began > MAX_WAIT_MS) throw busy()
-      return await task()
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#free += 1
-      else next()
-    }
-  }
+/** Runs a task in a free slot, unless too many tasks wait or this one has waited too long. */
+async function inSlot<T>(slots: Semaphore, maxWaiting: number, task: () => Promise<T>): Promise<T> {
+  if (slots.waiting >= maxWaiting) throw busy()
+  const began = performance.now()
+  return slots.run(() => (performance.now() - began > MAX_WAIT_MS ? Promise.reject(busy()) : task()))
 }
 
 function busy(): CodedError {
@@ -66,8 +47,8 @@ export class Proposer {
   readonly #cell: Pick<CellState, 'submit' | 'requireKnown'>
   readonly #now: () => number
   readonly #salt = randomBytes(6).toString('base64url')
-  readonly #commands = new Slots(MAX_IN_FLIGHT, MAX_PENDING)
-  readonly #large = new Slots(MAX_LARGE, 128)
+  readonly #commands = new Semaphore(MAX_IN_FLIGHT)
+  readonly #large = new Semaphore(MAX_LARGE)
   #gathered: Pending[] = []
   #gatheredBytes = 0
   #pending = 0
@@ -83,7 +64,7 @@ export class Proposer {
   propose(request: kv.Request, subject?: string): Promise<kv.Answer> {
     const body = encodeRequest(request)
     if (body.length <= kv.PART_BYTES) return this.#gather(request, subject === undefined ? { body } : { body, subject })
-    return this.#large.run(async () => {
+    return inSlot(this.#large, 128, async () => {
       if (needsVersion6(request, body)) await this.#cell.requireKnown(kv.kvBatch.type).catch(explainSize)
       return this.#gather(request, { ...(await this.#stage(body)), ...(subject !== undefined && { subject }) })
     })
@@ -181,7 +162,7 @@ export class Proposer {
   }
 
   #submit(request: FeatureRequest): Promise<unknown> {
-    return this.#commands.run(() => this.#cell.submit(request))
+    return inSlot(this.#commands, MAX_PENDING, () => this.#cell.submit(request))
   }
 }
 

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { RetryTimes, TaskQueue } from './queue.ts'
@@ -245,19 +246,11 @@ export class Tracker {
     task.failure = reasonOf(error, running.progress?.missing)
     task.attempts += 1
     if (!isForGood(task.failure)) {
-      task.retryAt = this.#now() + this.#backoff(task.attempts)
+      const pauseMs = backoffMs(task.attempts - 1, this.#limits.firstRetryMs, this.#limits.lastRetryMs)
+      task.retryAt = this.#now() + jittered(pauseMs, this.#init.random?.())
       this.#retries.add(task, task.retryAt)
     }
     this.#enter(task, 'failed')
-  }
-
-  /**
-   * The delay is random, between half and all of the backoff, so that pins that failed together do not retry together.
-   */
-  #backoff(attempts: number): number {
-    const { firstRetryMs, lastRetryMs } = this.#limits
-    const random = this.#init.random ?? Math.random
-    return Math.min(firstRetryMs * 2 ** Math.min(attempts - 1, 20), lastRetryMs) * (0.5 + random() / 2)
   }
 
   #keepLooking(): void {
