@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { decodeBounded, type Codec } from '../../protocols/shared/codec.ts'
 import { encode, encodesTo } from '../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
+import { isObject } from '../../protocols/shared/is-object.ts'
 import { compareBytes } from '../light/bytes.ts'
 import { CID_BYTES } from './cid.ts'
 
@@ -105,7 +106,7 @@ export const ascending =
 export function record<T extends object>(fields: { readonly [K in keyof T]-?: Read<T[K]> }): Read<T> {
   const names = Object.keys(fields) as (keyof T & string)[]
   return (value) => {
-    const from = isMap(value) && Object.keys(value).length === names.length ? value : refuse('not the fields it has')
+    const from = isObject(value) && Object.keys(value).length === names.length ? value : refuse('not the fields it has')
     const read = {} as T
     for (const name of names) read[name] = fields[name](from[name])
     return read
@@ -119,7 +120,7 @@ export function withOptional<T extends object, K extends string, V>(
   readRest: Read<T>,
 ): Read<T & { readonly [P in K]?: V }> {
   return (value) => {
-    if (!isMap(value) || !Object.hasOwn(value, name)) return readRest(value)
+    if (!isObject(value) || !Object.hasOwn(value, name)) return readRest(value)
     const { [name]: field, ...rest } = value
     return { ...readRest(rest), [name]: readField(field) }
   }
@@ -142,7 +143,3 @@ export const cellName = text(/^[a-z0-9][a-z0-9-]{0,31}$/)
 export const personName = text(/^[^\u0000-\u001f\u007f-\u009f]{1,64}$/)
 const part = whole(-(2 ** 30), 2 ** 30)
 export const complex = tuple<readonly [number, number]>(part, part)
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
-}

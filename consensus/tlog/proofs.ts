@@ -73,7 +73,7 @@ export function isIncluded(
     if (path.isAtRoot) return false
     hash = path.up() === 'right' ? nodeHash(sibling, hash) : nodeHash(hash, sibling)
   }
-  return path.isAtRoot && isEqual(hash, root)
+  return path.isAtRoot && equals(hash, root)
 }
 
 /** Whether the proof shows that the newer tree begins with the older one. */
@@ -83,7 +83,7 @@ export function isConsistent(
   proof: readonly Uint8Array[],
 ): boolean {
   if (older.size > newer.size) return false
-  if (older.size === newer.size) return proof.length === 0 && isEqual(older.root, newer.root)
+  if (older.size === newer.size) return proof.length === 0 && equals(older.root, newer.root)
   if (older.size === 0) return proof.length === 0
   const path = new Path(older.size - 1, newer.size - 1)
   path.skipRight()
@@ -97,7 +97,7 @@ export function isConsistent(
     if (path.up() === 'right') [old, now] = [nodeHash(hash, old), nodeHash(hash, now)]
     else now = nodeHash(now, hash)
   }
-  return path.isAtRoot && isEqual(old, older.root) && isEqual(now, newer.root)
+  return path.isAtRoot && equals(old, older.root) && equals(now, newer.root)
 }
 
 /**
@@ -133,8 +133,4 @@ class Path {
     this.#at = Math.floor(this.#at / 2)
     this.#last = Math.floor(this.#last / 2)
   }
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return equals(a, b)
 }

@@ -48,7 +48,7 @@ function withoutPrefix(text: string): string {
     : text.replace(/^\/?ipfs\//, '')
 }
 
-function unescaped(path: string): string {
+export function unescaped(path: string): string {
   try {
     return decodeURIComponent(path)
   } catch {

@@ -5,6 +5,7 @@ import { createLibp2p } from 'libp2p'
 import { coalescingTcp } from '../../node/mesh/network/tcp.ts'
 import { meshNoise } from '../../node/mesh/network/noise.ts'
 import { patchedYamux } from '../../node/mesh/network/yamux.ts'
+import { until } from './until.ts'
 
 export type TestLibp2p = Libp2p<{ identify: Identify }>
 
@@ -46,11 +47,6 @@ export async function connect(from: Libp2p, to: Libp2p): Promise<void> {
   await from.dial(to.getMultiaddrs())
 }
 
-/** Polls a condition until it holds; the test's own timeout ends a hopeless wait. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 10))
-}
-
 /** Until a figure has stood still for half a second of looks at it. */
 export async function settled(figure: () => number): Promise<void> {
   let last = NaN
@@ -62,3 +58,5 @@ export async function settled(figure: () => number): Promise<void> {
     return still >= 50
   })
 }
+
+export { until }

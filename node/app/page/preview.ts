@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers'
 import type { ContentOperations } from '../../files/content/index.ts'
 import { bytes } from '../../base/http/answer.ts'
 import { FRAMES_HEADER } from '../../base/http/frames.ts'
@@ -40,7 +41,7 @@ export async function preview(
   const { params, signal } = call
   // The file is read by its CID, because a name may meanwhile move to a file of another length.
   const { cid, size } = await content.stat(params.path, signal)
-  const type = typeOf(await headOf(content.cat(cid, { length: HEAD_BYTES }, signal)))
+  const type = typeOf(await buffer(content.cat(cid, { length: HEAD_BYTES }, signal)))
   const etag = `"${cid}"`
   // A client that holds a part of another version must get the whole file. No date is ever sent, so none can match.
   const isSame = (call.header('if-range') ?? etag) === etag
@@ -71,10 +72,4 @@ export function rangeOf(header: string | undefined, size: number) {
   const offset = first === '' ? Math.max(0, size - Number(last)) : Number(first)
   const end = first === '' || last === '' ? size : Math.min(size, Number(last) + 1)
   return offset < end ? { offset, length: end - offset } : 'outside'
-}
-
-async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const all: Uint8Array[] = []
-  for await (const chunk of chunks) all.push(chunk)
-  return Buffer.concat(all)
 }

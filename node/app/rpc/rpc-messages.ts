@@ -1,4 +1,5 @@
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { isObject } from '../../../protocols/shared/is-object.ts'
 import { errorBody, kindOf } from '../../base/host/errors.ts'
 import type { Params } from './calls.ts'
 import { MAX_OPEN_CALLS } from './limits.ts'
@@ -54,10 +55,6 @@ function requestOf(value: unknown): Request | Refusal {
   // Many libraries send an empty list for a call without parameters.
   if (params === null || (Array.isArray(params) && params.length === 0)) return { id, method, params: {} }
   return { id, error: new CodedError('E_PARAMETER', '"params" must be an object that names each parameter') }
-}
-
-function isObject(value: unknown): value is Params {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }
 
 function isId(id: unknown): id is Id {

@@ -1,3 +1,4 @@
+import { isObject } from '../../../protocols/shared/is-object.ts'
 import { ConfigDocument } from './document.ts'
 import { unknownKey, type Keys } from './keys.ts'
 import { parseConfig } from './parse.ts'
@@ -70,7 +71,7 @@ function sourcesOfAll(keys: Keys, given: ReadonlyMap<string, Source>): Record<st
 
 function leaves(value: Record<string, unknown>, prefix = ''): string[] {
   return Object.entries(value).flatMap(([name, inner]) =>
-    isSection(inner) ? leaves(inner, `${prefix}${name}.`) : [`${prefix}${name}`],
+    isObject(inner) ? leaves(inner, `${prefix}${name}.`) : [`${prefix}${name}`],
   )
 }
 
@@ -81,11 +82,7 @@ function setIn(target: Record<string, unknown>, path: string[], value: unknown):
     return
   }
   const inner = target[name]
-  const section = isSection(inner) ? inner : {}
+  const section = isObject(inner) ? inner : {}
   target[name] = section
   setIn(section, rest, value)
-}
-
-function isSection(value: unknown): value is Record<string, unknown> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }

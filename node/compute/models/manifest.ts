@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { isObject } from '../../../protocols/shared/is-object.ts'
 import { isSafePath, MAX_FILES } from './formats/paths.ts'
 
 export const MANIFEST = 'model.json'
@@ -47,8 +48,4 @@ export function parseJson(input: Uint8Array | string): Record<string, unknown> |
   } catch {
     return undefined
   }
-}
-
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }

@@ -1,5 +1,6 @@
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
+import { isObject } from '../../../protocols/shared/is-object.ts'
 import { usualTime } from '../../../protocols/shared/usual-time.ts'
 
 /** Go writes a time that is not set as this year. */
@@ -20,7 +21,7 @@ export function importedRows(text: string): (unknown | 'indirect')[] {
 }
 
 function withUsualTimes(row: unknown): unknown {
-  if (!isFields(row)) return row
+  if (!isObject(row)) return row
   const { expires, created, owner, names } = row
   return {
     ...row,
@@ -32,9 +33,9 @@ function withUsualTimes(row: unknown): unknown {
 }
 
 function rowsOf(entry: unknown): (unknown | 'indirect')[] {
-  if (!isFields(entry)) return [entry]
-  if (isFields(entry['Keys'])) {
-    return Object.entries(entry['Keys']).map(([cid, pin]) => ofKubo({ Cid: cid, ...(isFields(pin) ? pin : {}) }))
+  if (!isObject(entry)) return [entry]
+  if (isObject(entry['Keys'])) {
+    return Object.entries(entry['Keys']).map(([cid, pin]) => ofKubo({ Cid: cid, ...(isObject(pin) ? pin : {}) }))
   }
   if (Array.isArray(entry['pins'])) return entry['pins'].map(ofOurDocument)
   if ('Cid' in entry) return [ofKubo(entry)]
@@ -66,7 +67,7 @@ function ofCluster(pin: Fields): Fields {
   if (type !== undefined && type !== 'pin' && type !== 2)
     throw new CodedError('E_PARAMETER', `IPFS Cluster keeps a ${String(type)} for itself: pin what it was made of`)
   return {
-    cid: isFields(cid) ? cid['/'] : cid,
+    cid: isObject(cid) ? cid['/'] : cid,
     ...(isSet(name) && { name }),
     ...((pin['mode'] === 'direct' || pin['max_depth'] === 0) && { mode: 'direct' }),
     ...(isSet(min) && { replicationMin: min }),
@@ -80,7 +81,7 @@ function ofCluster(pin: Fields): Fields {
 
 /** Turns a document of `pin ls` into a line of an export. In a document, `owner` and `names` speak of nodes, not of claims. */
 function ofOurDocument(pin: unknown): unknown {
-  if (!isFields(pin) || !('owner' in pin && 'names' in pin) || Array.isArray(pin['owner'])) return pin
+  if (!isObject(pin) || !('owner' in pin && 'names' in pin) || Array.isArray(pin['owner'])) return pin
   const { owner: _owner, names: _names, stale: _stale, claims, ...row } = pin
   return claims === undefined ? row : { ...row, owner: claims }
 }
@@ -88,8 +89,4 @@ function ofOurDocument(pin: unknown): unknown {
 function isSet(value: unknown): boolean {
   if (typeof value === 'string') return value !== '' && !value.startsWith(NO_TIME)
   return value !== undefined && value !== null && value !== 0
-}
-
-function isFields(value: unknown): value is Fields {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }

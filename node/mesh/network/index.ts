@@ -1,6 +1,6 @@
 // What other features may import from this one.
 export { AddressRanges, isRelayed, ownerOf } from './address-range.ts'
-export { scopeOf, withoutPeer, type Scope } from './address-scope.ts'
+export { scopeOf, scopeOfHost, withoutPeer, type Scope } from './address-scope.ts'
 export { createAuthorLookup, type AuthorLookup } from './author-lookup.ts'
 export { delaySending, wasClosedInOrder } from './connection-parts.ts'
 export type { DhtNamespace } from './dht-datastore.ts'

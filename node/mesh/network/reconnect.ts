@@ -5,6 +5,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
+import { withoutPeer } from './address-scope.ts'
 import { redialMs } from './backoff.ts'
 import { DIAL_TIMEOUT_MS, LOW_POWER_PEERS, LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { GoodPeer } from './peer-memory.ts'
@@ -205,7 +206,7 @@ export class Reconnect implements Service {
     const { peerId, addresses } = target
     if (peerId === undefined) return addresses
     if (addresses.length > 0)
-      await this.#init.libp2p.peerStore.merge(peerId, { multiaddrs: addresses.map(bare) }, { signal })
+      await this.#init.libp2p.peerStore.merge(peerId, { multiaddrs: addresses.map(withoutPeer) }, { signal })
     return peerId
   }
 
@@ -242,9 +243,4 @@ function peerIdOf(address: string): PeerId | undefined {
     .getComponents()
     .findLast(({ name }) => name === 'p2p')?.value
   return value === undefined ? undefined : peerIdFromString(value)
-}
-
-function bare(address: Multiaddr): Multiaddr {
-  const last = address.getComponents().at(-1)
-  return last?.name === 'p2p' ? address.decapsulate(`/p2p/${last.value}`) : address
 }

@@ -1,5 +1,5 @@
-import { isIP } from 'node:net'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { scopeOfHost } from '../../mesh/network/index.ts'
 import { checkSignal, signalStep, type SignalConfig } from './ingest/config.ts'
 import { engineInit, signalConfig } from './settings.ts'
 import { transducerParams, type TransducerConfig } from './transducer-params.ts'
@@ -41,7 +41,7 @@ function checkWindow(signal: SignalConfig, { name, window }: TransducerConfig): 
 }
 
 function checkApi({ host, tls, insecure_listen: insecure }: Config['api']): void {
-  if (isLoopback(host) || tls !== undefined || insecure) return
+  if (scopeOfHost(host) === 'machine' || tls !== undefined || insecure) return
   throw new CodedError('E_API_EXPOSED', `api.host ${host} can be reached by others, and there is no TLS`, {
     hint: 'set api.tls.cert and api.tls.key, or api.host to 127.0.0.1, or allow it with api.insecure_listen (--insecure-listen)',
   })
@@ -54,8 +54,4 @@ function checkReference({ reference, key }: Config['signal']): void {
       ? 'set signal.key to 64 random hex digits'
       : 'set signal.reference to keyed, or leave signal.key out'
   throw new CodedError('E_SIGNAL_CONFIG', 'signal.reference: keyed and signal.key go together', { hint })
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }

@@ -1,3 +1,4 @@
+import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Zone } from '../coherence/index.ts'
 import type { SignalSettings } from './routes.ts'
@@ -70,14 +71,6 @@ export function brokerOf(address: string): Broker {
     topic,
     ...(url.username !== '' && { username: unescaped(url.username) }),
     ...(url.password !== '' && { password: unescaped(url.password) }),
-  }
-}
-
-function unescaped(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
   }
 }
 

@@ -1,3 +1,5 @@
+import { isObject } from '../../../protocols/shared/is-object.ts'
+
 // Rewrites the keywords of earlier drafts of JSON Schema, and of pydantic, as those of 2020-12.
 type Keywords = Record<string, unknown>
 
@@ -15,10 +17,6 @@ const OF_PYDANTIC = new Map([
   ['max_digits', undefined],
   ['decimal_places', undefined],
 ])
-
-export function isObject(value: unknown): value is Keywords {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
-}
 
 /**
  * The earlier keywords have no other meaning in 2020-12, so this needs no `$schema`, which generators often omit.

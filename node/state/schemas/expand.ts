@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { isObject } from '../../../protocols/shared/is-object.ts'
 import { Definition } from './definition.ts'
-import { CURRENT_DRAFT, EARLIER_DRAFT, isObject, modernized } from './dialects.ts'
+import { CURRENT_DRAFT, EARLIER_DRAFT, modernized } from './dialects.ts'
 import type { Schema } from './types.ts'
 
 const MAX_SUBSCHEMAS = 2000

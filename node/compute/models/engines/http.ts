@@ -1,7 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
 import { sendRequest } from '../../../base/http/outgoing.ts'
-import { isObject, parseJson } from '../manifest.ts'
+import { parseJson } from '../manifest.ts'
 import type { Job } from '../schemas.ts'
 import { embedEach, tooLong, type Embedding, type Message } from './engine.ts'
 

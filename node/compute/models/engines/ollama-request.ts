@@ -1,5 +1,6 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { isObject, parseJson } from '../manifest.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
+import { parseJson } from '../manifest.ts'
 import type { ChatRequest } from '../schemas.ts'
 import type { Message } from './engine.ts'
 import { checkFields, unsupported } from './fields.ts'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { isObject } from '../manifest.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
 import type { Job } from '../schemas.ts'
 import { embedEach, type Message } from './engine.ts'
 import { unsupported } from './fields.ts'

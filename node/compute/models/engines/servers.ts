@@ -1,6 +1,6 @@
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
 import type { ModelsConfig } from '../config.ts'
-import { isObject } from '../manifest.ts'
 import { askedModel, type Job, type MemberState } from '../schemas.ts'
 import type { Message } from './engine.ts'
 import { checkFields } from './fields.ts'

@@ -1,4 +1,5 @@
-import { isObject, parseJson } from '../manifest.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
+import { parseJson } from '../manifest.ts'
 import { BadHeader, cutsOf, MAX_TENSORS, need, quoted, type Extent, type Header } from './header.ts'
 
 /** Parsing JSON can take twenty times its size in memory. */

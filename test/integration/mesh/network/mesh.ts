@@ -1,4 +1,3 @@
-import { setTimeout } from 'node:timers/promises'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
@@ -15,6 +14,7 @@ import type {
 } from '../../../../node/mesh/network/types.ts'
 import { createGenesis, meshIdOf, type Genesis, type Role } from '../../../../protocols/admission/index.ts'
 import { ACCEPT } from '../../../../protocols/shared/verdict.ts'
+import { until } from '../../../helpers/until.ts'
 
 /** Only says that something hangs: a busy machine may take long for what is quick by itself. */
 const PATIENCE_MS = 60_000
@@ -156,15 +156,6 @@ const DEFAULT_CONFIG: NetworkConfig = {
   relay: { maxReservations: 16, maxDurationMs: 3_600_000, maxDataBytes: 1_073_741_824 },
 }
 
-/** Waits for a condition; says which test gave up when it never holds, so that no loop outlives its test. */
-export async function until(condition: () => boolean | Promise<boolean>, timeoutMs = PATIENCE_MS): Promise<void> {
-  const deadline = performance.now() + timeoutMs
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`never became true: ${condition.toString()}`)
-    await setTimeout(10)
-  }
-}
-
 export function addressOf(network: Network): string {
   const address = network.libp2p.getMultiaddrs()[0]
   if (address === undefined) throw new Error('the node does not listen')
@@ -182,3 +173,5 @@ export function openTopic(topic: string): TopicSpec & { delivered: GossipMessage
     delivered,
   }
 }
+
+export { until }

@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { setImmediate as turn } from 'node:timers/promises'
 import {
   Cell,
@@ -17,6 +16,7 @@ import {
   type StateMachine,
 } from '../../../../consensus/raft/index.ts'
 import { loadRaft } from '../../../../wasm/raft/load.ts'
+import { until } from '../../../helpers/until.ts'
 
 const NOBODY: Configuration = { voters: [], learners: [], votersOutgoing: [], learnersNext: [] }
 const text = new TextDecoder()
@@ -231,11 +231,4 @@ export function engineWith(
   }
 }
 
-/** The first value that is there, looked for again and again. */
-export async function until<T>(what: () => T | undefined | false): Promise<T> {
-  for (;;) {
-    const value = what()
-    if (value !== undefined && value !== false) return value
-    await delay(2)
-  }
-}
+export { until }
