@@ -124,7 +124,7 @@ export class EpochApplication implements Application {
     if (this.#certificate === null || vote === undefined) return
     if (lastValidators.length !== 1 || !equalBytes(vote.validator, own)) return
     const witnesses = witnessesOf(this.#certificate, lastValidators, reporters.length)
-    if (witnesses && this.reports.missing(namedBy(witnesses, lastValidators, reporters)).length === 0) return
+    if (witnesses && this.reports.missing(namedBy(witnesses, this.#state)).length === 0) return
     const bytes = extensionCodec.encode({ time: this.#init.now(), reports: [] })
     const signature = await sign(extensionBody(mesh, { ...this.#certificate, validator: own, extension: bytes }))
     this.#certificate = { ...this.#certificate, signatures: [{ ...vote, extension: { bytes, signature } }] }
@@ -134,7 +134,7 @@ export class EpochApplication implements Application {
   async propose(round: number, signal: AbortSignal): Promise<ProposedBlock> {
     const state = this.#state
     const certificate = state.lastValidators.length === 0 ? null : this.#certificate
-    const named = namedBy(witnessesFor(state, certificate), state.lastValidators, state.reporters)
+    const named = namedBy(witnessesFor(state, certificate), state)
     await this.#fetch(state.height, named, signal)
     const reports = this.reports.read(
       state.height,
@@ -234,8 +234,8 @@ export class EpochApplication implements Application {
 
   async #fetch(epoch: number, named: readonly Named[], signal: AbortSignal): Promise<void> {
     const missing = this.reports.missing(named)
+    this.reports.want(named)
     if (missing.length > 0) {
-      this.reports.want(missing)
       for (const bytes of await this.#init.fetchReports(epoch, missing, signal)) this.reports.put(bytes)
     }
     if (signal.aborted) throw new CodedError('E_ABORTED', 'the round is over')

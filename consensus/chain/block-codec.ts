@@ -15,7 +15,7 @@ import {
   MAX_HEADER_BYTES,
   MAX_OPERATORS,
   MAX_REPORTS,
-  MAX_REPORT_BYTES,
+  MAX_SUMMARY_BYTES,
 } from './limits.ts'
 import type { EpochBlock, EpochHeader, FinalEpoch } from './types.ts'
 
@@ -33,7 +33,7 @@ export const LIST = {
     (value) => (value === null ? null : writeCertificate(value)),
     AS_VIEWS,
   ),
-  reports: list('reports', MAX_REPORTS, MAX_REPORT_BYTES, AS_VIEWS),
+  reports: list('reports', MAX_REPORTS, MAX_SUMMARY_BYTES, AS_VIEWS),
   attestations: list('attestations', MAX_OPERATORS, MAX_ATTESTATION_BYTES),
   governance: list('governance', MAX_COMMANDS, MAX_COMMAND_BYTES),
   evidence: list('evidence list', MAX_EVIDENCE, MAX_EVIDENCE_BYTES),

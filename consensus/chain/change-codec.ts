@@ -1,4 +1,16 @@
-import { cellName, keys, oneOf, orNull, personName, record, refuse, whole, withOptional, type Read } from './fields.ts'
+import {
+  cellName,
+  keys,
+  oneOf,
+  onlyTrue,
+  orNull,
+  personName,
+  record,
+  refuse,
+  whole,
+  withOptional,
+  type Read,
+} from './fields.ts'
 import { MAX_CELL_VALIDATORS, MAX_FIRST_MEMBERS, MAX_OMEGA, MAX_TOTAL_WEIGHT } from './limits.ts'
 import type { Change, Policy } from './types.ts'
 
@@ -14,12 +26,16 @@ const requiredFields = {
 const omega: Read<number> = (value) =>
   typeof value === 'number' && value > 0 && value <= MAX_OMEGA ? value : refuse('not an angular frequency')
 
-const policyFields = { ...requiredFields, arithmetic: oneOf('sites'), rhythm: orNull(omega) }
+const policyFields = { ...requiredFields, arithmetic: oneOf('sites'), rhythm: orNull(omega), summaries: onlyTrue }
 
 export const readPolicy: Read<Policy> = withOptional(
   'arithmetic',
   policyFields.arithmetic,
-  withOptional('rhythm', policyFields.rhythm, record<Omit<Policy, 'arithmetic' | 'rhythm'>>(requiredFields)),
+  withOptional(
+    'rhythm',
+    policyFields.rhythm,
+    withOptional('summaries', onlyTrue, record<Omit<Policy, 'arithmetic' | 'rhythm' | 'summaries'>>(requiredFields)),
+  ),
 )
 
 const readSomePolicy: Read<Partial<Policy>> = (value) => {

@@ -61,8 +61,8 @@ function readReports(
   witnesses: readonly Witness[],
   { openReport }: EpochPorts,
 ): IncludedReport[] | string {
-  const named = namedBy(witnesses, state.lastValidators, state.reporters)
-  return checkReports(reports, named, state.height, openReport)
+  const named = namedBy(witnesses, state)
+  return checkReports(reports, named, state, openReport)
 }
 
 function differing(

@@ -74,6 +74,8 @@ export const text =
 
 export const flag: Read<boolean> = (value) => (typeof value === 'boolean' ? value : refuse('neither true nor false'))
 
+export const onlyTrue: Read<true> = (value) => value === true || refuse('not true')
+
 export const oneOf =
   <T extends string>(...values: readonly T[]): Read<T> =>
   (value) =>

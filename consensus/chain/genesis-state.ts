@@ -7,7 +7,7 @@ import { inOrder } from './validators.ts'
 
 /** The part of a genesis (`protocols/admission`) from which the chain's first state is made. */
 export interface GenesisLike {
-  /** A genesis of version 2 starts with the arithmetic `sites`. */
+  /** A genesis of version 2 starts with the arithmetic `sites`, and one of version 3 also with summaries. */
   readonly version?: number
   readonly created: number
   readonly collapseThreshold: number
@@ -56,7 +56,7 @@ export function genesisState(genesis: GenesisLike, mesh: Uint8Array): MeshState 
   }
 }
 
-function firstPolicy({ version, epochMs, collapseThreshold }: GenesisLike): Policy {
+function firstPolicy({ version = 1, epochMs, collapseThreshold }: GenesisLike): Policy {
   return {
     epochMs,
     idleEpochMs: epochMs * IDLE_FACTOR,
@@ -64,7 +64,8 @@ function firstPolicy({ version, epochMs, collapseThreshold }: GenesisLike): Poli
     collapseThreshold: Math.min(2 ** 30 - 1, Math.max(1, Math.round(collapseThreshold * 2 ** 30))),
     maxValidators: FOUNDING_VALIDATORS,
     doubleVote: 'remove',
-    ...(version === 2 && { arithmetic: 'sites' }),
+    ...(version >= 2 && { arithmetic: 'sites' }),
+    ...(version >= 3 && { summaries: true }),
   }
 }
 

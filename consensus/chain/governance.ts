@@ -12,7 +12,7 @@ import {
   MOVE_WINDOW,
 } from './limits.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
-import { countsSites } from './sites.ts'
+import { countsSites, hasSummaries } from './sites.ts'
 import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
@@ -132,7 +132,7 @@ function changed(draft: Draft, change: Change, signatures: Signatures): Changed 
 function changedPolicy({ operators, policy }: Draft, some: Partial<Policy>): Changed | string {
   const next = { ...policy, ...some }
   if (next.idleEpochMs < next.epochMs) return 'E_GOVERNANCE_POLICY'
-  if (next.rhythm !== undefined && !countsSites(next)) return 'E_GOVERNANCE_POLICY'
+  if ((next.rhythm !== undefined || hasSummaries(next)) && !countsSites(next)) return 'E_GOVERNANCE_POLICY'
   const fit = (operator: Operator): Operator =>
     operator.validators.length <= next.maxValidators
       ? operator

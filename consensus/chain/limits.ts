@@ -22,6 +22,12 @@ export const MAX_CERTIFICATE_BYTES = NAMING_BYTES + 16_384
 /** Whole envelope of a report (`/kairos/phase/1`). */
 export const MAX_REPORT_BYTES = 512
 export const MAX_REPORTS = 1024
+/** The limit on the sites of one cell in a mesh with summaries, and on the reports in all summaries of an epoch. */
+export const MAX_CELL_SITES = 2048
+export const MAX_SUMMARISED_SITES = 32_768
+/** The limit on the rhythms in one summary. */
+export const MAX_RHYTHMS = 32
+export const MAX_SUMMARY_BYTES = 4096 + 8 * MAX_CELL_SITES
 /** The highest rhythm of a policy, in rad/s. */
 export const MAX_OMEGA = 1e15
 /** Attestations, governance and evidence of one block together: what the reports leave. */

@@ -5,8 +5,10 @@ import { extensionCodec } from './certificate-codec.ts'
 import { hex } from './cid.ts'
 import { MAX_REPORT_BYTES, MAX_TIME } from './limits.ts'
 import { reportersAfter, type Named, type OpenedReport, type OpenReport } from './reports.ts'
-import { countsSites, knowsSites } from './sites.ts'
-import type { ComplexQ30, MeshState, Reporter } from './types.ts'
+import { countsSites, hasSummaries, knowsSites } from './sites.ts'
+import { SummaryPool } from './summary-pool.ts'
+import { isSummary } from './summary.ts'
+import type { ComplexQ30, Extension, MeshState, Reporter } from './types.ts'
 
 /**
  * The epochs kept before and after the last final one. Peers request old reports, and peers that are ahead send early
@@ -31,10 +33,11 @@ interface Epoch {
 
 /**
  * The signed reports that this node holds for the chain, by epoch and author: at most two of each author that the
- * chain has as a member, so 4 MiB with a thousand of them.
+ * chain has as a member, so 4 MiB with a thousand of them. In a mesh with summaries it holds those instead.
  */
 export class ReportPool {
   readonly #open: OpenReport
+  readonly #summaries: SummaryPool
   #state: MeshState
   /** whose reports of the epoch that is decided now are named */
   #reporters: readonly Reporter[] = []
@@ -51,15 +54,21 @@ export class ReportPool {
   constructor(state: MeshState, open: OpenReport) {
     this.#state = state
     this.#open = open
+    this.#summaries = new SummaryPool(state)
     this.enter(state)
   }
 
   /** After an epoch: forgets what it is too late for. */
   enter(state: MeshState, block: readonly Uint8Array[] = []): void {
     // A node that only follows holds no reports, so it hashes none.
-    const included = this.#epochs.size === 0 ? [] : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
+    const included =
+      this.#epochs.size + this.#summaries.size === 0
+        ? []
+        : block.flatMap((bytes) => this.find(hex(sha256(bytes))) ?? [])
     this.#counted = new Map(included.map(({ author, t }) => [hex(author), t]))
     this.#state = state
+    const summaries = included.flatMap(({ summary }) => summary ?? [])
+    this.#summaries.enter(state, summaries, (epoch) => this.#isTimely(epoch))
     this.#reporters = reportersAfter(state)
     this.#wanted = new Set()
     this.#members = undefined
@@ -73,13 +82,15 @@ export class ReportPool {
    * @returns a code when it is not: `E_REPORT_KNOWN` for one that is here, or a third of its author
    */
   put(bytes: Uint8Array, checked?: OpenedReport): string | undefined {
-    if (bytes.byteLength > MAX_REPORT_BYTES) return 'E_REPORT_MALFORMED'
+    if (bytes.byteLength > MAX_REPORT_BYTES && !isSummary(bytes)) return 'E_REPORT_MALFORMED'
     const digest = sha256(bytes)
     const name = hex(digest)
     if (this.find(name) !== undefined) return 'E_REPORT_KNOWN'
     const report = checked ?? this.#open(bytes, name)
     if (report === undefined) return 'E_REPORT_MALFORMED'
     if (!this.#isTimely(report.epoch)) return 'E_REPORT_EPOCH'
+    const { summary } = report
+    if (summary !== undefined) return this.#summaries.put({ ...report, summary, bytes, digest }, this.#wanted.has(name))
     // Validators of earlier releases would refuse a block with such a report, so it must not be named.
     if (report.omega !== undefined && !knowsSites(this.#state)) return 'E_REPORT_EPOCH'
     const author = hex(report.author)
@@ -95,22 +106,38 @@ export class ReportPool {
     return undefined
   }
 
+  /** Takes in a report that one of this validator's own votes named before a restart. */
+  restore(bytes: Uint8Array): void {
+    const name = hex(sha256(bytes))
+    if (isSummary(bytes)) this.#wanted = new Set([...this.#wanted, name])
+    this.#summaries.keep(name)
+    this.put(bytes)
+  }
+
   /** @param digest - sha-256 of the envelope, in hex */
   find(digest: string): Held | undefined {
     for (const { byDigest } of this.#epochs.values()) {
       const found = byDigest.get(digest)
       if (found !== undefined) return found
     }
-    return undefined
+    return this.#summaries.find(digest)
   }
 
   /** @returns the envelopes of the requested reports that are in the pool */
   read(epoch: number, digests: readonly Uint8Array[]): Uint8Array[] {
-    return digests.flatMap((digest) => this.#epochs.get(epoch)?.byDigest.get(hex(digest))?.bytes ?? [])
+    return digests.flatMap((digest) => {
+      const held = this.find(hex(digest))
+      return held?.epoch === epoch ? [held.bytes] : []
+    })
   }
 
   /** What this validator's precommit of the next height says. */
   extension(time: number): Uint8Array {
+    const reports = hasSummaries(this.#state.policy) ? this.#summaries.names() : this.#names()
+    return extensionCodec.encode({ time: Math.min(Math.max(0, Math.floor(time)), MAX_TIME), reports })
+  }
+
+  #names(): Extension['reports'] {
     const held = this.#epochs.get(this.#state.height + 1)?.byAuthor
     const digests = this.#reporters.map(({ key }) =>
       (held?.get(hex(key)) ?? [])
@@ -120,10 +147,9 @@ export class ReportPool {
     )
     // Second reports of an author never take the room of another's first.
     let room = maxNames(this.#state.validators.length) - digests.filter(({ length }) => length > 0).length
-    const reports = digests.flatMap((of, reporter) =>
+    return digests.flatMap((of, reporter) =>
       of.filter((_, at) => at === 0 || room-- > 0).map((digest) => [reporter, digest] as const),
     )
-    return extensionCodec.encode({ time: Math.min(Math.max(0, Math.floor(time)), MAX_TIME), reports })
   }
 
   /**
@@ -132,6 +158,7 @@ export class ReportPool {
    */
   want(named: readonly Named[]): void {
     this.#wanted = new Set(named.map(({ digest }) => hex(digest)))
+    for (const digest of this.#wanted) this.#summaries.keep(digest)
   }
 
   /** @returns those of the named reports that are not here */
@@ -141,6 +168,7 @@ export class ReportPool {
 
   /** Whether a report for the current epoch has a different T from its author's last counted report. */
   get isMoving(): boolean {
+    if (hasSummaries(this.#state.policy)) return this.#summaries.isMoving
     const isNews = ({ author, t }: Held): boolean => {
       const last = this.#counted.get(hex(author))
       return last === undefined || last[0] !== t[0] || last[1] !== t[1]
@@ -154,11 +182,12 @@ export class ReportPool {
   /** Whether a member that reported lately has not yet reported for the epoch that is decided now. */
   get isIncomplete(): boolean {
     const { policy, height } = this.#state
+    if (hasSummaries(policy)) return this.#summaries.isIncomplete
     return countsSites(policy) && this.#reporters.some(({ key }) => (this.#latest.get(hex(key)) ?? Infinity) <= height)
   }
 
   get size(): number {
-    return [...this.#epochs.values()].reduce((sum, { byDigest }) => sum + byDigest.size, 0)
+    return [...this.#epochs.values()].reduce((sum, { byDigest }) => sum + byDigest.size, this.#summaries.size)
   }
 
   #isTimely(epoch: number): boolean {

@@ -1,11 +1,12 @@
 import { sha256 } from '../../protocols/shared/sha256.ts'
 import { compareBytes, equalBytes } from '../light/bytes.ts'
 import { partsOf } from '../light/powers.ts'
-import type { Validator } from '../../wasm/bft/types.ts'
 import { maxNames, type Witness } from './certificate.ts'
 import { hex } from './cid.ts'
-import { MAX_REPORTS } from './limits.ts'
-import { agreementOf, countsSites, rhythmOf, sitesOf, type WeightedT } from './sites.ts'
+import { MAX_MEMBERS, MAX_REPORTS } from './limits.ts'
+import { agreementOf, countsSites, hasSummaries, rhythmOf, sitesOf, type WeightedT } from './sites.ts'
+import { countSites, sweptAgreement } from './summary-count.ts'
+import { isCertified, type SignedSummary } from './summary.ts'
 import type { ComplexQ30, EpochDecision, EpochHeader, MeshState, Operator, Reporter } from './types.ts'
 import { includesKey, isOneHonest, totalPower } from './validators.ts'
 
@@ -17,6 +18,8 @@ export interface OpenedReport {
   readonly t: ComplexQ30
   /** ω in rad/s. A report of version 1 has none. */
   readonly omega?: number
+  /** Present if the envelope is a cell's summary, which takes the place of its sites' reports. */
+  readonly summary?: SignedSummary
 }
 
 /**
@@ -61,8 +64,9 @@ export function reportersAfter(state: Weighing): readonly Reporter[] {
 /** Cached because it is needed for every precommit. */
 const reporters = new WeakMap<Weighing, readonly Reporter[]>()
 
-function inTurns({ operators, validators }: Weighing): Reporter[] {
-  const room = Math.min(MAX_REPORTS, maxNames(validators.length))
+function inTurns({ operators, validators, policy }: Weighing): Reporter[] {
+  // An extension names one summary for each cell, so there is room for all members.
+  const room = hasSummaries(policy) ? MAX_MEMBERS : Math.min(MAX_REPORTS, maxNames(validators.length))
   const inTurn: Reporter[] = []
   const queues = operators.map((operator) => ({ cell: operator.cell, members: sitesFirst(operator) }))
   const turns = Math.max(0, ...operators.map(({ members }) => members.length))
@@ -86,12 +90,12 @@ function sitesFirst(operator: Operator): readonly Uint8Array[] {
  * only the certificate's power could consist of liars. They could name a report that does not exist, and no block could
  * ever be built.
  *
- * @returns the first report of each author, then second ones, as many as a block has room for
+ * @returns the first report of each author, then second ones, as many as a block has room for; or of each cell
+ * the summary that the most power names
  */
 export function namedBy(
   witnesses: readonly Witness[],
-  validators: readonly Validator[],
-  reporters: readonly Reporter[],
+  { lastValidators: validators, reporters, summarised }: Pick<MeshState, 'lastValidators' | 'reporters' | 'summarised'>,
 ): Named[] {
   const total = totalPower(validators)
   const found = new Map<string, { reporter: number; digest: Uint8Array; power: number; holders: Uint8Array[] }>()
@@ -110,7 +114,11 @@ export function namedBy(
   const firsts = named.filter((_, at) => !isOfSame(at, 1))
   // Two reports prove that an author has equivocated. A third changes nothing, and there could be any number.
   const seconds = named.filter((_, at) => isOfSame(at, 1) && !isOfSame(at, 2))
-  const ordered = [...firsts, ...seconds]
+  const ofCells = (): typeof named =>
+    [...Map.groupBy(named, ({ reporter }) => reporters[reporter]!.cell).values()].map((all) =>
+      all.reduce((most, one) => (one.power > most.power ? one : most)),
+    )
+  const ordered = summarised ? ofCells() : [...firsts, ...seconds]
   return ordered
     .slice(0, MAX_REPORTS)
     .map(({ reporter, digest, holders }) => ({ reporter: reporters[reporter]!, digest, holders }))
@@ -120,8 +128,8 @@ export interface IncludedReport extends OpenedReport {
   readonly bytes: Uint8Array
 }
 
-export function includedOf({ author, epoch, t, omega }: OpenedReport, bytes: Uint8Array): IncludedReport {
-  return { author, epoch, t, bytes, ...(omega !== undefined && { omega }) }
+export function includedOf({ author, epoch, t, omega, summary }: OpenedReport, bytes: Uint8Array): IncludedReport {
+  return { author, epoch, t, bytes, ...(omega !== undefined && { omega }), ...(summary && { summary }) }
 }
 
 /** In the order that a block has them: by author, then by bytes. */
@@ -133,7 +141,7 @@ export function compareReports(a: IncludedReport, b: IncludedReport): number {
 export function checkReports(
   reports: readonly Uint8Array[],
   named: readonly Named[],
-  epoch: number,
+  state: Pick<MeshState, 'height' | 'reporters' | 'summarised'>,
   open: OpenReport,
 ): IncludedReport[] | string {
   const wanted = new Map(named.map(({ reporter, digest }) => [hex(digest), reporter]))
@@ -145,16 +153,23 @@ export function checkReports(
   for (const [at, digest] of digests.entries()) {
     const bytes = reports[at]!
     const opened = open(bytes, digest)
-    const author = wanted.get(digest)?.key
-    if (opened === undefined || opened.epoch !== epoch || compareBytes(opened.author, author!) !== 0)
-      return 'E_EPOCH_REPORT'
+    if (opened?.epoch !== state.height || !isBy(wanted.get(digest)!, opened, state)) return 'E_EPOCH_REPORT'
     included.push(includedOf(opened, bytes))
   }
   const isOrdered = included.every((each, at) => at === 0 || compareReports(included[at - 1]!, each) < 0)
   return isOrdered ? included : 'E_EPOCH_REPORT_ORDER'
 }
 
-type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators'>
+function isBy(
+  { key, cell }: Reporter,
+  { author, summary }: OpenedReport,
+  { reporters, summarised }: Pick<MeshState, 'reporters' | 'summarised'>,
+): boolean {
+  if (summary === undefined) return !summarised && equalBytes(author, key)
+  return summarised === true && summary.cell === cell && isCertified(summary, reporters)
+}
+
+type Weighing = Pick<MeshState, 'operators' | 'policy' | 'reporters' | 'validators' | 'summarised'>
 
 /** Aggregates an epoch's reports, with the weights of the state before the block that carries them. */
 export function recompute(
@@ -163,12 +178,15 @@ export function recompute(
   agree: Agree,
 ): Pick<EpochHeader, 't' | 'median' | 'decision'> {
   const { policy } = state
-  const weighted = countedReports(state, included).map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))
+  const summaries = included.flatMap(({ summary }) => summary ?? [])
+  const weighted = state.summarised
+    ? countSites(state, summaries).counted
+    : countedReports(state, included).map(({ weight, t }) => ({ weight, re: t[0], im: t[1] }))
   const weight = totalWeightOf(state)
   const totalWeight = weight * partsOf(weight)
   const { t, median, ...aroundMedian } = agree(weighted, policy.collapseThreshold, totalWeight)
   const { agreeingWeight, collapsed } = countsSites(policy)
-    ? agreementOf(weighted, policy.collapseThreshold, totalWeight)
+    ? (state.summarised ? sweptAgreement : agreementOf)(weighted, policy.collapseThreshold, totalWeight)
     : aroundMedian
   const reportingWeight = weighted.reduce((sum, { weight }) => sum + weight, 0)
   const decision: EpochDecision = { collapsed, agreeingWeight, reportingWeight, totalWeight }

@@ -17,6 +17,10 @@ export function countsSites({ arithmetic }: Pick<Policy, 'arithmetic'>): boolean
   return arithmetic === 'sites'
 }
 
+export function hasSummaries({ summaries }: Pick<Policy, 'summaries'>): boolean {
+  return summaries === true
+}
+
 /** Whether the chain contains the switch or a motion for it. Earlier releases cannot read such a chain. */
 export function knowsSites({ policy, motions }: Pick<MeshState, 'policy' | 'motions'>): boolean {
   return countsSites(policy) || motions.some(({ change }) => change.type === 'policy-set' && countsSites(change.policy))
@@ -70,6 +74,6 @@ export function agreementOf<Report extends WeightedT>(
   return { agreeing, agreeingWeight, collapsed: totalWeight > 0 && 3 * agreeingWeight >= 2 * totalWeight }
 }
 
-function dot(a: WeightedT, b: WeightedT): number {
+export function dot(a: WeightedT, b: WeightedT): number {
   return a.re * b.re + a.im * b.im
 }

@@ -12,6 +12,7 @@ import {
   key,
   keys,
   listOf,
+  onlyTrue,
   orNull,
   orUndefined,
   personName,
@@ -79,7 +80,7 @@ const recovery = record<RecoveryRecord>({
   abandoned: listOf(cidBytes, MAX_VALIDATORS * MAX_PRECOMMITTED),
 })
 
-const readRequired = record<Omit<MeshState, 'recovery'>>({
+const readRequired = record<Omit<MeshState, 'recovery' | 'summarised'>>({
   mesh: cidBytes,
   height: whole(),
   time: whole(),
@@ -95,7 +96,7 @@ const readRequired = record<Omit<MeshState, 'recovery'>>({
   out: listOf(key, MAX_OUT),
 })
 
-const read = withOptional('recovery', recovery, readRequired)
+const read = withOptional('recovery', recovery, withOptional('summarised', onlyTrue, readRequired))
 
 function write(state: MeshState): unknown {
   return {

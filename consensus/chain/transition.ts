@@ -9,6 +9,7 @@ import { MAX_SUNDRY_BYTES } from './limits.ts'
 import { reportersAfter } from './reports.ts'
 import { cidOfSet } from './set-codec.ts'
 import type { Signatures } from './signed-bytes.ts'
+import { hasSummaries } from './sites.ts'
 import type { EpochBlock, MeshState } from './types.ts'
 
 export type Sundry = Pick<EpochBlock, 'attestations' | 'governance' | 'evidence'>
@@ -46,6 +47,7 @@ export function settled(draft: Draft, header: { time: number; value: Uint8Array 
     validators: before.nextValidators,
     nextValidators: draft.operators === before.operators ? before.nextValidators : setOf(draft),
     reporters: isRecovery ? [] : reportersAfter(before),
+    ...(hasSummaries(before.policy) && { summarised: true }),
     policy: draft.policy,
     motions: draft.motions,
     revoked: draft.revoked,

@@ -50,6 +50,8 @@ export interface Policy {
   readonly arithmetic?: 'sites'
   /** The ω whose reports count, in rad/s. If it is absent or null, the ω with the most weight counts. */
   readonly rhythm?: number | null
+  /** With this key, epochs carry one summary of each cell instead of reports. It needs the arithmetic `sites`. */
+  readonly summaries?: true
 }
 
 /** One change of the set or the policy. */
@@ -119,6 +121,8 @@ export interface MeshState {
    * list.
    */
   readonly reporters: readonly Reporter[]
+  /** Present if the reports of epoch `height` come as summaries. The reporters are then the members who sign them. */
+  readonly summarised?: true
   readonly policy: Policy
   readonly motions: readonly Motion[]
   readonly revoked: readonly Revocation[]
@@ -193,7 +197,7 @@ export interface EpochBlock {
   readonly header: EpochHeader
   /** extended commit of the epoch before; null at height 1, in a recovery epoch and in the epoch after it */
   readonly precommits: CommitCertificate | null
-  /** signed envelopes of `/kairos/phase/1`, by author and bytes in bytewise order */
+  /** signed envelopes of `/kairos/phase/1`, by author and bytes in bytewise order, or summaries by cell */
   readonly reports: readonly Uint8Array[]
   readonly attestations: readonly Uint8Array[]
   /** signed governance commands */

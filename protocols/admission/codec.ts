@@ -64,7 +64,7 @@ export const foundersSchema = z.array(
 ) satisfies z.ZodType<Founder[]>
 
 export const genesisSchema = z.strictObject({
-  version: z.literal([1, 2]),
+  version: z.literal([1, 2, 3]),
   name: nameSchema,
   created: timeSchema,
   open: z.boolean(),

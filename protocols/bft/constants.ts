@@ -11,8 +11,9 @@ export const PART_BYTES = 65_536
 export const MAX_PARTS = MAX_BLOCK_BYTES / PART_BYTES
 /** The largest frame, including its envelope. */
 export const MAX_FRAME_BYTES = 163_840
-/** A report's envelope, as `/kairos/phase/1` bounds it. */
-export const MAX_ENVELOPE_BYTES = 512
+/** The envelope of a cell's summary. That of a report has at most 512 bytes. */
+export const MAX_ENVELOPE_BYTES = 20_480
+export const MAX_REPORT_BYTES = 512
 export const DIGEST_BYTES = 32
 /** Reports asked for at once. */
 export const MAX_DIGESTS = 64

@@ -21,6 +21,17 @@ export function blockParts(
   })
 }
 
-export function reportsFrame(envelopes: readonly Uint8Array[]): Envelope {
-  return { frame: { type: 'reports', envelopes: [...envelopes] }, priority: 'other', height: 0 }
+/** Summaries may be too large for one frame together. */
+export function reportsFrames(envelopes: readonly Uint8Array[]): Envelope[] {
+  const batches: Uint8Array[][] = []
+  let room = 0
+  for (const envelope of envelopes) {
+    if (envelope.byteLength > room) {
+      batches.push([])
+      room = PART_BYTES
+    }
+    batches.at(-1)!.push(envelope)
+    room -= envelope.byteLength
+  }
+  return batches.map((batch) => ({ frame: { type: 'reports', envelopes: batch }, priority: 'other', height: 0 }))
 }

@@ -4,8 +4,8 @@ import { ACCEPT, ignore, reject, type Verdict } from '../shared/verdict.ts'
 import type { Assembly } from './assembly.ts'
 import type { BlockSearch } from './block-search.ts'
 import type { BftFrame, BftPart } from './codec.ts'
-import { ANSWER_RATE, MAX_ENVELOPE_BYTES, RELAY_WIDTH } from './constants.ts'
-import { blockParts, reportsFrame } from './envelopes.ts'
+import { ANSWER_RATE, MAX_REPORT_BYTES, RELAY_WIDTH } from './constants.ts'
+import { blockParts, reportsFrames } from './envelopes.ts'
 import type { Links } from './links.ts'
 import { PeerRate } from './peer-rate.ts'
 import type { BftPorts } from './ports.ts'
@@ -97,11 +97,15 @@ export class Receiver {
   }
 
   async #wantReports(peer: PeerId, { epoch, digests }: Of<'want-reports'>): Promise<Verdict> {
-    const cost = digests.length * MAX_ENVELOPE_BYTES
+    const cost = digests.length * MAX_REPORT_BYTES
     const verdict = this.#answers.spend(peer.toString(), cost, performance.now())
     if (verdict.kind !== 'accept') return verdict
     const envelopes = await this.#init.ports.readReports(epoch, digests)
-    if (envelopes.length > 0) this.#init.links.to([peer], reportsFrame(envelopes.slice(0, digests.length)))
+    // The size of summaries is known only now.
+    const more = envelopes.reduce((sum, { byteLength }) => sum + byteLength, 0) - cost
+    const rest = more > 0 ? this.#answers.spend(peer.toString(), more, performance.now()) : ACCEPT
+    if (rest.kind !== 'accept') return rest
+    for (const frame of reportsFrames(envelopes.slice(0, digests.length))) this.#init.links.to([peer], frame)
     return ACCEPT
   }
 

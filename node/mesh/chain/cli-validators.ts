@@ -174,7 +174,9 @@ async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: 
   await io.document(document, () => motionText(document))
 }
 
-const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | null | undefined>> = {
+const POLICY: Readonly<
+  Record<Exclude<keyof Policy, 'summaries'>, (text: string) => number | string | null | undefined>
+> = {
   epochMs: milliseconds,
   idleEpochMs: milliseconds,
   trustingMs: milliseconds,
@@ -208,7 +210,7 @@ function policyArgument(text: string): Partial<Policy> {
   const [, key = '', value = ''] = /^(\w+)=(.+)$/.exec(text) ?? []
   if (!Object.hasOwn(POLICY, key))
     throw new InvalidArgumentError(`Give KEY=VALUE; keys: ${Object.keys(POLICY).join(', ')}.`)
-  const parsed = POLICY[key as keyof Policy](value)
+  const parsed = POLICY[key as keyof typeof POLICY](value)
   if (parsed === undefined) throw new InvalidArgumentError(`${value} is no value of ${key}.${FORMS[key] ?? ''}`)
   return { [key]: parsed }
 }

@@ -1,4 +1,5 @@
 import type { Agree, EpochPorts, OpenedReport } from '../../../consensus/chain/index.ts'
+import { asReport, isSummary, openSummary, type SiteReport } from '../../../consensus/chain/summary.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
 import { isStrictKey, verify } from '../../../protocols/shared/signature.ts'
 import { agreement, weightedSum } from '../../../wasm/index.ts'
@@ -14,6 +15,10 @@ export function createEpochPorts(mesh: Uint8Array): EpochPorts {
     isKey: isStrictKey,
     agree,
     openReport(envelope) {
+      if (isSummary(envelope)) {
+        const summary = openSummary(mesh, envelope, verify)
+        return summary && asReport(summary)
+      }
       const report = readReport(envelope, mesh)
       return isReport(report) ? countedReport(report) : undefined
     },
@@ -24,6 +29,15 @@ export function createEpochPorts(mesh: Uint8Array): EpochPorts {
 export function countedReport(report: PhaseReport): OpenedReport | undefined {
   const { author, epoch, sync, omega } = report
   return isMeanOfHalves(report) ? { author, epoch, t: sync, ...(omega !== undefined && { omega }) } : undefined
+}
+
+/** @returns undefined for a report that no summary may contain. A light node counts with its Emissary's T. */
+export function siteReport(report: PhaseReport, bytes: Uint8Array): SiteReport | undefined {
+  const { author, epoch, sync: t, emissary, omega, nEffMilli, periodMs, collapsed } = report
+  const isLight = report.master === null
+  const isValid = isLight ? t[0] === emissary[0] && t[1] === emissary[1] : isMeanOfHalves(report)
+  if (!isValid || omega === undefined) return undefined
+  return { bytes, author, epoch, t, omega, nEffMilli, periodMs, isCollapsed: collapsed.sync, isLight }
 }
 
 /** Aggregates an epoch's reports with the same kernels as the live value (docs/coherence.md P7, P8, P11). */

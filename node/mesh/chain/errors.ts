@@ -131,6 +131,9 @@ export const ERRORS: ErrorTable = {
   E_REPORT_MALFORMED: invalid('The data is not a signed report of this mesh.'),
   E_REPORT_KNOWN: refused('The node already has this report, or two others from its author for that epoch.'),
   E_REPORT_EPOCH: refused('The report is for an epoch that is too old or too far ahead.'),
+  E_SUMMARY_SIGNERS: refused(
+    'The summary is not signed by a majority of the members that the chain lists for its cell.',
+  ),
   E_REPORT_UNCOUNTED: refused('The chain has no such member: its reports do not count.'),
   E_GOVERNANCE_MALFORMED: invalid('The data is not a command that changes the validator set or the policy.'),
   E_GOVERNANCE_MESH: invalid('The command is for another mesh.'),
@@ -163,7 +166,7 @@ export const ERRORS: ErrorTable = {
   E_GOVERNANCE_LAST: refused('The motion would leave the chain without validators.'),
   E_GOVERNANCE_FULL: refused('The chain would exceed its limit of operators, members or validators.'),
   E_GOVERNANCE_POLICY: invalid(
-    'The idle pace may not be faster than the pace, and a rhythm needs the arithmetic `sites`.',
+    'The idle pace may not be faster than the pace, and a rhythm or summaries need the arithmetic `sites`.',
   ),
   E_ATTESTATION_MALFORMED: invalid('The data is not an attestation of a cell.'),
   E_ATTESTATION_MESH: invalid('The attestation is for another mesh.'),

@@ -124,7 +124,7 @@ export class Validating {
 
   async #start(): Promise<void> {
     const { privateKey, mesh, record, wal, transport, config } = this.#init
-    for (const envelope of await wal.reports()) record.application.reports.put(envelope)
+    for (const envelope of await wal.reports()) record.application.reports.restore(envelope)
     await record.application.nameAnew(privateKey.publicKey.raw, (body) => sign(privateKey, DOMAIN.extension, body))
     this.#driver ??= BftDriver.start({
       mesh,

@@ -41,7 +41,10 @@ import { isSigned } from '../../../../consensus/chain/evidence-codec.ts'
 import { namedBy } from '../../../../consensus/chain/reports.ts'
 import { compareBytes, concatBytes } from '../../../../consensus/light/bytes.ts'
 import type { CommitCertificate } from '../../../../consensus/bft/index.ts'
-import { createEpochPorts } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
+import { compareSiteReports, sealSummary, summarise, summaryCodec } from '../../../../consensus/chain/summary.ts'
+import { reportIn } from '../../../../protocols/phase/index.ts'
+import { createEpochPorts, siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
 import { createGenesis, meshIdOf, type Genesis } from '../../../../protocols/admission/index.ts'
 import { encodeReport, envelopeCodec } from '../../../../protocols/phase/codec.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
@@ -98,7 +101,7 @@ export class TestMesh {
   certificate: CommitCertificate | null = null
 
   /** @param sizes - nodes of each cell; @param weights - of each operator, 1 unless told */
-  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}, version: 1 | 2 = 1) {
+  constructor(sizes: Record<string, number>, weights: Record<string, number> = {}, version: 1 | 2 | 3 = 1) {
     const cellOf = ([cell, size]: [string, number]): [string, TestNode[]] => [cell, nodesOf(cell, size)]
     this.cells = new Map(Object.entries(sizes).map(cellOf))
     const entries = [...this.cells.values()].flat()
@@ -149,10 +152,22 @@ export class TestMesh {
     return envelope
   }
 
+  /** The summary of these reports of a cell's `sites`, signed by all its nodes unless told. */
+  summary(cell: string, sites: TestNode[], reports: Uint8Array[], signers = this.cell(cell)): Uint8Array {
+    const opened = reports.map((bytes) => siteReport(reportIn(bytes), bytes)!).sort(compareSiteReports)
+    const body = summaryCodec.encode(summarise({ mesh: this.mesh, cell, roster: rosterOf(keysOf(sites)) }, opened))
+    const bytes = sealSummary(
+      body,
+      signers.map((node) => [node.key, node.sign(DOMAIN.summary, body)]),
+    )
+    this.#known.set(hex(sha256(bytes)), { ...this.ports.openReport(bytes, '')!, bytes })
+    return bytes
+  }
+
   /** The block after the state, as an honest proposer builds it. */
   build(pending: Partial<Pending> = {}, round = 0): { bytes: Uint8Array; block: OpenedBlock } {
     const { state, certificate } = this
-    const named = namedBy(witnessesFor(state, certificate), state.lastValidators, state.reporters)
+    const named = namedBy(witnessesFor(state, certificate), state)
     const reports = named.map(({ digest }) => this.#known.get(hex(digest))!.bytes)
     const proposer = proposerOf(state.validators, state.height + 1, round)
     const all = { attestations: [], governance: [], evidence: [], reports, ...pending }

@@ -49,7 +49,7 @@ describe('frames of /kairos/bft/1.0.0', () => {
       ],
       [
         { type: 'reports', envelopes: Array.from({ length: 64 }, () => bytes(512)) },
-        { type: 'reports', envelopes: [bytes(513)] },
+        { type: 'reports', envelopes: [bytes(limits.MAX_ENVELOPE_BYTES + 1)] },
       ],
       [share, { ...share, bytes: bytes(limits.MAX_ATTESTATION_BYTES + 1) }],
       [
@@ -83,7 +83,8 @@ describe('frames of /kairos/bft/1.0.0', () => {
     expect(limits.MAX_BLOCK_BYTES).to.equal(epochLimits.MAX_BLOCK_BYTES)
     expect(limits.MAX_ATTESTATION_BYTES).to.be.at.least(epochLimits.MAX_ATTESTATION_BYTES)
     expect(limits.MAX_GOVERNANCE_BYTES).to.be.at.least(epochLimits.MAX_COMMAND_BYTES)
-    expect(limits.MAX_ENVELOPE_BYTES).to.equal(phase.MAX_REPORT_BYTES)
+    expect(limits.MAX_ENVELOPE_BYTES).to.equal(epochLimits.MAX_SUMMARY_BYTES)
+    expect(limits.MAX_REPORT_BYTES).to.equal(phase.MAX_REPORT_BYTES)
     expect(sync.MAX_BLOCK_BYTES).to.equal(epochLimits.MAX_BLOCK_BYTES)
     expect(sync.MAX_CERTIFICATE_BYTES).to.be.at.least(epochLimits.MAX_CERTIFICATE_BYTES)
     expect(sync.MAX_STATE_BYTES).to.be.at.least(epochLimits.MAX_STATE_BYTES)

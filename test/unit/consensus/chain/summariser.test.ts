@@ -1,0 +1,102 @@
+import { expect } from 'chai'
+import { rosterOf } from '../../../../consensus/chain/site-reports.ts'
+import { sitesIn, summarise, summaryCodec } from '../../../../consensus/chain/summary.ts'
+import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { reportIn } from '../../../../protocols/phase/index.ts'
+import { sha256 } from '../../../../protocols/shared/sha256.ts'
+import { keysOf, TestNode } from './mesh.ts'
+import { SummaryCell } from './summary-cell.ts'
+
+const T = [2 ** 29, 0] as const
+
+describe('the summariser of a cell', () => {
+  const sizes = (cell: SummaryCell) => cell.published.map(({ summary }) => summary.size)
+
+  it('publishes one summary of all reports after one round trip', async () => {
+    const cell = new SummaryCell(3, 5)
+    for (const site of cell.sites) cell.report(site, T)
+    await cell.run(900)
+    expect(cell.published.map(({ summary, at, by }) => [summary.size, summary.sites, at, by])).to.deep.equal([
+      [5, 5, 20, cell.members[0]],
+    ])
+  })
+
+  it('lets the next member propose within half a second when the first one hangs', async () => {
+    const cell = new SummaryCell(3, 5)
+    cell.hung.add(cell.members[0]!)
+    for (const site of cell.sites) cell.report(site, T)
+    await cell.run(500)
+    expect(cell.published.map(({ by }) => by)).to.deep.equal([cell.members[1]])
+  })
+
+  it('publishes nothing without a majority', async () => {
+    const cell = new SummaryCell(3, 2)
+    cell.hung.add(cell.members[1]!).add(cell.members[2]!)
+    for (const site of cell.sites) cell.report(site, T)
+    await cell.run(5000)
+    expect(cell.published).to.deep.equal([])
+  })
+
+  it('passes on the reports that only the proposer has, and adds those that only another member has', async () => {
+    const cell = new SummaryCell(3, 3)
+    cell.report(cell.sites[0]!, T, [cell.members[0]!])
+    cell.report(cell.sites[1]!, T)
+    cell.report(cell.sites[2]!, T, [cell.members[2]!])
+    await cell.run(950)
+    expect([...new Set(sizes(cell))]).to.deep.equal([2, 3])
+  })
+
+  it('waits a second for a site that reported lately, and then counts it as silent', async () => {
+    const cell = new SummaryCell(3, 2)
+    for (const site of cell.sites) cell.report(site, T)
+    await cell.run(100)
+    cell.advance()
+    cell.report(cell.sites[0]!, T)
+    await cell.run(990)
+    expect(sizes(cell)).to.deep.equal([2])
+    await cell.run(100)
+    expect(cell.published.at(-1)!.summary).to.include({ epoch: 2, size: 1, sites: 2 })
+  })
+
+  it('repeats the summary while its sites repeat their reports, and drops a site that stops', async () => {
+    const cell = new SummaryCell(3, 2)
+    cell.report(cell.sites[1]!, T)
+    for (let second = 0; second < 5; second++) {
+      cell.report(cell.sites[0]!, T)
+      await cell.run(1000)
+    }
+    expect(sizes(cell)).to.deep.equal([2, 2, 2, 1, 1])
+  })
+
+  it('is not stopped by a site that gives each member another report', async () => {
+    const cell = new SummaryCell(3, 2)
+    cell.report(cell.sites[0]!, T)
+    cell.members.forEach((member, at) => cell.report(cell.sites[1]!, [at, 0], [member], at + 1))
+    await cell.run(100)
+    expect(sitesIn(cell.published[0]!.summary).map(({ t }) => t)).to.deep.include(T)
+  })
+
+  it('gives no signature for a changed T, a shrunken roster, a stranger, a repeated or an old report', async () => {
+    const cell = new SummaryCell(3, 2)
+    const [liar] = cell.members
+    const old = cell.report(cell.sites[1]!, T)
+    cell.advance()
+    const stranger = cell.report(new TestNode('a', 'stranger'), T)
+    const real = cell.report(cell.sites[0]!, T)
+    const opened = (bytes: Uint8Array) => siteReport(reportIn(bytes), bytes)!
+    const signaturesFor = async (reports: ReturnType<typeof opened>[], sites = cell.sites) => {
+      const summary = summarise({ mesh: cell.mesh.mesh, cell: 'a', roster: rosterOf(keysOf(sites)) }, reports)
+      const hash = sha256(summaryCodec.encode({ ...summary, epoch: 2 }))
+      cell.tell(liar!, { type: 'proposal', epoch: 2, hash, digests: reports.map(({ bytes }) => sha256(bytes)) })
+      await cell.run(50)
+      return cell.told.filter(({ message }) => message.type === 'share' && Buffer.compare(message.hash, hash) === 0)
+        .length
+    }
+    expect(await signaturesFor([{ ...opened(real), t: [2 ** 30, 0] }])).to.equal(0)
+    expect(await signaturesFor([opened(real)], [cell.sites[0]!])).to.equal(0)
+    expect(await signaturesFor([opened(stranger)])).to.equal(0)
+    expect(await signaturesFor([opened(real), opened(real)])).to.equal(0)
+    expect(await signaturesFor([opened(old)])).to.equal(0)
+    expect(await signaturesFor([opened(real)])).to.equal(2)
+  })
+})
