@@ -117,6 +117,7 @@ export function createOperations(
       ...coherence.document(),
       global: pool.global(),
       reports: pool.rows(),
+      ...(pool.isSummarised && { cells: pool.summaries.cells() }),
     }),
     coherenceHistory: (options) => history.points(options),
     async invite(request) {

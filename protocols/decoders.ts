@@ -18,6 +18,7 @@ import { recoveryCodecs } from './recovery/index.ts'
 import { signalsCodec } from './signals/index.ts'
 import { registersCodecs } from './registers/index.ts'
 import { statusCodec } from './status/index.ts'
+import { INCLUSION } from './summary/index.ts'
 import { syncCodecs } from './sync/index.ts'
 import { frameCodec as topicsCodec } from './topics/index.ts'
 import { timeCodecs } from './time/index.ts'
@@ -51,6 +52,7 @@ export const DECODERS: readonly Decoder[] = [
   signalsCodec,
   ...registersCodecs,
   statusCodec,
+  INCLUSION.requests,
   ...syncCodecs,
   topicsCodec,
   ...timeCodecs,

@@ -5,13 +5,18 @@ import { headerCodec, valueOf } from './header-codec.ts'
 import { cidOfSet } from './set-codec.ts'
 import { TRUSTED } from './signed-bytes.ts'
 import { cidOfState } from './state-codec.ts'
+import { areThin } from './thin-block.ts'
 import { settled, transition } from './transition.ts'
 import type { EpochBlock, EpochHeader, MeshState } from './types.ts'
 
 /** A block with the value it is voted for under; its lists are those that the header links to. */
 export interface OpenedBlock extends EpochBlock {
   readonly value: Uint8Array
+  /** Its precommits and summaries are left out. */
+  readonly isThin?: true
 }
+
+const KEPT_WHEN_THIN = ['attestations', 'governance', 'evidence'] as const
 
 /**
  * Caches checked blocks by their bytes until they are final, because decoding is half the work of accepting a block.
@@ -19,15 +24,18 @@ export interface OpenedBlock extends EpochBlock {
 const checked = new WeakMap<Uint8Array, OpenedBlock>()
 
 /**
+ * @param mayBeThin - whether the caller can do without the precommits and summaries (thin-block.ts)
  * @returns the block in these bytes, or an error code if it is too large, is not canonical or has another block's lists
  */
-export function openBlock(bytes: Uint8Array): OpenedBlock | string {
+export function openBlock(bytes: Uint8Array, mayBeThin = false): OpenedBlock | string {
   const known = checked.get(bytes)
-  if (known !== undefined) return known
+  if (known !== undefined) return known.isThin && !mayBeThin ? 'E_EPOCH_LINKS' : known
   try {
     const parts = partsCodec.decode(bytes)
     const header = headerCodec.decode(parts.header)
-    return isLinked(header, parts) ? readBlock(header, parts) : 'E_EPOCH_LINKS'
+    if (isLinked(header, parts, LISTS)) return readBlock(header, parts)
+    const isThin = mayBeThin && areThin(header, parts) && isLinked(header, parts, KEPT_WHEN_THIN)
+    return isThin ? { ...readBlock(header, parts), isThin } : 'E_EPOCH_LINKS'
   } catch (error) {
     return unreadable(error)
   }
@@ -55,9 +63,9 @@ export function unreadable(error: unknown): string {
 }
 
 /** @returns whether these are the lists that the header links to */
-function isLinked(header: EpochHeader, parts: BlockParts): boolean {
+function isLinked(header: EpochHeader, parts: BlockParts, names: readonly (typeof LISTS)[number][]): boolean {
   const links = linksOf(parts)
-  return LISTS.every((name) => equalBytes(links[name], header[name]))
+  return names.every((name) => equalBytes(links[name], header[name]))
 }
 
 /** Builds a block from the fields that its builder chooses. All other fields follow from the state. */

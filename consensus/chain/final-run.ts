@@ -27,10 +27,10 @@ export async function checkRunAside(
 function readRun(state: MeshState, finals: readonly Final[]): Followed[] {
   const run: Followed[] = []
   let last: Omit<Followed, 'certificate'> | undefined
-  for (const [block] of finals) {
+  for (const final of finals) {
     const before = last?.state ?? state
     if (before.validators !== state.validators) break
-    const next = readNext(before, block)
+    const next = readNext(before, final)
     if (typeof next === 'string') break
     const { header, value, precommits } = next.block
     if (last !== undefined) {

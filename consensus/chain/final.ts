@@ -14,13 +14,16 @@ export interface Followed {
   readonly state: MeshState
 }
 
-/** Bytes of a block and of its certificate. */
-export type Final = readonly [block: Uint8Array, certificate: Uint8Array]
+/** Bytes of a block and of its certificate. Only a node that serves no epochs may accept a thin block. */
+export type Final = readonly [block: Uint8Array, certificate: Uint8Array, mayBeThin?: boolean]
 
 /** @returns the epoch after `state` without checking its signatures, or the code of the first rule that it breaks */
-export function readNext(state: MeshState, bytes: Uint8Array): { block: OpenedBlock; after: MeshState } | string {
+export function readNext(
+  state: MeshState,
+  [bytes, , mayBeThin]: Final,
+): { block: OpenedBlock; after: MeshState } | string {
   try {
-    const block = openBlock(bytes)
+    const block = openBlock(bytes, mayBeThin)
     if (typeof block === 'string') return block
     const chain = checkChain(state, block.header)
     if (chain !== undefined) return chain
@@ -43,7 +46,7 @@ export function readNext(state: MeshState, bytes: Uint8Array): { block: OpenedBl
  * @returns the code of the first rule that it breaks
  */
 export function checkFinal(state: MeshState, final: Final, verify: Verify): Followed | string {
-  const next = readNext(state, final[0])
+  const next = readNext(state, final)
   if (typeof next === 'string') return next
   const { header, value } = next.block
   try {

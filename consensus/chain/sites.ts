@@ -26,6 +26,19 @@ export function knowsSites({ policy, motions }: Pick<MeshState, 'policy' | 'moti
   return countsSites(policy) || motions.some(({ change }) => change.type === 'policy-set' && countsSites(change.policy))
 }
 
+/** Whether the chain has summaries or a motion for them. */
+export function knowsSummaries({ policy, motions }: Pick<MeshState, 'policy' | 'motions'>): boolean {
+  return (
+    hasSummaries(policy) || motions.some(({ change }) => change.type === 'policy-set' && hasSummaries(change.policy))
+  )
+}
+
+/** The version of the chain that a node must know to follow this policy (protocols/admission/spec.md). */
+export function chainVersionOf(policy: Pick<Policy, 'arithmetic' | 'summaries'>): number {
+  if (hasSummaries(policy)) return 3
+  return countsSites(policy) ? 2 : 1
+}
+
 /** The nodes that share an operator's weight. While its cell names no site that is a member, all members do. */
 export function sitesOf({ members, sites = [] }: Operator): readonly Uint8Array[] {
   const named = sites.filter((site) => members.some((member) => equalBytes(member, site)))

@@ -32,11 +32,21 @@ export interface ExportBytes {
   readonly certificate: Uint8Array
   /** The mesh's state before the epoch, if it was available. With it, the whole block can be recomputed. */
   readonly state: Uint8Array | null
+  /** One report with its Merkle path to a summary of the block. A file with it has version 2. */
+  readonly report?: Uint8Array
 }
 
-export function encodeExport({ genesis, path, epoch, validators, certificate, state }: ExportBytes): Uint8Array {
+export function encodeExport({
+  genesis,
+  path,
+  epoch,
+  validators,
+  certificate,
+  state,
+  report,
+}: ExportBytes): Uint8Array {
   const hops = path.map((hop) => [hop.header, hop.validators, hop.next, hop.certificate])
-  const fields = { v: 1, genesis, path: hops, epoch, validators, certificate, state }
+  const fields = { v: 1, genesis, path: hops, epoch, validators, certificate, state, ...(report && { v: 2, report }) }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
   throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to this epoch takes ${path.length} epochs`, {
@@ -46,12 +56,15 @@ export function encodeExport({ genesis, path, epoch, validators, certificate, st
 
 /** @throws {CodedError} E_LIGHT_FILE */
 export function decodeExport(bytes: Uint8Array): ExportBytes {
-  const { v, genesis, path, epoch, validators, certificate, state } = fieldsOf(
+  const file = decodeWithin('the file', bytes, FILE)
+  const hasReport = file instanceof Map && file.has('report')
+  const { v, genesis, path, epoch, validators, certificate, state, report } = fieldsOf(
     'the file',
-    decodeWithin('the file', bytes, FILE),
+    file,
     ...(['v', 'genesis', 'path', 'epoch', 'validators', 'certificate', 'state'] as const),
+    ...(hasReport ? (['report'] as const) : []),
   )
-  if (v !== 1) throw malformed('the file is of a later version than this program reads')
+  if (v !== (hasReport ? 2 : 1)) throw malformed('the file is of a later version than this program reads')
   return {
     genesis: bytesOf('the genesis', genesis),
     path: listOf('the path', path, MAX_HOPS).map(hopOf),
@@ -59,6 +72,7 @@ export function decodeExport(bytes: Uint8Array): ExportBytes {
     validators: bytesOf('the validators', validators),
     certificate: bytesOf('the certificate', certificate),
     state: state === null ? null : bytesOf('the state', state),
+    ...(hasReport && { report: bytesOf('the report', report) }),
   }
 }
 

@@ -1,6 +1,8 @@
 export const SYNC_PROTOCOL = '/kairos/sync/1.0.0'
 /** The sync protocol with the `proof` request added. */
 export const PROOF_PROTOCOL = '/kairos/sync/1.1.0'
+/** The sync protocol for nodes that only follow. Its epochs may be thin. */
+export const THIN_PROTOCOL = '/kairos/sync/1.2.0'
 
 /** CID bytes of a header. */
 export const MAX_VALUE_BYTES = 48

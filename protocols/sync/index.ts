@@ -1,7 +1,7 @@
 export { askProof } from './ask-proof.ts'
 export { createSyncClient, type SyncClient, type SyncFollowed, type SyncTimeouts } from './client.ts'
 export { syncCodecs } from './codec.ts'
-export { MAX_PROOF_BYTES, MAX_RANGE, SYNC_PROTOCOL } from './constants.ts'
+export { MAX_PROOF_BYTES, MAX_RANGE, SYNC_PROTOCOL, THIN_PROTOCOL } from './constants.ts'
 export { createSyncHandler, type SyncHandler, type SyncHandlerInit } from './handler.ts'
 export type { SyncChain } from './serve.ts'
 export type { SyncEpoch, SyncHead } from './types.ts'

@@ -5,7 +5,7 @@ import { CodedError } from '../shared/errors.ts'
 import { sendFrames } from '../shared/frames.ts'
 import type { Pace } from '../shared/token-bucket.ts'
 import { answerCodec, type SyncAnswer, type SyncRequest } from './codec.ts'
-import { MIN_ANSWER_COST_BYTES } from './constants.ts'
+import { MIN_ANSWER_COST_BYTES, THIN_PROTOCOL } from './constants.ts'
 import type { SyncEpoch, SyncHead } from './types.ts'
 
 /** Epochs of a range are written together, once they have so many bytes. */
@@ -14,8 +14,11 @@ const BATCH_BYTES = 49_152
 /** The data that this node serves. */
 export interface SyncChain {
   head(): SyncHead
-  /** @returns undefined for what is not final here, or no longer kept */
-  epoch(height: number): Promise<SyncEpoch | undefined>
+  /**
+   * @param mayBeThin - whether the asker can do without summaries and vote extensions
+   * @returns undefined for what is not final here, or no longer kept
+   */
+  epoch(height: number, mayBeThin: boolean): Promise<SyncEpoch | undefined>
   /** The state after the epoch of this height, encoded. @returns undefined where it is not kept */
   state(height: number): Promise<Uint8Array | undefined>
   /**
@@ -72,7 +75,7 @@ export class Answerer {
   async #range(to: To, from: number, count: number): Promise<void> {
     try {
       for (let height = from; height < from + count && height <= this.#init.chain.head().height; height++) {
-        await this.#add(to, await this.#epoch(height))
+        await this.#add(to, await this.#epoch(to, height))
         if (to.batch.reduce((sum, { byteLength }) => sum + byteLength, 0) >= BATCH_BYTES) await this.#flush(to)
       }
       await this.#add(to, { type: 'end' })
@@ -90,7 +93,7 @@ export class Answerer {
     try {
       await this.#send(to, { type: 'head', ...chain.head() })
       for (let height = from; ;) {
-        if (height <= chain.head().height) await this.#send(to, await this.#epoch(height++))
+        if (height <= chain.head().height) await this.#send(to, await this.#epoch(to, height++))
         else if (!(await wake.rung(this.#init.heartbeatMs, to.signal)))
           await this.#send(to, { type: 'head', ...chain.head() })
       }
@@ -105,8 +108,8 @@ export class Answerer {
     await this.#send(to, { type: 'state', height, bytes })
   }
 
-  async #epoch(height: number): Promise<SyncAnswer> {
-    const epoch = await this.#init.chain.epoch(height)
+  async #epoch({ stream }: To, height: number): Promise<SyncAnswer> {
+    const epoch = await this.#init.chain.epoch(height, stream.protocol === THIN_PROTOCOL)
     if (epoch === undefined) throw pruned(height)
     return { type: 'epoch', height, block: epoch.block, certificate: epoch.certificate }
   }

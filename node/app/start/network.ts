@@ -37,7 +37,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       role: membership.self.role,
       config: networkConfig(runtime.config),
       dhtNamespaces: await features.dhtNamespaces(),
-      topics: features.gossipTopics(membership.self.role, membership.meshId),
+      topics: features.gossipTopics(membership.self.role, membership.meshId, membership.self.cell),
       now: stored.clock.system,
       heads: () => headsOf(runtime),
       // Until the block store is open, no provider record is dropped.

@@ -36,11 +36,13 @@ export class FeatureHost {
   }
 
   /** The network needs its topics before features start. A topic ignores messages until its feature has started. */
-  gossipTopics(role: Role, meshId: string): TopicSpec[] {
-    const topics = this.#features
-      .filter((feature) => runsIn(feature, role))
-      .flatMap((feature) => (feature.gossip?.(meshId) ?? []).map((topic) => ({ feature, topic })))
-    return topics.map(({ feature, topic }) => {
+  gossipTopics(role: Role, meshId: string, cell: string): TopicSpec[] {
+    const running = this.#features.filter((feature) => runsIn(feature, role))
+    const topics = running.flatMap((feature) => [
+      ...(feature.gossip?.(meshId) ?? []).map((topic) => ({ feature, topic, isManual: false })),
+      ...(feature.manualGossip?.(meshId, cell) ?? []).map((topic) => ({ feature, topic, isManual: true })),
+    ])
+    return topics.map(({ feature, topic, isManual }) => {
       const budget = (): TopicSpec['budget'] => this.#topics.get(topic)?.budget ?? BUDGET_BEFORE_START
       return {
         topic,
@@ -60,6 +62,7 @@ export class FeatureHost {
           return ignore('E_GOSSIP_TOPIC')
         },
         ...(feature.onDemand?.hasDormantGossip && { beforeJoin: () => this.wake(feature) }),
+        ...(isManual && { isManual }),
         deliver: (message) => this.#topics.get(topic)?.deliver(message),
       }
     })
@@ -144,7 +147,7 @@ export class FeatureHost {
     if (load === undefined || !runsIn(feature, this.#role)) return undefined
     const running = await life.create(name, async () => {
       const created = await (await load()).create(node, Reflect.get(node.config, name))
-      checkDeclared(feature, created, node.membership.meshId)
+      checkDeclared(feature, created, node.membership.meshId, node.membership.self.cell)
       return created
     })
     if (running.provides !== undefined) this.#services.set(name, running.provides)
@@ -178,8 +181,14 @@ function runsIn({ roles }: Feature, role: Role): boolean {
 }
 
 /** A handler for a topic that is not declared would never be called, so the node refuses to start with one. */
-function checkDeclared(feature: Feature, { gossip = [], answers = {} }: RunningFeature<unknown>, meshId: string): void {
-  const declared = [...(feature.gossip?.(meshId) ?? []), ...Object.keys(feature.queries ?? {})]
+function checkDeclared(
+  feature: Feature,
+  { gossip = [], answers = {} }: RunningFeature<unknown>,
+  meshId: string,
+  cell: string,
+): void {
+  const topics = [...(feature.gossip?.(meshId) ?? []), ...(feature.manualGossip?.(meshId, cell) ?? [])]
+  const declared = [...topics, ...Object.keys(feature.queries ?? {})]
   const handled = [...gossip.map(({ topic }) => topic), ...Object.keys(answers)]
   const missing = handled.find((topic) => !declared.includes(topic))
   if (missing !== undefined) throw new RangeError(`the topic ${missing} is not declared in its feature.ts`)

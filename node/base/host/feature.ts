@@ -48,6 +48,8 @@ export interface Feature<Provided = unknown> {
   queries?: Readonly<Record<string, QueryDeclaration>>
   /** The gossip topics that the running feature handles. Only the roles that run the feature forward them. */
   gossip?: (meshId: string) => readonly string[]
+  /** Further gossip topics, to which the feature subscribes by itself with `network.pubsub.subscribe`. */
+  manualGossip?: (meshId: string, cell: string) => readonly string[]
   /** The kinds of DHT records, by the first segment of their keys. Every role loads them when it starts. */
   dht?: Readonly<Record<string, Load<DhtNamespace>>>
   /** The feature's part of a running node. */

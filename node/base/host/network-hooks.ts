@@ -21,6 +21,8 @@ export interface TopicSpec {
    * a neighbour has subscribed, so the topic spreads through the mesh once any node uses it.
    */
   beforeJoin?(): Promise<unknown>
+  /** The network never subscribes to the topic. Its feature does. */
+  isManual?: true
   /** Called for each accepted message, once. */
   deliver(message: GossipMessage): void
 }

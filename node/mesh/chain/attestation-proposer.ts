@@ -12,7 +12,8 @@ import {
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
-import { countsSites } from '../../../consensus/chain/sites.ts'
+import { countsSites, hasSummaries } from '../../../consensus/chain/sites.ts'
+import { countSites } from '../../../consensus/chain/summary-count.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import {
   attestedOf,
@@ -115,7 +116,8 @@ export class AttestationProposer {
     const shared = this.#unattestedChange(operator)
     // The difference can be negative, because a recovery may have moved the chain's time back.
     const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < T_PACE_MS
-    const isSaid = shared === 0 && hasAttestedT(operator, t)
+    // A summary already carries the cell's T, and every light node would have to receive the attestation.
+    const isSaid = shared === 0 && (hasSummaries(state.policy) || hasAttestedT(operator, t))
     if (!isSilent && hasAttestedFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))
     const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + PATIENCE
@@ -266,7 +268,12 @@ export function cellMean(
     .flatMap((envelope) => open(envelope, hex(sha256(envelope))) ?? [])
     .filter(({ epoch }) => epoch === before.height)
     .sort((a, b) => compareBytes(a.author, b.author))
-  const counted = countedReports(before, included).filter(({ operator }) => operator.cell === cell)
+  const summaries = included.flatMap(({ summary }) => summary ?? [])
+  const counted = before.summarised
+    ? countSites(before, summaries).counted.flatMap(({ t, summary }) =>
+        summary.cell === cell ? { t, sharers: summary.sites } : [],
+      )
+    : countedReports(before, included).filter(({ operator }) => operator.cell === cell)
   const sharers = counted[0]?.sharers
   if (sharers === undefined) return null
   const mean = (part: 0 | 1): number => Math.floor(counted.reduce((sum, { t }) => sum + t[part], 0) / sharers)

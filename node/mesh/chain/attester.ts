@@ -12,6 +12,7 @@ import {
   type MeshState,
   type OpenReport,
 } from '../../../consensus/chain/index.ts'
+import { asReport, summariesIn } from '../../../consensus/chain/summary.ts'
 import { equalBytes, compareBytes } from '../../../consensus/light/bytes.ts'
 import { attestedOf, type Mark } from '../../../consensus/cell-state/index.ts'
 import { strictKeyOf } from '../../../protocols/admission/index.ts'
@@ -241,7 +242,10 @@ export function createAttester(init: AttestingInit): Attester {
     cell,
     mesh: record,
     // Signatures are not checked again: the reports are in a final epoch.
-    openReport: (envelope) => countedReport(reportIn(envelope)),
+    openReport(envelope) {
+      const [summary] = summariesIn(record.state.mesh, [envelope])
+      return summary === undefined ? countedReport(reportIn(envelope)) : asReport(summary)
+    },
     share: (bytes) => {
       const members = operatorOf(name, record.state)?.members ?? []
       transport.shareAttestation(bytes, members.filter((key) => !isSelf(key)).map(peerOf))

@@ -19,6 +19,8 @@ export interface IntakeInit {
   readonly verify: VerifyAside
   /** Whether this node may have to build the next block, which needs the vote extensions of the previous epoch. */
   readonly builds: boolean
+  /** Whether blocks may come without their summaries, because this node serves no epochs. */
+  readonly mayBeThin?: boolean
   /** Commits consecutive epochs. */
   readonly commit: (decided: readonly Decided[]) => Promise<void>
   /** monotonic, ms */
@@ -60,7 +62,7 @@ export class EpochIntake {
    * @returns the length of the valid prefix, or an error code if the first epoch is invalid or not the next one
    */
   async verify(epochs: readonly SyncEpoch[]): Promise<number | string> {
-    const finals = epochs.map(({ block, certificate }) => [block, certificate] as const)
+    const finals = epochs.map(({ block, certificate }) => [block, certificate, this.#init.mayBeThin === true] as const)
     if (this.#isLate) this.#ahead = []
     const results = await checkRunAside(this.#state, finals, this.#init.verify)
     if (typeof results === 'string') return results

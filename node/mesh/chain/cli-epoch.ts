@@ -12,7 +12,7 @@ import { usualCid } from '../../../protocols/shared/content-path.ts'
 import { widthOf, type Io } from '../../base/cli/io.ts'
 import { countArgument, defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import type { VerifiedEpoch } from './epoch-file.ts'
-import { list } from '../../base/cli/text.ts'
+import { list, printable } from '../../base/cli/text.ts'
 import { textOf } from '../../base/storage/text-file.ts'
 
 const MAX_LISTED = 1000
@@ -59,17 +59,27 @@ function registerShow(epoch: Command, io: Io): void {
   examples(command, 'kairos epoch show', 'kairos epoch show 7 --json')
 }
 
+interface ExportFlags {
+  from?: number
+  report?: string
+  output?: string
+}
+
 function registerExport(epoch: Command, io: Io): void {
   const command = epoch
     .command('export')
     .argument('<height>', 'a height, latest, or a CID prefix', epochArgument)
     .description('export an epoch with everything that a third party needs to verify it')
     .option('--from <height>', 'start the proof at this epoch, for a verifier who has its checkpoint', countArgument(1))
+    .option(
+      '--report <node>',
+      'prove that the epoch has the report of this node; by default the local node’s, if it has one',
+    )
     .option('-o, --output <file>', 'the output file; stdout by default, unless that is a terminal')
-    .action(async (epoch: number | string, { from, output = STDOUT }: { from?: number; output?: string }) => {
+    .action(async (epoch: number | string, { from, report, output = STDOUT }: ExportFlags) => {
       const client = createClient(io)
       const height = (await heightOf(client, epoch)) ?? 'latest'
-      const chunks = client.bytes(exportEpoch, { height, from })
+      const chunks = client.bytes(exportEpoch, { height, from, report })
       if (await writeOutput(io, output, chunks)) await io.document({ height, output }, () => `saved to ${output}`)
     })
   examples(command, 'kairos epoch export 7 -o epoch-7.kairos', 'kairos epoch export latest | wc -c')
@@ -190,10 +200,17 @@ function verifiedText(verified: VerifiedEpoch, width: number | undefined): strin
           ? 'T_global, median, decision and time, from the reports and the state in the file'
           : 'no: the file does not hold the state before the epoch, so the word of its signers stands for T_global',
       ],
+      ...reportPairs(verified),
     ],
     width,
   )
   return `${facts}\n${epochText(epoch, width)}`
+}
+
+function reportPairs({ report }: VerifiedEpoch): [string, string][] {
+  if (report === undefined) return []
+  const fate = report.counted ? 'it was counted' : 'it counted as zero, because it has another rhythm'
+  return [['report', `the report of ${printable(report.name)} is in the summary of the cell ${report.cell}; ${fate}`]]
 }
 
 function trustedText({ trust, mesh, checkpoint }: VerifiedEpoch): string {

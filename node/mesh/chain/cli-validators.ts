@@ -147,6 +147,7 @@ function registerPolicy(move: Command, io: Io): void {
     'kairos validator move policy doubleVote=note',
     'kairos validator move policy arithmetic=sites',
     'kairos validator move policy rhythm=50Hz',
+    'kairos validator move policy summaries=on',
   )
 }
 
@@ -174,9 +175,7 @@ async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: 
   await io.document(document, () => motionText(document))
 }
 
-const POLICY: Readonly<
-  Record<Exclude<keyof Policy, 'summaries'>, (text: string) => number | string | null | undefined>
-> = {
+const POLICY: Readonly<Record<keyof Policy, (text: string) => number | string | true | null | undefined>> = {
   epochMs: milliseconds,
   idleEpochMs: milliseconds,
   trustingMs: milliseconds,
@@ -185,11 +184,13 @@ const POLICY: Readonly<
   doubleVote: (text) => (text === 'remove' || text === 'note' ? text : undefined),
   arithmetic: (text) => (text === 'sites' ? text : undefined),
   rhythm: (text) => (text === 'auto' ? null : omegaOf(text)),
+  summaries: (text) => (text === 'on' || text === 'true' ? true : undefined),
 }
 
 const FORMS: Partial<Record<string, string>> = {
   arithmetic: ' The only value is sites: a mesh cannot switch back.',
   rhythm: ' Give a frequency (50Hz), a period (2s, 1d), ω (2rad/s) or auto.',
+  summaries: ' The only value is on: a mesh cannot switch back.',
 }
 
 /** A number alone is refused, because it could be a frequency, a period or ω. */

@@ -4,8 +4,10 @@ import {
   defineFeatureMap,
   memberOf,
   peerIdSchema,
+  revocationOf,
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
+import { MAX_CELL_SITES } from '../../../consensus/chain/limits.ts'
 
 /** The chain lists at most this many members of one cell. */
 export const MAX_ADDED_SITES = 64
@@ -45,4 +47,48 @@ export const siteRemove = defineCommand({
   },
 })
 
-export const COMMANDS = [siteAdd, siteRemove]
+/** The light nodes that are signal sites. Only a mesh with summaries has them. */
+export const lightSites = defineFeatureMap('light-sites', z.literal(true), {
+  maxKeys: MAX_CELL_SITES,
+  maxBytes: 128 * MAX_CELL_SITES,
+})
+
+/** Adds those of the nodes that are not revoked, and drops the sites that are. */
+export const lightSiteAdd = defineCommand({
+  type: 'light-site-add',
+  since: 6,
+  schema: { peerIds: z.array(peerIdSchema).min(1).max(MAX_ADDED_SITES) },
+  grows: ({ peerIds }) => peerIds.length,
+  apply(draft, { peerIds }) {
+    const isRevoked = (peerId: string): boolean => revocationOf(draft.tree, peerId) !== undefined
+    const results = [
+      ...[...lightSites.keys(draft.tree)].filter(isRevoked).map((peerId) => lightSites.delete(draft, peerId)),
+      ...peerIds.filter((peerId) => !isRevoked(peerId)).map((peerId) => lightSites.set(draft, peerId, true)),
+    ]
+    return results.find(({ ok }) => !ok) ?? { ok: true }
+  },
+})
+
+export const lightSiteRemove = defineCommand({
+  type: 'light-site-remove',
+  since: 6,
+  schema: { peerId: peerIdSchema },
+  grows: 0,
+  apply(draft, { peerId }) {
+    if (lightSites.get(draft.tree, peerId) === undefined) return { ok: false, code: 'E_SITE_UNKNOWN' }
+    return lightSites.delete(draft, peerId)
+  },
+})
+
+/** The peer ids on the cell's list of sites, full nodes first, without those that have left the cell. */
+export function listedSites(tree: Tree): string[] {
+  const full = [...signalSites.keys(tree)].filter((peerId) => isInCell(tree, peerId))
+  return [...full, ...lightSites.keys(tree)].filter((peerId) => revocationOf(tree, peerId) === undefined)
+}
+
+/** Whether a change of this key of the cell's state can change `listedSites`. */
+export function changesSites(key: string): boolean {
+  return ['member/', 'revoked/', signalSites.keyOf(''), lightSites.keyOf('')].some((prefix) => key.startsWith(prefix))
+}
+
+export const COMMANDS = [siteAdd, siteRemove, lightSiteAdd, lightSiteRemove]

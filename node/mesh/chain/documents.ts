@@ -4,6 +4,7 @@ import { holdsFrom } from '../../../consensus/chain/governance.ts'
 import { evidenceCodec } from '../../../consensus/chain/evidence-codec.ts'
 import { countedReports } from '../../../consensus/chain/reports.ts'
 import { countsSites } from '../../../consensus/chain/sites.ts'
+import { summariesIn } from '../../../consensus/chain/summary.ts'
 import type { Change, ComplexQ30, FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
 import { toleratedFaults } from '../../../protocols/admission/index.ts'
@@ -13,6 +14,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
 import { countedReport } from './epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
+import { reportCount, summaryRows } from './summary-rows.ts'
 import type { MotionRow } from './types.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { Named } from './peer-names.ts'
@@ -42,7 +44,7 @@ export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): 
     round: certificate.round,
     proposer: proposer.peerId,
     proposerName: proposer.name,
-    reports: block.reports.length,
+    reports: reportCount(block),
     t,
     magnitudeSquared: squared(t),
     collapsed: header.decision.collapsed,
@@ -93,8 +95,11 @@ function certificateDocument(
 
 function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | undefined) {
   const { mesh } = block.header
+  const summaries = summariesIn(mesh, block.reports)
   return {
-    reportRows: reportRows(block.reports, mesh, naming, before),
+    ...(summaries.length > 0
+      ? summaryRows(summaries, naming.named, before)
+      : { reportRows: reportRows(block.reports, mesh, naming, before) }),
     attestations: block.attestations.flatMap((bytes) => {
       const opened = openAttestation(mesh, bytes)
       if (typeof opened === 'string') return []

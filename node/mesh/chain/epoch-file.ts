@@ -1,6 +1,8 @@
 import { checkBlock, openBlock, stateCodec, type FinalEpoch, type MeshState } from '../../../consensus/chain/index.ts'
 import { genesisState } from '../../../consensus/chain/genesis-state.ts'
 import { certificateCodec } from '../../../consensus/chain/certificate-codec.ts'
+import { countSites } from '../../../consensus/chain/summary-count.ts'
+import { summariesIn } from '../../../consensus/chain/summary.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
 import {
   cidText,
@@ -14,7 +16,8 @@ import { genesisCodec } from '../../../protocols/admission/codec.ts'
 import type { Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../protocols/shared/signature.ts'
-import { epochDocument } from './documents.ts'
+import { complexOf, epochDocument } from './documents.ts'
+import { provedReport } from './exported-reports.ts'
 import { createEpochPorts } from './epoch-ports.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EpochDocument } from './schemas.ts'
@@ -34,6 +37,8 @@ export interface VerifiedEpoch {
    */
   recomputed: boolean
   epoch: EpochDocument
+  /** The report that the file proves to be in a summary of the epoch. */
+  report?: EpochDocument['reportRows'][number]
 }
 
 /**
@@ -51,6 +56,9 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
   const code = state && checkBlock(state, block, createEpochPorts(mesh))
   if (code !== undefined) throw wrong(header.height, code)
   const final: FinalEpoch = { block, certificate: certificateCodec.decode(content.certificate) }
+  const proved = provedReport(content, block)
+  if (content.report !== undefined && proved === undefined)
+    throw new CodedError('E_LIGHT_FILE', `the report in the file is in no summary of epoch ${header.height}`)
   const root = verified.recoveries.find(({ height, cid }) => height === path[0] && cid !== undefined)
   const checkpoint = root === undefined ? trust.checkpoint : { height: root.height, cid: root.cid! }
   return {
@@ -61,7 +69,20 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
     recoveries: verified.recoveries.map(recoveryRow),
     recomputed: state !== undefined,
     epoch: epochDocument(final, readSet(content.validators).validators, namesIn(genesis), state),
+    ...(proved && { report: provedRow(proved, block, genesis, state) }),
   }
+}
+
+/** Without the state before the epoch, a report of another rhythm is shown as counted. */
+function provedRow(
+  { report, cell }: NonNullable<ReturnType<typeof provedReport>>,
+  { header, reports }: FinalEpoch['block'],
+  genesis: Genesis,
+  state: MeshState | undefined,
+): NonNullable<VerifiedEpoch['report']> {
+  const { author, sync, omega = 0 } = report
+  const counted = state === undefined || countSites(state, summariesIn(header.mesh, reports)).rhythm === omega
+  return { ...namesIn(genesis).named(author), cell, t: complexOf(sync), counted, omega }
 }
 
 /** Returns the previous state if the exporter included it. For the first epoch it follows from the genesis. */

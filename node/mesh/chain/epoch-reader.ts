@@ -1,6 +1,7 @@
 import {
   genesisState,
   applyBlock,
+  blockCodec,
   certificateCodec,
   openBlock,
   stateCodec,
@@ -16,12 +17,14 @@ import { MAX_PROOF_BYTES } from '../../../protocols/sync/index.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument } from './schemas.ts'
 import { epochDocument, epochRow, validatorsDocument, type Naming } from './documents.ts'
 import type { EpochRecord } from './epoch-record.ts'
+import type { WholeEpochs } from './thin-epochs.ts'
 import { STATE_EVERY, type ChainStore } from './chain.ts'
 
 export interface EpochReaderInit {
   record: EpochRecord
   genesis: Genesis
   naming: Naming
+  whole: Pick<WholeEpochs, 'of'>
 }
 
 /** Answers questions about epochs: rows, documents, exports. */
@@ -50,18 +53,33 @@ export class EpochReader {
     ) {
       const final = await record.final(height)
       // The epoch may have been pruned since the loop began.
-      if (final !== undefined) yield epochRow(final, naming)
+      if (final === undefined) continue
+      // Only the number of reports is missing from the row of a thin epoch.
+      yield epochRow(await this.#completed(final).catch(() => final), naming)
     }
   }
 
   /** @throws {CodedError} E_EPOCH_UNKNOWN */
   async document(height: number | 'latest'): Promise<EpochDocument> {
-    const final = await this.#final(height)
+    const final = await this.whole(height)
     const { record, naming } = this.#init
     const { header, reports } = final.block
     const before =
       reports.length > 0 && countsSites(record.state.policy) ? await this.#before(header.height) : undefined
     return epochDocument(final, await record.set(header.validators), naming, before)
+  }
+
+  /** @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
+  async whole(height: number | 'latest'): Promise<FinalEpoch> {
+    return this.#completed(await this.#final(height))
+  }
+
+  async #completed(final: FinalEpoch): Promise<FinalEpoch> {
+    const { record, whole } = this.#init
+    const { header, reports } = final.block
+    const stored = reports.length === 0 ? await record.chain.epoch(header.height) : undefined
+    if (stored === undefined) return final
+    return { ...final, block: blockCodec.decode((await whole.of(header.height, stored)).block) }
   }
 
   async #before(height: number): Promise<MeshState | undefined> {
@@ -75,7 +93,7 @@ export class EpochReader {
   async export(height: number | 'latest', from?: number): Promise<Uint8Array> {
     const { block } = await this.#final(height)
     if (from !== undefined && from > block.header.height) throw backwards(from, block.header.height)
-    const chain = this.#exportChain()
+    const chain = this.#exportChain(block.header.height)
     if (from !== undefined) return buildExport(chain, block.header.height, from)
     try {
       return await buildExport(chain, block.header.height)
@@ -131,16 +149,19 @@ export class EpochReader {
     })
   }
 
-  #exportChain(): ExportChain {
-    const { record, genesis } = this.#init
+  /** @param target - the height of the epoch that is needed whole; the others are needed only for their headers */
+  #exportChain(target?: number): ExportChain {
+    const { record, genesis, whole } = this.#init
     const { chain, recoveries } = record
     return {
       genesis: genesisCodec.encode(genesis),
       recoveries: recoveries.map(({ statement }) => statement.record),
       async epoch(height) {
         const recovery = recoveries.find(({ certificate }) => certificate.height === height)
-        if (recovery === undefined) return chain.epoch(height)
-        return { block: recovery.statement.blockBytes, certificate: certificateCodec.encode(recovery.certificate) }
+        if (recovery !== undefined)
+          return { block: recovery.statement.blockBytes, certificate: certificateCodec.encode(recovery.certificate) }
+        const stored = await chain.epoch(height)
+        return stored && height === target ? whole.of(height, stored) : stored
       },
       set: (cid) => chain.set(cid),
       stateBefore(height) {
@@ -176,7 +197,7 @@ export async function stateBefore(
   let state = stateCodec.decode(bytes)
   while (state.height < height - 1) {
     const epoch = await chain.epoch(state.height + 1)
-    const block = epoch && openBlock(epoch.block)
+    const block = epoch && openBlock(epoch.block, true)
     if (block === undefined || typeof block === 'string') return undefined
     state = applyBlock(state, block)
   }

@@ -134,6 +134,9 @@ export const ERRORS: ErrorTable = {
   E_SUMMARY_SIGNERS: refused(
     'The summary is not signed by a majority of the members that the chain lists for its cell.',
   ),
+  E_REPORT_ABSENT: refused('The epoch has no report of that node.'),
+  E_REPORT_NOT_KEPT: unhealthy('No full node of the cell sent the reports behind its summary.'),
+  E_EPOCH_THIN: unhealthy('This node has the epoch without its summaries, and no peer sent them.'),
   E_REPORT_UNCOUNTED: refused('The chain has no such member: its reports do not count.'),
   E_GOVERNANCE_MALFORMED: invalid('The data is not a command that changes the validator set or the policy.'),
   E_GOVERNANCE_MESH: invalid('The command is for another mesh.'),

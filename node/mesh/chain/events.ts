@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { isPending } from '../../../consensus/chain/governance.ts'
 import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import type { EventLog } from '../../base/host/events.ts'
+import { reportCount } from './summary-rows.ts'
 import type { MeshService } from './types.ts'
 
 /** 2³⁰: T of an epoch is in Q1.30. */
@@ -20,14 +21,15 @@ export function publishMeshEvents(mesh: Watched, events: Pick<EventLog, 'publish
   })
 }
 
-function epochOf({ block: { header, reports }, certificate }: FinalEpoch, { height, head }: MeshState) {
+function epochOf({ block, certificate }: FinalEpoch, { height, head }: MeshState) {
+  const { header } = block
   const [re, im] = header.t
   return {
     height,
     cid: CID.decode(head).toString(),
     time: header.time,
     round: certificate.round,
-    reports: reports.length,
+    reports: reportCount(block),
     t: [re / ONE, im / ONE],
     collapsed: header.decision.collapsed,
   }

@@ -23,7 +23,9 @@ export function create(node: NodeContext): RunningFeature {
     handlers: [
       serve(route.listEpochs, ({ params }) => mesh.epochs(params)),
       serve(route.showEpoch, ({ params }) => mesh.epoch(params.height)),
-      serve(route.exportEpoch, async ({ params: { height, from } }) => whole(await mesh.exportEpoch(height, from))),
+      serve(route.exportEpoch, async ({ params: { height, from, report } }) =>
+        whole(await mesh.exportEpoch(height, from, report)),
+      ),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
       serve(route.listMotions, async () => ({ motions: await mesh.motions() })),

@@ -1,13 +1,15 @@
+import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, MeshService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
 import type { Change } from '../../../consensus/chain/types.ts'
+import { withReport } from './exported-reports.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../membership/index.ts'
 
-type MeshParts = Pick<Parts, 'mesh' | 'membership'>
+type MeshParts = Pick<Parts, 'mesh' | 'membership' | 'proofs'>
 
 /** A node this far behind, in epochs, does not know what the mesh agrees on now. */
 const LARGEST_LAG = 20
@@ -19,12 +21,24 @@ export function createMeshOperations(parts: MeshParts): RecordOperations {
     summary: () => mesh.summary(),
     epochs: (options) => mesh.epochs(options),
     epoch: (height) => mesh.epoch(height),
-    exportEpoch: (height, from) => mesh.exportEpoch(height, from),
+    exportEpoch: async (height, from, report) => withReportOf(await mesh.exportEpoch(height, from), report, parts),
     validators: () => mesh.validators(),
     motions: async () => (await mesh.motions()).map(documentOf),
     move: async (change, options) => documentOf(await mesh.move(changeOf(change, parts), options)),
     vote: async (motion, yes) => documentOf(await mesh.vote(await find(mesh, motion), yes)),
   }
+}
+
+/** Without a node, the file proves this node's own report if it can, because proofs of the journal rest on that. */
+async function withReportOf(file: Uint8Array, node: string | undefined, parts: MeshParts): Promise<Uint8Array> {
+  const { mesh, membership, proofs } = parts
+  if (node === undefined && !hasSummaries(mesh.state.policy)) return file
+  const proving = withReport(file, keyOfMember(node ?? membership.self.peerId, parts), proofs)
+  const proved = node === undefined ? ((await proving.catch(() => undefined)) ?? file) : await proving
+  if (proved !== undefined) return proved
+  throw new CodedError('E_REPORT_ABSENT', `the epoch has no report of ${node}`, {
+    hint: '`kairos doctor` on that node says why its reports are not counted; for a cell of more than 32 sites, run the command in that cell',
+  })
 }
 
 /** Returns the reasons why the chain is not advancing on this node. */
@@ -47,7 +61,7 @@ function changeOf(change: ChangeDocument, parts: MeshParts): Change {
 }
 
 /** @param text - any peer id, or the name of a known node */
-export function keyOfMember(text: string, { membership }: MeshParts): Uint8Array {
+export function keyOfMember(text: string, { membership }: Pick<Parts, 'membership'>): Uint8Array {
   const named = peerIdNamed(membership.members(), text)
   try {
     return strictKeyFrom(named ?? text)

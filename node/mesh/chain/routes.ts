@@ -34,6 +34,9 @@ export const exportEpoch = defineRoute({
   summary: 'Exports an epoch with everything needed to verify it with `kairos epoch verify`.',
   params: oneEpoch.extend({
     from: height.exactOptional().describe('Height of the checkpoint at which the proof starts'),
+    report: peer
+      .exactOptional()
+      .describe('The node whose report the file must prove; by default this node’s, if there is one'),
   }),
   answers: { bytes: [BYTES_TYPE] },
 })

@@ -88,6 +88,20 @@ export const epochDocument = epochRow
         omega: z.number().exactOptional().describe('The ω of the report, in rad/s'),
       }),
     ),
+    summaries: z
+      .array(
+        z.object({
+          cell: z.string(),
+          sites: count.describe('Number of the cell’s signal sites, including the silent ones'),
+          reports: count,
+          counted: count.describe('Number of reports on the rhythm of the mesh'),
+          t: complex.describe('Mean over all sites'),
+          root: z.string().describe('Merkle root of the reports, in hexadecimal'),
+          signers: z.array(z.string()),
+        }),
+      )
+      .exactOptional()
+      .describe('The summaries of the cells. `reportRows` omits the reports of a summary that has more than 32'),
     attestations: z.array(attested.extend({ cell: z.string(), revoked: z.array(z.string()) })),
     governanceRows: z.array(z.object({ by: z.string(), kind: z.enum(['move', 'vote']), text: z.string() })),
     evidenceRows: z.array(z.object({ key: z.string(), height: count, kind: z.string() })),
@@ -119,6 +133,7 @@ const policy = z.strictObject({
     .nullable()
     .exactOptional()
     .describe('The ω whose reports count, in rad/s; null or absent for the ω with the most weight'),
+  summaries: z.literal(true).exactOptional().describe('Epochs carry one summary of each cell instead of every report'),
 })
 
 export const validatorsDocument = z
@@ -162,6 +177,7 @@ const policyChange = z.strictObject({
   doubleVote: policy.shape.doubleVote.exactOptional(),
   arithmetic: policy.shape.arithmetic,
   rhythm: policy.shape.rhythm,
+  summaries: policy.shape.summaries,
 })
 
 /** The name of an operator's cell, in the form that certificates use. */

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
+import { asReport } from '../../../consensus/chain/summary.ts'
 import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
@@ -25,6 +26,7 @@ import { RecoveryOperations } from './recovery/operations.ts'
 import { ChainRecovery } from './recovery/service.ts'
 import { ReportFetch } from './report-fetch.ts'
 import { requireReadable } from './sites.ts'
+import { WholeEpochs } from './thin-epochs.ts'
 import { createServing, createMeshWire } from './wire.ts'
 import { ChainCounters } from './counters.ts'
 import { Validating } from './validating.ts'
@@ -96,7 +98,8 @@ export class NodeMesh implements MeshService {
       log: this.#log,
     })
     this.#record = record
-    this.#reader = new EpochReader({ record, genesis, naming: this.#naming })
+    const whole = new WholeEpochs(syncClient(libp2p), () => keepers(this.#init))
+    this.#reader = new EpochReader({ record, genesis, naming: this.#naming, whole })
     const head = await record.final(record.state.height)
     this.#last = head && lastOf(head)
     membership.noteRecord(record.state)
@@ -294,6 +297,12 @@ export class NodeMesh implements MeshService {
     // Count these, because each one uses up part of its author's budget.
     if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
   }
+
+  readonly onSummary: MeshService['onSummary'] = (envelope, summary) => {
+    if (this.#validating !== undefined) this.#record.application.reports.put(envelope, asReport(summary))
+  }
+
+  readonly wholeEpoch: MeshService['wholeEpoch'] = (height) => this.#reader.whole(height)
 
   readonly summary = (): ChainSummary =>
     summaryOf({

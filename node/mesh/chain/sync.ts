@@ -2,7 +2,7 @@ import type { Libp2p, PeerId } from '@libp2p/interface'
 import { codeOf, messageOf, CodedError } from '../../../protocols/shared/errors.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { verifyAside } from '../../../protocols/shared/signature.ts'
-import { createSyncClient, SYNC_PROTOCOL, type SyncClient } from '../../../protocols/sync/index.ts'
+import { createSyncClient, SYNC_PROTOCOL, THIN_PROTOCOL, type SyncClient } from '../../../protocols/sync/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import { catchUp } from './range-sync.ts'
 import { followOne } from './head-sync.ts'
@@ -260,7 +260,7 @@ class FollowPace {
   }
 }
 
-interface FollowingInit extends Pick<MeshServiceInit, 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
+interface FollowingInit extends Pick<MeshServiceInit, 'role' | 'pollMs' | 'libp2p' | 'judge' | 'log' | 'onFatal'> {
   record: EpochRecord
   /** Only a full node has this. */
   validating: Validating | undefined
@@ -275,10 +275,12 @@ interface FollowingInit extends Pick<MeshServiceInit, 'pollMs' | 'libp2p' | 'jud
 /** Fetches and verifies epochs that others decided. On a validator they are committed through the BFT driver. */
 export function createFollowing(init: FollowingInit): ChainSync {
   const { libp2p, record, validating, tally } = init
+  const mayBeThin = init.role === 'certificates'
   const intake = new EpochIntake({
     state: () => record.state,
     verify: verifyAside,
     builds: validating !== undefined,
+    mayBeThin,
     async commit(decided) {
       if (validating !== undefined) await validating.synced(decided)
       else await record.application.commitAll(decided)
@@ -287,7 +289,7 @@ export function createFollowing(init: FollowingInit): ChainSync {
     now: () => performance.now(),
   })
   return createChainSync({
-    client: syncClient(libp2p),
+    client: syncClient(libp2p, mayBeThin),
     peers: init.keepers,
     chain: intake,
     verify: (epochs) => intake.verify(epochs),
@@ -305,8 +307,9 @@ export function createFollowing(init: FollowingInit): ChainSync {
   })
 }
 
-export function syncClient(libp2p: Libp2p): SyncClient {
-  return createSyncClient((peer, signal) => openStream(libp2p, peer, SYNC_PROTOCOL, { signal }))
+export function syncClient(libp2p: Libp2p, mayBeThin = false): SyncClient {
+  const protocols = mayBeThin ? [THIN_PROTOCOL, SYNC_PROTOCOL] : SYNC_PROTOCOL
+  return createSyncClient((peer, signal) => openStream(libp2p, peer, protocols, { signal }))
 }
 
 /** Explains why this node cannot follow the chain; undefined if it can. */

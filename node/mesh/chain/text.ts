@@ -61,15 +61,27 @@ export function epochText(epoch: EpochDocument, width?: number): string {
       certificate.signers.map(({ peerId, name, power }) => [nameOr(name, peerId), share(power, certificate.total)]),
     ),
   ]
-  if (epoch.reportRows.length === 0) return parts.join('')
+  const { summaries = [] } = epoch
+  if (epoch.reportRows.length + summaries.length === 0) return parts.join('')
   const reporting = `${Math.round(decision.reporting * 100)} % of the weight reports`
   parts.push(
     `\nReports of epoch ${epoch.height - 1} (${reporting}, ${Math.round(decision.agreeing * 100)} % agrees):\n`,
   )
+  if (summaries.length > 0) parts.push(table(SUMMARY_HEADER, summaries.map(summaryColumns)))
+  if (epoch.reportRows.length === 0) return parts.join('')
+  if (summaries.length > 0) parts.push('\n')
   const hasRhythms = epoch.reportRows.some(({ omega }) => omega !== undefined)
   const rows = epoch.reportRows.map((row) => [...reportColumns(row), ...(hasRhythms ? [rhythmText(row.omega)] : [])])
   parts.push(table(['AUTHOR', 'CELL', '|T|²', 'COUNTED', ...(hasRhythms ? ['RHYTHM'] : [])], rows))
   return parts.join('')
+}
+
+const SUMMARY_HEADER = ['CELL', 'SITES', 'REPORTS', 'COUNTED', '|T|²', 'SIGNED BY']
+
+function summaryColumns(summary: NonNullable<EpochDocument['summaries']>[number]): string[] {
+  const [re, im] = summary.t
+  const counts = [summary.sites, summary.reports, summary.counted].map(String)
+  return [summary.cell, ...counts, (re * re + im * im).toFixed(3), printable(summary.signers.join(', '))]
 }
 
 function headPairs(epoch: EpochDocument): Pair[] {
@@ -202,12 +214,17 @@ function policyPairs(policy: Policy): [string, string][] {
   ]
 }
 
-function sitePairs({ policy: { arithmetic, rhythm }, operators }: ValidatorsDocument): Pair[] {
+function sitePairs({ policy: { arithmetic, rhythm, summaries }, operators }: ValidatorsDocument): Pair[] {
   if (arithmetic === undefined) return [['arithmetic', 'the nodes that report share their operator’s weight']]
   const sites = operators.flatMap(({ members }) => members.filter(({ isSite }) => isSite))
+  const names = sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ')
   return [
     ['arithmetic', 'the signal sites share their operator’s weight'],
-    ['signal sites', sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ') || 'none yet'],
+    ['summaries', summaries ? 'on: each cell signs one summary of its reports' : 'off: epochs list every report'],
+    [
+      'signal sites',
+      summaries ? `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes` : names || 'none yet',
+    ],
     ['rhythm', typeof rhythm === 'number' ? rhythmText(rhythm) : 'the one with the most weight'],
   ]
 }

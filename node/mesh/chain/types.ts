@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type { Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface'
+import type { SignedSummary } from '../../../consensus/chain/summary.ts'
 import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
@@ -26,6 +27,12 @@ export interface MeshService extends Service, MeshOperations {
   readonly isCurrent: boolean
   /** Offers a valid signed phase report for the coming epochs. */
   onReport(envelope: Uint8Array, report: PhaseReport): void
+  /** Offers a cell's summary with valid signatures for the coming epochs. */
+  onSummary(envelope: Uint8Array, summary: SignedSummary): void
+  /** Returns a final epoch with all its lists. @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
+  wholeEpoch(height: number): Promise<FinalEpoch>
+  /** The number of newest epochs that are kept; 0 keeps all. */
+  readonly keep: number
   /** The state after the last final epoch, or the genesis state before the first. */
   readonly state: MeshState
   /** CID of the head, for status heads */
@@ -66,6 +73,11 @@ export interface MeshOperations {
 
 /** The same operations in plain JSON for the API. Nodes may be given by name, and motions by a prefix of their id. */
 export interface RecordOperations extends Omit<MeshOperations, 'motions' | 'move' | 'vote'> {
+  /**
+   * @param report - the node whose report the file must prove
+   * @throws {CodedError} also E_REPORT_ABSENT, E_REPORT_NOT_KEPT
+   */
+  exportEpoch(height: number | 'latest', from?: number, report?: string): Promise<Uint8Array>
   motions(): Promise<MotionDocument[]>
   /** @throws {CodedError} also E_PEER_ID_INVALID; E_INVALID_INPUT for an ambiguous name */
   move(change: ChangeDocument, options: MotionOptions): Promise<MotionDocument>

@@ -11,6 +11,7 @@ import type { EpochRecord } from './epoch-record.ts'
 import type { MeshServiceInit } from './types.ts'
 import type { ReportFetch } from './report-fetch.ts'
 import type { ChainCounters } from './counters.ts'
+import { thinEpoch } from './thin-epochs.ts'
 import { isBlock, type Validating } from './validating.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 
@@ -119,10 +120,11 @@ export function createServing({ libp2p, membership, judge, log, record, reader, 
     libp2p,
     chain: {
       head: () => ({ height: chain.head.height, value: record.state.head, lowest: chain.head.oldest }),
-      epoch: async (height) => {
+      epoch: async (height, mayBeThin) => {
         requireNoRecovery(record, height)
         const epoch = await chain.epoch(height)
-        return epoch && { height, block: epoch.block, certificate: epoch.certificate }
+        const whole = epoch && { height, block: epoch.block, certificate: epoch.certificate }
+        return whole && mayBeThin ? thinEpoch(whole) : whole
       },
       state: (height) => chain.stateAt(height),
       proof: (from) => reader.proof(from),

@@ -3,6 +3,7 @@ import type { Genesis } from '../../../protocols/admission/index.ts'
 
 export interface ArithmeticFlags {
   arithmetic?: 'sites' | 'reports'
+  summaries?: boolean
 }
 
 export function arithmeticOption(): Option {
@@ -12,6 +13,14 @@ export function arithmeticOption(): Option {
   ).choices(['sites', 'reports'])
 }
 
-export function genesisVersion({ arithmetic }: ArithmeticFlags): Genesis['version'] {
-  return arithmetic === 'reports' ? 1 : 2
+export function summariesOption(): Option {
+  return new Option(
+    '--summaries',
+    'let each cell sign one summary of its reports; earlier releases cannot join',
+  ).conflicts('arithmetic')
+}
+
+export function genesisVersion({ arithmetic, summaries }: ArithmeticFlags): Genesis['version'] {
+  if (arithmetic === 'reports') return 1
+  return summaries === true ? 3 : 2
 }

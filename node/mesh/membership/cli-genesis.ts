@@ -6,7 +6,7 @@ import { durationArgument, examples, longFlag, type Register } from '../../base/
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list } from '../../base/cli/text.ts'
 import { readText } from '../../base/storage/text-file.ts'
-import { arithmeticOption, genesisVersion, type ArithmeticFlags } from './arithmetic-option.ts'
+import { arithmeticOption, genesisVersion, summariesOption, type ArithmeticFlags } from './arithmetic-option.ts'
 
 interface Flags extends ArithmeticFlags {
   name: string
@@ -42,6 +42,7 @@ function registerCreate(genesis: Command, io: Io): void {
     .option('--threshold <i_c>', 'the value of |T|² at which a signal collapses', positiveArgument)
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
     .addOption(arithmeticOption())
+    .addOption(summariesOption())
     .action(async (files: string[], flags: Flags) => {
       const { createGenesis, meshIdOf } = await import('../../../protocols/admission/index.ts')
       const { genesisText } = await import('./files.ts')

@@ -11,7 +11,7 @@ import {
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { addressAdvice, configuredScope } from './address-advice.ts'
-import { arithmeticOption, genesisVersion, type ArithmeticFlags } from './arithmetic-option.ts'
+import { arithmeticOption, genesisVersion, summariesOption, type ArithmeticFlags } from './arithmetic-option.ts'
 import { writeMembership } from './files.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -42,6 +42,7 @@ export const register: Register = (program, io) => {
     .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
     .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
     .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
+    .addOption(summariesOption().conflicts(['founder', 'genesis']))
     .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
   examples(command, 'kairos init --name alpha-1', 'kairos init --founder --name beta-1 --cell beta')
 }

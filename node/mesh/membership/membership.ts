@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { TypedEventEmitter, type Ed25519PrivateKey, type PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
+import { chainVersionOf } from '../../../consensus/chain/sites.ts'
 import {
   ADMISSION_VERSION,
   brokenBy,
@@ -107,9 +108,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #known: KnownMembers
   readonly #issuers: Issuers
   readonly #network = Promise.withResolvers<IssuerNetwork>()
-  /** The peers that could follow only version 1 of the chain when they were last admitted, oldest first. */
-  readonly #outdated = new Set<string>()
-  #hasSwitched = false
+  /** The peers that knew an older version of the chain when they were last admitted, with that version, oldest first. */
+  readonly #outdated = new Map<string, number>()
+  /** The version of the chain that its current policy needs. */
+  #neededVersion = 1
 
   constructor(init: MembershipInit) {
     super()
@@ -167,14 +169,30 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : known
   }
 
+  /** Like `member`, but also verifies the certificate that this node's cell has committed for a peer not met yet. */
+  recall(peerId: string): Member | undefined {
+    const known = this.member(peerId)
+    const certificateOf = (subject: string) => this.#record?.certificateOf(subject)
+    const certificate = known === undefined ? certificateOf(peerId) : undefined
+    if (certificate === undefined) return known
+    return orUndefined(() => {
+      const isGranted = (issuer: string) => this.#isGranted(issuer, this.self.cell)
+      const chain = [...chainTo(this.genesis, certificate.issuer, certificateOf, isGranted), certificate]
+      this.#requireStanding(peerId, chain)
+      const member = checkChain(this.genesis, chain, peerIdFromString(peerId), this.#now(), this.#isGranted)
+      this.#known.add(member, optionalExpiry(chain).expires)
+      return member
+    })
+  }
+
   /** Founders and all members admitted so far that are still remembered, this node included. */
   members(): Member[] {
     return this.#known.all(this.#now()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
-  noteRecord(record: MeshView & { readonly policy?: { readonly arithmetic?: string } }): void {
-    this.#hasSwitched = record.policy?.arithmetic !== undefined
+  noteRecord(record: MeshView & { readonly policy?: Parameters<typeof chainVersionOf>[0] }): void {
+    this.#neededVersion = chainVersionOf(record.policy ?? {})
     this.#issuers.noteRecord(record)
     const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
     stored.catch(this.#fatal)
@@ -224,21 +242,21 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return mark
   }
 
-  /** Whether the peer ran a release without the arithmetic `sites` when this process last admitted it. */
-  isOutdated(peerId: string): boolean {
-    return this.#outdated.has(peerId)
+  /** Whether the peer ran a release without this version of the chain when this process last admitted it. */
+  isOutdated(peerId: string, chainVersion: number): boolean {
+    return (this.#outdated.get(peerId) ?? CHAIN_VERSION) < chainVersion
   }
 
-  /** An earlier release cannot follow the arithmetic `sites`, and would ban its peers for reports that it cannot read. */
+  /** An earlier release cannot follow a newer chain, and would ban its peers for reports that it cannot read. */
   #requireToFollow({ chainVersion = 1 }: Hello): void {
-    if (chainVersion < CHAIN_VERSION && (this.genesis.version === 2 || this.#hasSwitched))
+    if (chainVersion < Math.max(this.genesis.version, this.#neededVersion))
       throw refuse('E_VERSION_UNSUPPORTED', 'the peer runs a release that cannot follow the chain of this mesh')
   }
 
   #noteVersion(peerId: string, { chainVersion = 1 }: Hello): void {
     this.#outdated.delete(peerId)
-    if (chainVersion < CHAIN_VERSION) this.#outdated.add(peerId)
-    if (this.#outdated.size > MAX_OUTDATED) this.#outdated.delete(this.#outdated.values().next().value!)
+    if (chainVersion < CHAIN_VERSION) this.#outdated.set(peerId, chainVersion)
+    if (this.#outdated.size > MAX_OUTDATED) this.#outdated.delete(this.#outdated.keys().next().value!)
   }
 
   #hello(): Hello {

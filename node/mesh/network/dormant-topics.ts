@@ -10,7 +10,8 @@ export function joinTopics(
 ): void {
   // A node can publish without subscribing, and then it is not woken by the reports of all others.
   if (config.isLowPower === true) return
-  for (const { topic, beforeJoin } of topics) if (beforeJoin === undefined) pubsub.subscribe(topic)
+  for (const { topic, beforeJoin, isManual } of topics)
+    if (beforeJoin === undefined && !isManual) pubsub.subscribe(topic)
   if (role !== 'full') return
   const dormant = new Map(topics.filter((spec) => spec.beforeJoin !== undefined).map((spec) => [spec.topic, spec]))
   const join = (topic: string): void => {

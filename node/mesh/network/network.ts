@@ -245,7 +245,7 @@ class MeshNetwork implements Network {
     for (const [index, spec] of this.#init.topics.entries()) {
       const validator = topicValidator(spec, {
         self: this.libp2p.peerId,
-        replay: spec.beforeJoin === undefined ? replay : separateWindow(replay, index),
+        replay: spec.beforeJoin === undefined && !spec.isManual ? replay : separateWindow(replay, index),
         now: this.#now,
         startedMs,
         onVerdict: this.#init.onVerdict,

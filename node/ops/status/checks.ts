@@ -121,6 +121,7 @@ export function reporting({ pool, membership, mesh, coherence, network }: Parts)
   const message = `${Math.round(weightReporting * 100)} % of the weight reports`
   if (membership.genesis.operators.length < 2 || weightReporting >= 2 / 3) return good('reports', message)
   const heard = new Set(pool.rows().flatMap(({ role, cell }) => (role === 'full' ? [cell] : [])))
+  if (pool.isSummarised) for (const { cell } of pool.summaries.cells()) heard.add(cell)
   if (coherence.signal.state !== 'none' && membership.self.role === 'full') heard.add(membership.self.cell)
   const measuring = operators.filter(({ cell, sites = [] }) => sites.length > 0 || heard.has(cell))
   if (measuring.length === 0) return good('reports', 'no operator has the signal default, so none reports')

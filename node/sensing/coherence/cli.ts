@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { showCoherence } from './routes.ts'
-import type { CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
+import type { CellRow, CoherenceDocument, CoherenceValue, ReportRow } from './schemas.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { chance, coherenceText, globalText } from './text.ts'
@@ -49,7 +49,7 @@ async function defaultSignal(client: Client): Promise<SignalComparison | undefin
 }
 
 function describe(document: CoherenceDocument, signal: SignalComparison | undefined, width?: number): string {
-  const { emissary, master, sync, global, reports } = document
+  const { emissary, master, sync, global, reports, cells = [] } = document
   const own = (value: CoherenceValue | null) =>
     value === null ? 'none: no signal, or not in this role' : coherenceText(value)
   const facts = list(
@@ -64,7 +64,22 @@ function describe(document: CoherenceDocument, signal: SignalComparison | undefi
   )
   const drop = ['WEIGHT', 'AGE', 'CELL']
   const rows = reports.map(reportColumns)
-  return rows.length === 0 ? facts : `${facts}\n${narrowTable(REPORT_HEADER, rows, width, { drop })}`
+  return [
+    facts,
+    ...(cells.length === 0 ? [] : [narrowTable(CELL_HEADER, cells.map(cellColumns), width, { drop: ['AGE'] })]),
+    ...(rows.length === 0 ? [] : [narrowTable(REPORT_HEADER, rows, width, { drop })]),
+  ].join('\n')
+}
+
+const CELL_HEADER = ['CELL', 'SITES', 'REPORTS', 'DISSENT', '|T|²', 'ANGLE', 'AGE']
+
+function cellColumns(row: CellRow): string[] {
+  const counts = [row.sites, row.reports, row.dissenting].map(String)
+  return [row.cell, ...counts, row.magnitudeSquared.toFixed(3), angleText(row), humanDuration(row.ageSeconds)]
+}
+
+function angleText({ t: [re, im], magnitudeSquared }: CellRow | ReportRow): string {
+  return magnitudeSquared === 0 ? '-' : `${Math.round((Math.atan2(im, re) * 180) / Math.PI) || 0}°`
 }
 
 const REPORT_HEADER = ['NODE', 'ROLE', 'CELL', 'WEIGHT', '|T|²', 'ANGLE', '', 'AGE', 'STATE']
@@ -76,7 +91,7 @@ function reportColumns(report: ReportRow): string[] {
     report.cell,
     report.weight.toFixed(2),
     report.magnitudeSquared.toFixed(3),
-    report.magnitudeSquared === 0 ? '-' : `${Math.round((Math.atan2(report.t[1], report.t[0]) * 180) / Math.PI) || 0}°`,
+    angleText(report),
     `${report.collapsed ? 'collapsed, ' : ''}${chance(report.falseAlarm)}`,
     humanDuration(report.ageSeconds),
     report.dissents ? `${report.state}, dissents` : report.state,

@@ -1,4 +1,5 @@
 import { phaseTopic } from '../../../protocols/phase/constants.ts'
+import { summaryTopics } from '../../../protocols/summary/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
@@ -17,6 +18,7 @@ export const coherence = defineFeature({
   },
   queries: QUERIES,
   gossip: (meshId) => [phaseTopic(meshId)],
+  manualGossip: (meshId, cell) => Object.values(summaryTopics(meshId, cell)),
   early: () => import('./reporting.ts'),
   service: () => import('./handlers.ts'),
 })

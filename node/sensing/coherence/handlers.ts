@@ -2,16 +2,19 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import * as route from './routes.ts'
+import { checkOwnReport } from './summaries/checks.ts'
 
 /** This many points of history keep a row far below its limit of 64 KiB. */
 const MAX_QUERIED_POINTS = 100
 
-export function create({ operations }: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature {
+  const { operations } = node
   return {
+    checks: () => checkOwnReport(node),
     answers: {
       async *coherence({ history }) {
         // The reports are left out: every node has the same ones, and a hundred of them would not fit into one row.
-        const { reports: _reports, ...own } = operations.coherence()
+        const { reports: _reports, cells: _cells, ...own } = operations.coherence()
         const limit = Math.min(MAX_QUERIED_POINTS, Number(history ?? 0))
         yield limit > 0 ? { ...own, history: operations.coherenceHistory({ limit }) } : own
       },

@@ -13,6 +13,8 @@ export interface OwnReportsInit {
   }
   /** Whether reports count in the chain. If so, there is one report per epoch, and never two that differ. */
   byEpoch: boolean
+  /** Whether a node that stores no reports still makes only one for each epoch. A light site does. */
+  isLightSite?: (() => boolean) | undefined
   now: () => number
   make: (stamp: Pick<PhaseReport, 'epoch' | 'seq'>) => PhaseReport
   sign: (report: PhaseReport) => Promise<Uint8Array>
@@ -52,7 +54,8 @@ export class OwnReports {
   /** @returns a new report for `epoch`, or the existing report if there is one for this epoch or a later one */
   async of(epoch: number): Promise<OwnReport> {
     const { byEpoch, make, sign, store } = this.#init
-    if (byEpoch && this.#spoken !== undefined && this.#spoken.report.epoch >= epoch) {
+    const isOnce = byEpoch || this.#init.isLightSite?.() === true
+    if (isOnce && this.#spoken !== undefined && this.#spoken.report.epoch >= epoch) {
       return { ...this.#spoken, isNew: false }
     }
     if (!byEpoch) await this.#reserve()

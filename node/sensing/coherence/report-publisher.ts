@@ -57,6 +57,15 @@ export interface ReportPublisherInit {
   acceptsOmega?: () => boolean
   /** Whether this node's reports count in the chain. If so, it makes one per epoch. */
   byEpoch: boolean
+  /** Where reports go in a mesh with summaries. */
+  cell?: {
+    topic: string
+    /** Whether the mesh has summaries now. */
+    isUsed: () => boolean
+    /** Whether this node's reports may count. If not, they name the epoch 0. */
+    isSite: boolean
+    has: (peerId: string) => boolean
+  }
   /** Called for every valid signed report, this node's own included. */
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
   /** CIDs of the heads of this node's logs. */
@@ -74,6 +83,8 @@ export class ReportPublisher implements Service {
   readonly name = 'phase'
   /** Tells the network how to validate and handle the topic's messages. */
   readonly topic: TopicSpec
+  /** The same for the topic of the cell, if `init` names one. */
+  readonly cellTopics: readonly TopicSpec[]
   readonly #init: ReportPublisherInit
   readonly #now: () => number
   readonly #self: string
@@ -101,6 +112,7 @@ export class ReportPublisher implements Service {
     this.#own = new OwnReports({
       store,
       byEpoch,
+      isLightSite: () => this.#isByEpoch,
       now: this.#now,
       make: (stamp) => reportOf(init, { ...stamp, mesh: this.#mesh, periodMs: this.#rateMs, time: this.#now() }),
       sign: (report) => signReport(privateKey, report),
@@ -108,23 +120,30 @@ export class ReportPublisher implements Service {
     })
     this.topic = {
       topic: phaseTopic(init.meshId),
-      budget: {
-        get ratePerSecond() {
-          return reportsPerSecond(paceMs())
-        },
-        get burst() {
-          return 2 * reportsPerSecond(paceMs())
-        },
-      },
-      validate: (message) => this.#validate(message),
+      budget: reportBudget(paceMs),
+      validate: (message) => (init.cell?.isUsed() === true ? ignore('E_GOSSIP_TOPIC') : this.#validate(message)),
       deliver: (message) => this.#deliver(message),
     }
+    const validate = (message: GossipMessage): Verdict => this.#validateInCell(message)
+    this.cellTopics = init.cell === undefined ? [] : [{ ...this.topic, topic: init.cell.topic, validate }]
+  }
+
+  /** Whether this node makes one report for each epoch, instead of one for each period. */
+  get #isByEpoch(): boolean {
+    const { byEpoch, cell } = this.#init
+    return byEpoch || (cell?.isSite === true && cell.isUsed())
+  }
+
+  #validateInCell(message: GossipMessage): Verdict {
+    const { cell, isMember } = this.#init
+    const author = message.author.toString()
+    return cell?.has(author) === true || !isMember(author) ? this.#validate(message) : ignore('E_REPORT_STRANGER')
   }
 
   async start(): Promise<void> {
     await this.#own.open()
     this.#timer = setInterval(() => this.#tick(), this.#rateMs)
-    if (this.#init.byEpoch) this.#speak(true)
+    if (this.#isByEpoch) this.#speak(true)
   }
 
   async stop(): Promise<void> {
@@ -136,7 +155,7 @@ export class ReportPublisher implements Service {
   /** Called when an epoch becomes final and this node is up to date. It sends the report for the next epoch. */
   advanced(): void {
     this.#hasAdvanced = this.#sending !== undefined
-    if (this.#init.byEpoch) this.#speak(false)
+    if (this.#isByEpoch) this.#speak(false)
   }
 
   /** Validates the bytes alone. An accepted message may still be a replay, so nothing is stored yet. */
@@ -173,7 +192,7 @@ export class ReportPublisher implements Service {
 
   /** Resends the report during a long epoch, so that peers see that this node is alive. */
   #tick(): void {
-    if (this.#init.byEpoch && this.#hasSpoken) this.#hasSpoken = false
+    if (this.#isByEpoch && this.#hasSpoken) this.#hasSpoken = false
     else this.#speak(true)
   }
 
@@ -192,20 +211,29 @@ export class ReportPublisher implements Service {
   }
 
   async #say(isDue: boolean): Promise<void> {
-    const { coherence, pool, height, onReport, publish, meshId } = this.#init
+    const { coherence, pool, height, onReport, publish, meshId, cell } = this.#init
     if (!coherence.isLive) return
-    const { bytes, report, isNew } = await this.#own.of(height() + 1)
+    const inCell = cell?.isUsed() === true ? cell : undefined
+    const { bytes, report, isNew } = await this.#own.of(inCell?.isSite === false ? 0 : height() + 1)
     if (!isNew && !isDue) return
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)
-    await publish(phaseTopic(meshId), bytes)
+    await publish(inCell?.topic ?? phaseTopic(meshId), bytes)
   }
 }
 
 /** Allows twice the highest configurable report rate or twice the epoch rate, regardless of this node's own setting. */
-function reportsPerSecond(paceMs: number): number {
-  return 2000 / Math.min(MIN_PERIOD_MS, Math.max(paceMs, LEAST_EPOCH_MS))
+export function reportBudget(paceMs: () => number, factor = 1): TopicSpec['budget'] {
+  const perSecond = (): number => (factor * 2000) / Math.min(MIN_PERIOD_MS, Math.max(paceMs(), LEAST_EPOCH_MS))
+  return {
+    get ratePerSecond() {
+      return perSecond()
+    },
+    get burst() {
+      return 2 * perSecond()
+    },
+  }
 }
 
 /** @returns undefined for a report that was signed by another key or for another mesh */

@@ -1,8 +1,9 @@
-import { countsSites, knowsSites } from '../../../consensus/chain/sites.ts'
+import { countsSites, hasSummaries, knowsSites } from '../../../consensus/chain/sites.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { ROLES } from '../../base/host/roles.ts'
+import { ReportProofs } from '../../mesh/chain/index.ts'
 import { createAuthorLookup, type AuthorLookup } from '../../mesh/network/index.ts'
 import { createHistory, type History } from './history.ts'
 import { signalOmega } from './ingest/index.ts'
@@ -10,6 +11,7 @@ import { ReportPublisher } from './report-publisher.ts'
 import { ReportPool } from './reports.ts'
 import { createCoherence, type CoherenceService } from './service.ts'
 import { signalConfig } from './settings.ts'
+import { SummaryExchange } from './summaries/exchange.ts'
 import { warningsOf } from './warnings.ts'
 
 type Head = () => Uint8Array | undefined
@@ -21,6 +23,10 @@ export interface Reporting {
   /** The latest report of each member. */
   pool: ReportPool
   history: History
+  /** Proves that a report is in a cell's summary. */
+  proofs: Pick<ReportProofs, 'find'>
+  /** The epoch of the first report since this node started; undefined before it. */
+  firstReportedEpoch(): number | undefined
   /** Adds the CID of a log's head to this node's reports. `head` is called for each report. */
   announceHead(head: Head): void
 }
@@ -50,15 +56,25 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
   })
   const heads: Head[] = []
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
-  const publisher = createPublisher(node, { coherence, pool, heads, authors })
+  const proofs = new ReportProofs(node)
+  const summaries = new SummaryExchange({ node, pool, proofs, authors })
+  const publisher = createPublisher(node, { coherence, pool, heads, authors, summaries })
   const history = createHistory({ config, coherence, pool, events, now: node.clock.now })
   return {
-    provides: { coherence, pool, history, announceHead: (head) => void heads.push(head) },
-    gossip: [publisher.topic],
+    provides: {
+      coherence,
+      pool,
+      history,
+      proofs,
+      firstReportedEpoch: () => summaries.firstReportedEpoch,
+      announceHead: (head) => void heads.push(head),
+    },
+    gossip: [publisher.topic, ...publisher.cellTopics, ...summaries.topics],
     tasks: [history.task],
     warnings: () => warningsOf(node, coherence, pool),
     async start() {
       await coherence.start()
+      await summaries.start()
       await publisher.start()
       mesh.onFinal(() => void (mesh.isCurrent && publisher.advanced()))
       await authors.start()
@@ -66,6 +82,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
     async stop() {
       await authors.stop()
       await publisher.stop()
+      await summaries.stop()
       await coherence.stop()
     },
   }
@@ -73,7 +90,11 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
 
 function createPublisher(
   node: EarlyContext,
-  parts: Pick<Reporting, 'coherence' | 'pool'> & { heads: readonly Head[]; authors: AuthorLookup },
+  parts: Pick<Reporting, 'coherence' | 'pool'> & {
+    heads: readonly Head[]
+    authors: AuthorLookup
+    summaries: SummaryExchange
+  },
 ): ReportPublisher {
   const { membership, network, mesh } = node
   const omega = roundedOmega(signalOmega(signalConfig(node.config)))
@@ -91,7 +112,15 @@ function createPublisher(
     acceptsOmega: () => knowsSites(mesh.state),
     byEpoch: ROLES[membership.self.role].meshConsensus === 'validator',
     heads: () => parts.heads.flatMap((head) => head() ?? []),
-    onReport: (envelope, report) => mesh.onReport(envelope, report),
+    cell: {
+      topic: parts.summaries.names.reports,
+      isUsed: () => hasSummaries(mesh.state.policy),
+      // A node in low power learns of an epoch too late to report for it.
+      isSite: node.config.power !== 'low',
+      has: parts.summaries.isOfCell,
+    },
+    onReport: (envelope, report) =>
+      hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,
     onMember: (author) => network.spoke(author),

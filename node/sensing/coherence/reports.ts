@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays/equals'
-import { agreementOf, countsSites, rhythmOf, sitesOf } from '../../../consensus/chain/sites.ts'
+import { agreementOf, countsSites, hasSummaries, rhythmOf, sitesOf } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../protocols/phase/index.ts'
@@ -8,7 +8,8 @@ import { decide, type Decision } from './global/decision.ts'
 import { dequantise, type QuantisedT } from './global/quantise.ts'
 import { orderedReports, type WeightedReport } from './global/reports.ts'
 import { weightedSum } from './global/weighted-sum.ts'
-import { falseAlarm, syncFalseAlarm } from './statistics.ts'
+import { falseAlarm, globalFalseAlarm, syncFalseAlarm } from './statistics.ts'
+import { SummaryView, type NamedSite } from './summaries/view.ts'
 
 /** The limit on authors. Beyond it, the least recently heard author is dropped. */
 export const MAX_AUTHORS = 4096
@@ -39,6 +40,14 @@ interface Entry {
   receivedAt: number
 }
 
+/** The last value of a node, from its report or from a summary. */
+interface Heard extends Pick<NamedSite, 't' | 'isLight' | 'isCollapsed' | 'nEffMilli'> {
+  omega: number | undefined
+  cell?: string
+  ageMs: number
+  isFresh: boolean
+}
+
 interface Weighed {
   reports: Map<string, WeightedReport>
   /** The author's share of one unit of an operator's weight, in parts. */
@@ -52,15 +61,28 @@ interface Weighed {
 
 /** Holds the latest report of every author, and computes the mesh's value from them (docs/coherence.md P7, P8, P11). */
 export class ReportPool {
+  /** In a mesh with summaries, the value comes from these, and the reports are only those of this node's cell. */
+  readonly summaries: SummaryView
   readonly #entries = new Map<string, Entry>()
   readonly #init: ReportPoolInit
 
   constructor(init: ReportPoolInit) {
     this.#init = init
+    const nameOf = (peerId: string): string => init.member(peerId)?.name ?? peerId
+    this.summaries = new SummaryView({ ...init, chain: () => init.chain?.(), nameOf })
+  }
+
+  get isSummarised(): boolean {
+    return hasSummaries(this.#init.chain?.()?.policy ?? {})
   }
 
   get size(): number {
     return this.#entries.size
+  }
+
+  /** The number of nodes whose values are fresh, including those that a summary does not name. */
+  get freshReports(): number {
+    return Math.max(this.summaries.reports, this.rows().filter(({ state }) => state === 'fresh').length)
   }
 
   /** A repeated report counts as fresh again. @returns false if the author has already sent a later report */
@@ -79,6 +101,7 @@ export class ReportPool {
 
   global(): GlobalCoherence {
     this.#forget()
+    if (this.isSummarised) return this.summaries.global()
     const all = this.#weighed()
     const { whole, rhythm, apart } = all
     const nameOf = (peerId: string): string => this.#init.member(peerId)?.name ?? peerId
@@ -106,37 +129,65 @@ export class ReportPool {
 
   rows(): ReportRow[] {
     this.#forget()
-    const all = this.#weighed()
-    const dissenters = new Set(this.#decision(all).dissenters)
-    return [...this.#entries].map(([peerId, entry]) => {
+    const shares = this.isSummarised ? this.summaries.sites : this.#shares()
+    const heard = new Map([...this.#entries].map(([peerId, entry]) => [peerId, this.#heardIn(entry)]))
+    for (const [peerId, site] of this.summaries.named)
+      if (heard.get(peerId)?.isFresh !== true) heard.set(peerId, this.#heardOf(site))
+    return [...heard].map(([peerId, { t, isLight, isCollapsed, nEffMilli, omega, ageMs, isFresh, cell }]) => {
       const member = this.#init.member(peerId)
-      const t = complex(quantised(entry.report))
-      const magnitudeSquared = t[0] ** 2 + t[1] ** 2
+      const pair = complex({ re: t[0], im: t[1] })
+      const magnitudeSquared = pair[0] ** 2 + pair[1] ** 2
       return {
         peerId,
         name: member?.name ?? peerId,
-        role: member?.role ?? 'light',
-        cell: member?.cell ?? '',
-        weight: (all.reports.get(peerId)?.weight ?? 0) / all.parts,
-        t,
+        role: member?.role ?? (isLight || cell === undefined ? 'light' : 'full'),
+        cell: member?.cell ?? cell ?? '',
+        weight: shares.get(peerId)?.weight ?? 0,
+        t: pair,
         magnitudeSquared,
-        collapsed: entry.report.collapsed.sync,
-        falseAlarm: (entry.report.master === null ? falseAlarm : syncFalseAlarm)(
-          entry.report.nEffMilli / 1000,
-          magnitudeSquared,
-        ),
-        ageSeconds: this.#ageMs(entry) / 1000,
-        state: this.#isFresh(entry) ? 'fresh' : 'stale',
-        dissents: dissenters.has(peerId),
-        ...(entry.report.omega !== undefined && { omega: entry.report.omega }),
+        collapsed: isCollapsed,
+        falseAlarm: (isLight ? falseAlarm : syncFalseAlarm)(nEffMilli / 1000, magnitudeSquared),
+        ageSeconds: ageMs / 1000,
+        state: isFresh ? 'fresh' : 'stale',
+        dissents: shares.get(peerId)?.dissents ?? false,
+        ...(omega !== undefined && { omega }),
       }
     })
   }
 
-  /** Seconds since the author's last report; null when there was none. */
+  #shares(): SummaryView['sites'] {
+    const all = this.#weighed()
+    const dissenters = new Set(this.#decision(all).dissenters)
+    const shareOf = ({ peer, weight }: WeightedReport) => ({
+      weight: weight / all.parts,
+      dissents: dissenters.has(peer),
+    })
+    return new Map([...all.reports].map(([peerId, report]) => [peerId, shareOf(report)]))
+  }
+
+  #heardIn(entry: Entry): Heard {
+    const { sync: t, master, collapsed, nEffMilli, omega } = entry.report
+    const timing = { ageMs: this.#ageMs(entry), isFresh: this.#isFresh(entry) }
+    return { t, isLight: master === null, isCollapsed: collapsed.sync, nEffMilli, omega, ...timing }
+  }
+
+  #heardOf(site: NamedSite): Heard {
+    return { ...site, cell: site.summary.cell, ageMs: this.#ageMs(site), isFresh: this.summaries.isFresh(site) }
+  }
+
+  /** Seconds since the author's last report, or since the last summary that named it; null when there was none. */
   ageSeconds(peerId: string): number | null {
+    const ages = [this.#entries.get(peerId), this.summaries.named.get(peerId)].flatMap((one) =>
+      one ? this.#ageMs(one) : [],
+    )
+    return ages.length === 0 ? null : Math.min(...ages) / 1000
+  }
+
+  /** Whether this node has a fresh report of the peer that could count for a site. */
+  isSiteReporting(peerId: string): boolean {
     const entry = this.#entries.get(peerId)
-    return entry === undefined ? null : this.#ageMs(entry) / 1000
+    if (entry === undefined || !this.#isFresh(entry)) return false
+    return this.#init.member(peerId)?.role === 'light' ? entry.report.epoch > 0 : isMeanOfHalves(entry.report)
   }
 
   /** The peer ids of a cell's full nodes whose reports are fresh and can be weighed. */
@@ -195,10 +246,11 @@ export class ReportPool {
   }
 
   #forget(): void {
+    this.summaries.forget(this.#init.now() - FORGET_AFTER_MS)
     for (const [peerId, entry] of this.#entries) if (this.#ageMs(entry) > FORGET_AFTER_MS) this.#entries.delete(peerId)
   }
 
-  #ageMs(entry: Entry): number {
+  #ageMs(entry: Pick<Entry, 'receivedAt'>): number {
     return this.#init.now() - entry.receivedAt
   }
 
@@ -213,15 +265,4 @@ function quantised(report: PhaseReport): QuantisedT {
 
 function complex(t: QuantisedT): [re: number, im: number] {
   return [dequantise(t.re), dequantise(t.im)]
-}
-
-/**
- * Less than a third of the weight may lie about its N_eff, so the bound uses the N_eff at the lowest third by weight.
- */
-function globalFalseAlarm(reports: { weight: number; nEff: number }[], threshold: number): number {
-  const windows = reports.toSorted((a, b) => a.nEff - b.nEff)
-  const third = windows.reduce((sum, { weight }) => sum + weight, 0) / 3
-  let passed = 0
-  const bound = windows.find(({ weight }) => (passed += weight) >= third)
-  return bound === undefined ? 1 : syncFalseAlarm(bound.nEff, threshold)
 }

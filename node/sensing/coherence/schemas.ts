@@ -65,6 +65,19 @@ const reportRow = z
   .meta({ id: 'ReportRow' })
 export type ReportRow = z.output<typeof reportRow>
 
+const cellRow = z
+  .object({
+    cell: z.string(),
+    sites: count.describe('Number of the cell’s signal sites, including the silent ones'),
+    reports: count,
+    dissenting: count,
+    t: complex.describe('Mean over all sites'),
+    magnitudeSquared,
+    ageSeconds: z.number(),
+  })
+  .meta({ id: 'CellSummaryRow' })
+export type CellRow = z.output<typeof cellRow>
+
 export const coherenceDocument = z
   .object({
     time: z.number().describe('Unix milliseconds'),
@@ -76,6 +89,7 @@ export const coherenceDocument = z
       .nullable(),
     global: globalCoherence,
     reports: z.array(reportRow),
+    cells: z.array(cellRow).exactOptional().describe('The fresh summaries, in a mesh that has summaries'),
   })
   .meta({ id: 'CoherenceDocument' })
 export type CoherenceDocument = z.output<typeof coherenceDocument>

@@ -63,3 +63,14 @@ export function syncLeastMagnitude(threshold = COLLAPSE_THRESHOLD): number {
 export function syncGreatestAngle(threshold = COLLAPSE_THRESHOLD): number {
   return 2 * Math.acos(Math.sqrt(threshold))
 }
+
+/**
+ * Less than a third of the weight may lie about its N_eff, so the bound uses the N_eff at the lowest third by weight.
+ */
+export function globalFalseAlarm(reports: { weight: number; nEff: number }[], threshold: number): number {
+  const windows = reports.toSorted((a, b) => a.nEff - b.nEff)
+  const third = windows.reduce((sum, { weight }) => sum + weight, 0) / 3
+  let passed = 0
+  const bound = windows.find(({ weight }) => (passed += weight) >= third)
+  return bound === undefined ? 1 : syncFalseAlarm(bound.nEff, threshold)
+}

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto'
-import { openBlock } from '../../../consensus/chain/index.ts'
-import { decodeExport } from '../../../consensus/light/file.ts'
 import { checkpointText } from '../../../consensus/tlog/index.ts'
-import { isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { MeshOperations } from '../../mesh/chain/index.ts'
+import type { PhaseReport } from '../../../protocols/phase/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import type { Operations } from '../../base/host/node-context.ts'
+import { reportsInExport } from '../../mesh/chain/index.ts'
 import { readEntry } from './entries.ts'
 import type { Journal } from './journal.ts'
 import { parseOrigin } from './origin.ts'
@@ -17,7 +17,7 @@ const MAX_DELAY_MS = 10_000
 /** The most heads that are compared with the head in one report. */
 const MAX_HEADS = 4_096
 
-type Chain = Pick<MeshOperations, 'summary' | 'epochs' | 'exportEpoch'>
+type Chain = Pick<Operations['mesh'], 'summary' | 'epochs' | 'exportEpoch'>
 
 /** Whether a phase report names the head. A report carries the hash of the head's text at the end of a CID. */
 function isNamed({ heads }: PhaseReport, head: Parameters<typeof checkpointText>[0]): boolean {
@@ -27,12 +27,18 @@ function isNamed({ heads }: PhaseReport, head: Parameters<typeof checkpointText>
 
 /** The reports of a node in an exported epoch. */
 function reportsOf(exported: Uint8Array, publicKey: Uint8Array): PhaseReport[] {
-  const block = openBlock(decodeExport(exported).epoch)
-  if (typeof block === 'string') return []
-  return block.reports
-    .map((bytes) => readReport(bytes, block.header.mesh))
-    .filter(isReport)
-    .filter(({ author }) => Buffer.compare(author, publicKey) === 0)
+  return reportsInExport(exported).filter(({ author }) => Buffer.compare(author, publicKey) === 0)
+}
+
+/** Only the epoch itself is exported. The path from the genesis is needed only by a verifier. */
+async function reportsAt(chain: Chain, height: number, publicKey: Uint8Array): Promise<PhaseReport[]> {
+  try {
+    return reportsOf(await chain.exportEpoch(height, height, peerIdOf(publicKey)), publicKey)
+  } catch (error) {
+    // A later epoch may still fix the entry.
+    if (codeOf(error) === 'E_REPORT_ABSENT' || codeOf(error) === 'E_REPORT_NOT_KEPT') return []
+    throw error
+  }
 }
 
 /** Whether a report in the epoch names this journal head, which proves that the entries existed before the epoch. */
@@ -61,8 +67,7 @@ export async function epochOf(
   const last = Math.min(until, chain.summary().height)
   const first = await firstAfter(chain, readEntry(bytes).t, last)
   for (let height = first; height <= Math.min(last, first + MAX_EPOCHS); height++) {
-    // Only the epoch itself is exported. The path from the genesis is needed only by a verifier.
-    for (const report of reportsOf(await chain.exportEpoch(height, height), publicKey)) {
+    for (const report of await reportsAt(chain, height, publicKey)) {
       const size = await sizeIn(journal, report, index)
       if (size !== undefined) return { index, size, height }
     }

@@ -45,7 +45,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
         )
       }),
       serve(route.orderEntries, ({ params: { first, second }, signal }) =>
-        orderOf({ held, epochOf: epochOf.bind(undefined, node.mesh) }, [first, second], signal),
+        orderOf({ held, epochOf: epochOf.bind(undefined, node.operations.mesh) }, [first, second], signal),
       ),
       serve(route.journalStatus, () => running.head()),
       serve(route.renewJournal, () => running.renew()),
@@ -56,7 +56,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.proveEntry, ({ params: { index, size } }) =>
         textOf(size === undefined ? running.prove(index) : prove(running.journal, index, { size, signatures: [] })),
       ),
-      serve(route.fixedBy, ({ params: { index } }) => epochOf(node.mesh, running.journal, index)),
+      serve(route.fixedBy, ({ params: { index } }) => epochOf(node.operations.mesh, running.journal, index)),
       serve(route.readTlog, async ({ params: { rest } }) => {
         const [peer = '', ...path] = rest.split('/')
         return readResource(await held.of(peer), path.join('/'))

@@ -97,7 +97,7 @@ function phaseOf({ coherence, pool, mesh }: Sources, isDue: Record<'emissary' | 
     height: mesh.state.height,
     mesh: q30(global.t),
     meshCollapsed: global.collapsed,
-    reporting: pool.rows().filter(({ state }) => state === 'fresh').length,
+    reporting: pool.freshReports,
   }
 }
 

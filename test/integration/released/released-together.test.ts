@@ -191,5 +191,22 @@ for (const release of RELEASES) {
         expect(stderr).to.include('E_VERSION_UNSUPPORTED')
         await stage.did('late', ['join', ticket, '--name', 'late', ...PROFILE])
       })
+
+    if (knowsVersion5)
+      it('switch to summaries only after the upgrade, and then turn the release away', async function () {
+        this.timeout(3 * LONGEST_START_MS)
+        const motion = ['validators', 'move', 'policy', 'summaries=on']
+        expect((await stage.kairos('new', motion)).stderr).to.include('before they can read this motion: old')
+        const before = stage.path('before')
+        await did('old', 'epoch', 'export', 'latest', '-o', before)
+        await oldNode.stop()
+        await stage.run('old')
+        await eventually('the motion is accepted', async () => (await stage.kairos('old', motion)).code === 0)
+        await eventually('both have switched', async () => /summaries +on/.test(await did('new', 'validators')))
+        expect(await read('new', 'epoch', 'verify', before)).to.include({ recomputed: true })
+        const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
+        const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
+        expect(stderr).to.include('E_VERSION_UNSUPPORTED')
+      })
   })
 }

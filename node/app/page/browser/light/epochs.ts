@@ -10,7 +10,7 @@ import { askProof } from '../../../../../protocols/sync/index.ts'
 import type { LightEpoch, LightError } from './messages.ts'
 
 /** An epoch can be a megabyte, so a fast chain is only sampled. */
-const EVERY_MS = 5000
+export const EVERY_MS = 5000
 /** An epoch that is this old shows that the chain has halted here. */
 const HALTED_MS = 60_000
 /** The remedy for a browser that was offline for too long, or was removed from the mesh. */
@@ -33,7 +33,8 @@ export interface EpochsInit {
   last: LightEpoch | undefined
   /** Where trust begins instead of at the genesis. */
   checkpoint: Checkpoint | undefined
-  onVerified(epoch: LightEpoch, state: MeshState | undefined): void
+  /** @param block - the encoded block of the epoch */
+  onVerified(epoch: LightEpoch, state: MeshState | undefined, block: Uint8Array): void
   onLie(peer: PeerId, code: string): void
 }
 
@@ -101,7 +102,11 @@ export class Epochs {
       trust: this.last?.trust ?? verified.trust,
       recovery: header.recovery,
     }
-    this.#init.onVerified(this.last, content.state === null ? undefined : stateCodec.decode(content.state))
+    this.#init.onVerified(
+      this.last,
+      content.state === null ? undefined : stateCodec.decode(content.state),
+      content.epoch,
+    )
   }
 
   /** @throws {CodedError} E_LIGHT_RECOVERY when the file passes a recovery that this node's operator does not stand for */

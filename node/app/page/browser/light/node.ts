@@ -3,6 +3,8 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { defaultLogger } from '@libp2p/logger'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { MemoryDatastore } from 'datastore-core'
+import { blockCodec } from '../../../../../consensus/chain/block-codec.ts'
+import { summariesIn } from '../../../../../consensus/chain/summary.ts'
 import type { MeshState } from '../../../../../consensus/chain/types.ts'
 import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
 import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
@@ -15,7 +17,7 @@ import { MeshRevocations } from '../../../../mesh/membership/revocations.ts'
 import { createAuthorLookup } from '../../../../mesh/network/author-lookup.ts'
 import { createNetwork } from '../../../../mesh/network/network.ts'
 import type { Network, NetworkConfig } from '../../../../mesh/network/types.ts'
-import { AGAIN, Epochs } from './epochs.ts'
+import { AGAIN, Epochs, EVERY_MS } from './epochs.ts'
 import { fetchFile } from './fetch.ts'
 import { RECOVERY_PROTOCOL } from '../../../../../protocols/recovery/constants.ts'
 import type { LightEpoch, LightError, LightState } from './messages.ts'
@@ -78,7 +80,7 @@ export class LightNode {
       name: this.#membership.self.name,
       peerId: libp2p.peerId.toString(),
       connected: connected.sort(),
-      signals: this.#pool.rows().filter(({ state }) => state === 'fresh').length,
+      signals: this.#pool.freshReports,
       magnitudeSquared: this.#pool.global().magnitudeSquared,
       epoch: this.#epochs.last ?? null,
       problem: this.#refusal ?? this.#epochs.problem ?? null,
@@ -168,12 +170,15 @@ export class LightNode {
       },
       last,
       checkpoint: checkpoint === null ? undefined : parseCheckpoint(checkpoint),
-      onVerified: (epoch, state) => {
+      onVerified: (epoch, state, block) => {
         void writeEpoch(epoch)
         if (state === undefined) return
         this.#mesh = state
         this.#named = new Map(state.operators.flatMap(membersOf))
         membership.noteRecord(state)
+        if (!state.summarised) return
+        const { header, reports } = blockCodec.decode(block)
+        this.#pool.summaries.putFinal(header, summariesIn(state.mesh, reports), EVERY_MS)
       },
       onLie: (peer) => this.#network.penalise(peer.toString(), LIE_POINTS),
     })

@@ -33,6 +33,9 @@ class EpochDialog extends Dialog {
     if (epoch === undefined) return html`${missing(this.#asking.error)}`
     const { cid, time, magnitudeSquared, collapsed, certificate, reportRows, governanceRows, evidenceRows } = epoch
     const names = (rows: readonly { name: string }[]) => list(rows.map(({ name }) => name)) || t('nobody')
+    const unnamed = (epoch.summaries ?? [])
+      .filter(({ cell }) => !reportRows.some((row) => row.cell === cell))
+      .map(({ cell, reports, sites }) => ({ name: `${cell} (${count(reports)}/${count(sites)})` }))
     const facts: [string, unknown][] = [
       [t('Final'), date(time)],
       [t('Signals'), `${collapsed ? t('in phase') : t('not in phase')}, |T|² ${decimal(magnitudeSquared, 3)}`],
@@ -40,7 +43,7 @@ class EpochDialog extends Dialog {
         t('Signed by'),
         t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
       ],
-      [t('Reports of'), names(reportRows)],
+      [t('Reports of'), names([...reportRows, ...unnamed])],
       ['CID', html`<code>${cid}</code>`],
     ]
     return html`<dl class="facts">

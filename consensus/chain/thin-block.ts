@@ -1,0 +1,32 @@
+import { equalBytes } from '../light/bytes.ts'
+import { LIST, partsCodec, type BlockParts } from './block-codec.ts'
+import { cidOf } from './cid.ts'
+import { headerCodec } from './header-codec.ts'
+import { isSummary } from './summary.ts'
+import type { EpochHeader } from './types.ts'
+
+// A thin block has empty lists in place of its precommits and summaries. The next state depends on neither, so a node
+// that only follows the chain needs the same few bytes in a mesh of any size.
+
+/** A block stays whole while these two lists take no more than this. */
+const MAX_SMALL_BYTES = 8192
+
+const EMPTY = { precommits: LIST.precommits.encode(null), reports: LIST.reports.encode([]) }
+
+/** @returns the block itself if it is small or has no summaries */
+export function thinned(block: Uint8Array): Uint8Array {
+  const parts = partsCodec.decode(block)
+  if (parts.precommits.length + parts.reports.length <= MAX_SMALL_BYTES) return block
+  return LIST.reports.decode(parts.reports).some(isSummary) ? partsCodec.encode({ ...parts, ...EMPTY }) : block
+}
+
+/** Whether both lists are empty, although the header links to reports. */
+export function areThin(header: EpochHeader, parts: BlockParts): boolean {
+  const areEmpty = equalBytes(parts.precommits, EMPTY.precommits) && equalBytes(parts.reports, EMPTY.reports)
+  return areEmpty && !equalBytes(header.reports, cidOf(EMPTY.reports))
+}
+
+export function isThin(block: Uint8Array): boolean {
+  const parts = partsCodec.decode(block)
+  return areThin(headerCodec.decode(parts.header), parts)
+}

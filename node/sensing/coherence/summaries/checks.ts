@@ -1,0 +1,61 @@
+import { hasSummaries } from '../../../../consensus/chain/sites.ts'
+import { countSites } from '../../../../consensus/chain/summary-count.ts'
+import { sitesIn, summariesIn } from '../../../../consensus/chain/summary.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import { reportIn } from '../../../../protocols/phase/index.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { good, warning, type Finding } from '../../../base/host/findings.ts'
+import type { Parts } from '../../../base/host/node-context.ts'
+
+const CHECK = 'own report'
+/** One late report is normal, so a site is told only if this many epochs in a row lack its report. */
+const EXAMINED_EPOCHS = 3
+
+/** Tells a site whether the latest epochs counted its report, and if not, why. */
+export async function checkOwnReport(node: Parts): Promise<Finding[]> {
+  const { mesh, membership, coherence, config } = node
+  const { height, policy, operators } = mesh.state
+  if (!hasSummaries(policy) || !coherence.isLive) return []
+  if (config.power === 'low') return [good(CHECK, 'a node in low power is no signal site, so its reports do not count')]
+  if (!operators.some(({ cell }) => cell === membership.self.cell))
+    return [good(CHECK, `the cell ${membership.self.cell} has no weight in the chain, so its reports do not count`)]
+  // An epoch carries the reports of the one before it, and the first report may have come too late.
+  const first = (node.firstReportedEpoch() ?? Infinity) + 2
+  const heights = Array.from({ length: EXAMINED_EPOCHS }, (_, back) => height - back).filter((one) => one >= first)
+  const findings: Finding[] = []
+  for (const one of heights) {
+    const finding = await examine(node, one).catch((error: unknown) =>
+      warning(CHECK, `epoch ${one} could not be examined: ${messageOf(error)}`, 'check `kairos peers`, and try again'),
+    )
+    if (finding.remedy === undefined) return [finding]
+    findings.push(finding)
+  }
+  return findings.length < EXAMINED_EPOCHS ? [] : findings.slice(0, 1)
+}
+
+async function examine({ mesh, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {
+  const { cell } = membership.self
+  const key = privateKey.publicKey.raw
+  const summaries = summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports)
+  const own = summaries.find((summary) => summary.cell === cell)
+  const uncounted = (why: string, remedy: string): Finding =>
+    warning(CHECK, `epoch ${height} did not count the report of this node: ${why}`, remedy)
+  if (own === undefined)
+    return uncounted(
+      `the cell ${cell} sent no summary`,
+      'a majority of the cell’s full nodes must run and hear a site: see `kairos member ls` and `kairos peers`',
+    )
+  const proof = own.names.length === 0 ? await proofs.find([own], key) : undefined
+  const site = proof ? reportIn(proof.report) : sitesIn(own).find(({ name }) => name && equalBytes(name.author, key))
+  if (site === undefined)
+    return uncounted(
+      `it is not in the summary of the cell ${cell}`,
+      'the report must reach the cell’s full nodes within a second of the others: see `kairos peers` and `kairos time`',
+    )
+  const { rhythm } = countSites(mesh.state, summaries)
+  if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)
+  return uncounted(
+    `its ω is ${site.omega} rad/s, and that of the mesh is ${rhythm} rad/s`,
+    'set signal.period_s to the period of the mesh, and restart the node',
+  )
+}

@@ -1,0 +1,213 @@
+import type { PeerId } from '@libp2p/interface'
+import { reportersAfter } from '../../../../consensus/chain/reports.ts'
+import { hasSummaries, knowsSummaries } from '../../../../consensus/chain/sites.ts'
+import { cellMessageCodec } from '../../../../consensus/chain/summary-messages.ts'
+import { isCertified, openSummary, summariesIn, type SignedSummary } from '../../../../consensus/chain/summary.ts'
+import type { FinalEpoch, MeshState } from '../../../../consensus/chain/types.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import type { PhaseReport } from '../../../../protocols/phase/index.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { peerOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { verify } from '../../../../protocols/shared/signature.ts'
+import { ACCEPT, ignore, reject, type Verdict } from '../../../../protocols/shared/verdict.ts'
+import { summaryTopics } from '../../../../protocols/summary/index.ts'
+import { LOW_POWER_TICK_MS } from '../../../base/config/power.ts'
+import type { EarlyContext } from '../../../base/host/node-context.ts'
+import type { ReportProofs } from '../../../mesh/chain/index.ts'
+import type { AuthorLookup, GossipMessage, TopicSpec } from '../../../mesh/network/index.ts'
+import { reportBudget } from '../report-publisher.ts'
+import type { ReportPool } from '../reports.ts'
+import { CellSigner } from './cell-signer.ts'
+
+/** A site keeps connections to this many members of its cell, so that no single member can silence it. */
+const MEMBERS_OF_SITE = 3
+/** In a mesh with at most this many reports, a node dials the sites that it has not met, to learn their names. */
+const MAX_DIALLED_SITES = 32
+/** For each report of its own, a member may propose, sign the proposals of the others, and exchange missing reports. */
+const SIGNING_FACTOR = 8
+
+export interface SummaryExchangeInit {
+  node: EarlyContext
+  pool: ReportPool
+  proofs: ReportProofs
+  authors: Pick<AuthorLookup, 'ask'>
+}
+
+/** Connects this node to the topics of a mesh with summaries (protocols/summary/spec.md). It is idle in other meshes. */
+export class SummaryExchange {
+  readonly topics: readonly TopicSpec[]
+  readonly names: ReturnType<typeof summaryTopics>
+  /** The epoch of this node's first report since it started. */
+  firstReportedEpoch: number | undefined
+  readonly #init: SummaryExchangeInit
+  readonly #node: EarlyContext
+  #signer: CellSigner | undefined
+  #countPublished = (): void => undefined
+  #joining: Promise<void> | undefined
+  #unsubscribe = (): void => undefined
+  /** Does what the last `validate` prepared. Gossip delivers a message in the same turn or not at all. */
+  #delivery: { data: Uint8Array; run: () => void } | undefined
+
+  constructor(init: SummaryExchangeInit) {
+    const { membership, mesh } = init.node
+    this.#init = init
+    this.#node = init.node
+    this.names = summaryTopics(membership.meshId, membership.self.cell)
+    const paceMs = (): number => mesh.state.policy.epochMs
+    const deliver = ({ data }: GossipMessage): void => void (this.#delivery?.data === data && this.#delivery.run())
+    this.topics = [
+      { topic: this.names.summaries, budget: reportBudget(paceMs, 2), validate: this.#validateSummary, deliver },
+      {
+        topic: this.names.signing,
+        budget: reportBudget(paceMs, SIGNING_FACTOR),
+        validate: this.#validateCell,
+        deliver,
+      },
+    ]
+  }
+
+  async start(): Promise<void> {
+    const { mesh } = this.#node
+    this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
+    if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
+  }
+
+  async stop(): Promise<void> {
+    this.#unsubscribe()
+    await this.#joining
+    this.#signer?.stop()
+    await this.#init.proofs.stop()
+  }
+
+  /** Whether this node has verified that the peer belongs to its cell. The cell's state spares dialling most peers. */
+  readonly isOfCell = (peerId: string): boolean => {
+    const { membership } = this.#node
+    return membership.recall(peerId)?.cell === membership.self.cell
+  }
+
+  /** Takes a valid report of a node of this cell, or one of this node's own. */
+  report(envelope: Uint8Array, report: PhaseReport): void {
+    const isOwn = equalBytes(report.author, this.#node.privateKey.publicKey.raw)
+    if (isOwn) this.firstReportedEpoch ??= report.epoch
+    if (this.#signer !== undefined) this.#signer.report(envelope, report)
+    else if (isOwn) this.#reachMembers(report)
+  }
+
+  /** Only the cell's full nodes receive a light node's report. */
+  #reachMembers(report: PhaseReport): void {
+    const { network, config } = this.#node
+    const members = this.#membersOf(this.#node.membership.self.cell).map(peerOf)
+    const away = members.filter((peer) => network.libp2p.getConnections(peer).length === 0)
+    const wanted = config.power === 'low' ? 0 : Math.min(MEMBERS_OF_SITE, members.length)
+    const missing = wanted - (members.length - away.length)
+    if (missing <= 0) return
+    // Sites start at different members, and each report tries the next ones.
+    const first = report.seq + report.author[0]!
+    for (let at = 0; at < missing; at++) this.#init.authors.ask(away[(first + at) % away.length]!.toString())
+  }
+
+  get #hearsGossip(): boolean {
+    return this.#node.membership.self.role !== 'light' && this.#node.config.power !== 'low'
+  }
+
+  /** It runs as soon as a motion names summaries, so that the first epoch with them is not empty. */
+  async #join(): Promise<void> {
+    const node = this.#node
+    const { network, cellState: cell, metrics } = node
+    if (this.#hearsGossip) network.pubsub.subscribe(this.names.summaries)
+    if (cell === undefined) return
+    const tell = (bytes: Uint8Array): void => this.#send(this.names.signing, bytes)
+    const signer = new CellSigner({ node, cell, isOfCell: this.isOfCell, tell, publish: (one) => this.#publish(one) })
+    this.#signer = signer
+    const published = metrics.counter('kairos_summary_published_total', 'Summaries that this node sent for its cell')
+    const sites = metrics.gauge('kairos_summary_sites_count', 'Signal sites that share the weight of this cell')
+    this.#countPublished = () => published.inc()
+    metrics.beforeScrape(() => sites.set(signer.sites))
+    network.pubsub.subscribe(this.names.reports)
+    network.pubsub.subscribe(this.names.signing)
+    await this.#init.proofs.serve()
+  }
+
+  #final({ block }: FinalEpoch, state: MeshState): void {
+    const { pool, proofs } = this.#init
+    const { membership, mesh } = this.#node
+    if (!knowsSummaries(state)) return
+    this.#joining ??= this.#join().catch(this.#node.fatal)
+    if (!hasSummaries(state.policy) || !mesh.isCurrent) return
+    if (this.#signer === undefined && this.#hearsGossip) return
+    const summaries = summariesIn(state.mesh, block.reports)
+    if (this.#signer === undefined) {
+      pool.summaries.putFinal(block.header, summaries, this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0)
+      return this.#meet(summaries)
+    }
+    const own = summaries.find(({ cell }) => cell === membership.self.cell)
+    const reports = this.#signer.final(state, own)
+    if (own !== undefined && reports !== undefined) proofs.keep(own.epoch, reports)
+  }
+
+  #publish(envelope: Uint8Array): void {
+    this.#take(envelope, summariesIn(this.#node.mesh.state.mesh, [envelope])[0]!)
+    this.#countPublished()
+    this.#send(this.names.summaries, envelope)
+  }
+
+  #send(topic: string, bytes: Uint8Array): void {
+    const { network, log } = this.#node
+    network
+      .publish(topic, bytes)
+      .catch((error) => log.forComponent('kairos:summary').debug('message not sent', { code: codeOf(error) }))
+  }
+
+  #take(envelope: Uint8Array, summary: SignedSummary): void {
+    const { mesh, membership } = this.#node
+    this.#init.pool.summaries.put(summary)
+    mesh.onSummary(envelope, summary)
+    if (summary.cell === membership.self.cell) this.#signer?.summariser.certified(summary, envelope)
+    this.#meet([summary])
+  }
+
+  #meet(summaries: readonly SignedSummary[]): void {
+    const { membership, network, config } = this.#node
+    if (this.#init.pool.summaries.reports > MAX_DIALLED_SITES || config.power === 'low') return
+    for (const peer of summaries.flatMap(({ names }) => names.map(({ author }) => peerOf(author)))) {
+      if (membership.member(peer) === undefined) this.#init.authors.ask(peer.toString())
+      else if (!peer.equals(network.libp2p.peerId)) network.spoke(peer)
+    }
+  }
+
+  /** Only a cell's own members may send its summary, or anybody could keep a dead cell alive by repeating it. */
+  readonly #validateSummary = ({ author, data }: GossipMessage): Verdict => {
+    const { state } = this.#node.mesh
+    const reporters = reportersAfter(state)
+    const key = keyOf(author)
+    const sender = reporters.find((reporter) => key.equals(reporter.key))
+    if (sender === undefined) return ignore('E_SUMMARY_SIGNERS')
+    const summary = openSummary(state.mesh, data, verify)
+    if (summary === undefined) return reject('E_REPORT_MALFORMED')
+    if (summary.cell !== sender.cell || !isCertified(summary, reporters)) return ignore('E_SUMMARY_SIGNERS')
+    if (summary.epoch < state.height - 1) return ignore('E_REPORT_EPOCH')
+    this.#delivery = { data, run: () => this.#take(data, summary) }
+    return ACCEPT
+  }
+
+  readonly #validateCell = ({ author, data }: GossipMessage): Verdict => {
+    const key = keyOf(author)
+    const members = this.#membersOf(this.#node.membership.self.cell)
+    if (!members.some((member) => key.equals(member))) return ignore('E_SUMMARY_SIGNERS')
+    try {
+      const message = cellMessageCodec.decode(data)
+      this.#delivery = { data, run: () => this.#signer?.summariser.receive(key, message) }
+      return ACCEPT
+    } catch (error) {
+      return reject(codeOf(error))
+    }
+  }
+
+  #membersOf(cell: string): readonly Uint8Array[] {
+    return this.#node.mesh.state.operators.find((operator) => operator.cell === cell)?.members ?? []
+  }
+}
+
+function keyOf({ publicKey }: PeerId): Buffer {
+  return Buffer.from(publicKey?.raw ?? [])
+}

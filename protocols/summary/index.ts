@@ -1,0 +1,2 @@
+export { INCLUSION, type InclusionRequest } from './exchange.ts'
+export { summaryTopics } from './topics.ts'
