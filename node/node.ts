@@ -24,7 +24,7 @@ export interface RunningNode {
 
 /**
  * Starts a node: storage and identity, the network, consensus, content, the features in `features.ts`, and last the API.
- * Each step is in `start/`. A new feature needs no change here (docs/features.md).
+ * Each step is in `app/start/`. A new feature needs no change here (docs/features.md).
  *
  * @throws {CodedError} the first failure, with the name of the service. Services that had started are stopped again.
  */
@@ -41,7 +41,7 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   await features.startEarly(early)
 
   const content = await startContent(runtime, agreeing)
-  const pins = await startPins(runtime, agreeing, content)
+  const pins = await startPins(runtime, agreeing, early, content)
   const parts = partsOf(early, { content, pins })
   const operations = createOperations(parts, features.running, (topic) => features.wakeForQuery(topic))
   const api = new Api(runtime)

@@ -36,6 +36,8 @@ const NAMED = await cellWithSite(SITE, FAKE_PEER, KEY)
 /** One that the API signs as a witness. */
 export const LOG = new SignedLog('example.com/log')
 
+const EMPTY_REPO = { pins: {}, usedBytes: 0, quotaBytes: 0, blocks: 0 }
+
 const silent = createLog({ level: 'silent', format: 'structured' })
 
 export async function startApi(
@@ -93,7 +95,12 @@ async function featuresOf(
       peers: async () => [],
       records: NAMED.records,
     },
-    content: GLYPH_CONTENT,
+    content: {
+      ...GLYPH_CONTENT,
+      repo: { stat: async () => EMPTY_REPO },
+      local: { ...GLYPH_CONTENT.local, stat: async () => ({ bytes: 0 }) },
+    },
+    pins: { operations: node.operations.pins, counts: {} },
     cellState: NAMED.cell,
     membership: {
       meshId: 'm'.repeat(59),

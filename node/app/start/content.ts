@@ -7,6 +7,7 @@ import type { PinService } from '../../files/pins/open.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
 import type { Agreeing } from './consensus.ts'
 import type { Runtime } from './runtime.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
 
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
@@ -42,33 +43,15 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
 /** Starts keeping pinned content. A member of a cell also keeps the content of the chain's epochs. */
 export async function startPins(
   runtime: Runtime,
-  services: Agreeing,
+  { cell, chain, pinsetIndex, database }: Agreeing,
+  node: EarlyContext,
   content: Content,
 ): Promise<PinService | undefined> {
   const { life, config, log, pinCounts } = runtime
-  const { cell, chain, pinsetIndex } = services
   if (content === NO_CONTENT) return undefined
   const pins = await life.start('pins', async () => {
-    const { createPins } = await import('../../files/pins/open.ts')
-    return createPins({
-      libp2p: services.network.libp2p,
-      membership: services.membership,
-      cell: cell && { state: cell.state, pinsetIndex: pinsetIndex! },
-      content,
-      database: services.database,
-      now: services.clock.now,
-      system: services.clock.system,
-      scheduler: runtime.scheduler,
-      config,
-      log,
-      onEvent: (event) => {
-        pinCounts.event(event)
-        runtime.events.publish('pin', { ...event })
-      },
-      onAudit: (result) => pinCounts.audit(result),
-      onRefused: (_peer, code) => pinCounts.refused('audit', code),
-      judge: services.judge,
-    })
+    const { openPins } = await import('../../files/pins/start.ts')
+    return openPins(node, { content, database, pinsetIndex, counts: pinCounts })
   })
   if (cell === undefined) return pins
   await life.start('epoch content', async () => {

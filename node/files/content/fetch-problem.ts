@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** Why a block has not come; a reason of a pin's status (operations-pins.ts). */
+/** Why a block has not come; a reason of a pin's status. */
 export interface FetchProblem {
   code: 'no_providers' | 'dial_failed' | 'stalled'
   message: string

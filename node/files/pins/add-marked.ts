@@ -10,6 +10,7 @@ import { markedPin, markedStatus } from './marked-documents.ts'
 import { cellForMarks, isPublicPin, isWhollyPublic, outsideMarkOf, publishWhole, setMarks } from './public-marks.ts'
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from './schemas.ts'
 import { untilPinned } from './wait.ts'
+import { pinsOf } from './unavailable.ts'
 
 const LOOK_MS = 20
 
@@ -20,7 +21,7 @@ export async function addMarked(
   { options, marks }: { options: PinOptions; marks: MarkOptions },
   signal: AbortSignal,
 ): Promise<PinDocument> {
-  const { pins } = node.operations
+  const pins = pinsOf(node)
   const proposer = { cell: await cellForMarks(node.cellState), self: node.membership.self.peerId }
   const { cell, self } = proposer
   if (marks.outside !== true && marks.public === true) return addPublished(node, path, { options, marks }, signal)
@@ -65,7 +66,7 @@ async function addPublished(
   const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
   const isLimited = isOutside && !isConfirmed && (await doubtAbout(node, path, signal)) !== undefined
   if (!isOutside && !isConfirmed && !isWhollyPublic(cell.tree, cid)) await requirePublishable(node, path, signal)
-  const pin = await node.operations.pins.add(cid, { ...options, publishes: true, marksPublic: true }, signal)
+  const pin = await pinsOf(node).add(cid, { ...options, publishes: true, marksPublic: true }, signal)
   await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))
   return markedPin(node, pin)
 }
@@ -97,7 +98,7 @@ export async function* waitForMarked(
   signal: AbortSignal,
 ): AsyncGenerator<PinStatusDocument> {
   const look = async (): Promise<PinStatusDocument> =>
-    markedStatus(node, await node.operations.pins.status(cid, { local: false }, signal))
+    markedStatus(node, await pinsOf(node).status(cid, { local: false }, signal))
   const deadline = performance.now() + (wait.timeoutMs ?? Infinity)
   let last: PinStatusDocument | undefined
   for await (last of untilPinned(look, wait, signal, node.pins?.doneSignal?.(cid))) yield last

@@ -11,10 +11,11 @@ import * as route from './routes.ts'
 import { readPinLines } from './import-lines.ts'
 import type { PinImportRow } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
+import { pinsOf } from './unavailable.ts'
 
-/** What a node answers about its pins, which are started by `node.ts`. */
+/** Serves the routes of the pins, which `start.ts` has opened. */
 export function create(node: NodeContext): RunningFeature {
-  const { pins } = node.operations
+  const pins = pinsOf(node)
   if (node.pins !== undefined)
     observePins(node.metrics, { pins: node.pins, content: node.content, cell: node.cellState })
   const reads = (stale: boolean | undefined): PinReads => readsOf(pins, stale)
@@ -53,7 +54,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 async function add(node: NodeContext, { params, caller, signal }: Call<ParamsOf<typeof route.addPin>>) {
-  const { pins } = node.operations
+  const pins = pinsOf(node)
   const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
   const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })
   if (marks.public === undefined && outside !== true)

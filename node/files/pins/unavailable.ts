@@ -25,4 +25,9 @@ export const NO_PINS: PinOperations = {
   import: refuse,
 }
 
+/** Returns the operations on a node's pins. They refuse every call in a role that keeps no content. */
+export function pinsOf({ pins }: { pins: { operations: PinOperations } | undefined }): PinOperations {
+  return pins?.operations ?? NO_PINS
+}
+
 export const NO_REPO: RepoOperations = { stat: refuse, gc: refuse, verify: refuse }

@@ -62,7 +62,10 @@ describe('/kairos/query/1.0.0', () => {
   it('shows pins to whom the node lets see them, and all else to everybody', async () => {
     const cells = new Map<string, string>()
     const member = (peerId: string) => ({ peerId, role: 'light', cell: cells.get(peerId) ?? 'other' })
-    const answer = answerPins({ operations: fakeOperations(), membership: { self: { cell: 'home' }, member } })
+    const answer = answerPins({
+      pins: { operations: fakeOperations().pins },
+      membership: { self: { cell: 'home' }, member },
+    })
     const answersOf = (what: string, params: never, asker: never) =>
       what === 'pins' ? answer(params, asker) : fakeOperations().answersOf(what)
     const service = create({

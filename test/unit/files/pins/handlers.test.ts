@@ -18,7 +18,7 @@ const codeOf = (work: Promise<unknown>) =>
 describe('the query for pins', () => {
   const operations = fakeOperations()
   const ask = (params: Record<string, string | number | boolean | null>) =>
-    collect(answerPins({ operations })(params, { signal }))
+    collect(answerPins({ pins: { operations: operations.pins } })(params, { signal }))
   beforeEach(() => operations.calls.splice(0))
 
   it('answers with what this node alone observes, a pin per row, and says where more are', async () => {
