@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { AnyDefinition, Generation } from '../../../consensus/cell-state/index.ts'
+import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/cell-state/index.ts'
 import type { Role } from '../../../protocols/admission/types.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
@@ -14,6 +14,9 @@ import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
 import type { PeriodicTask } from './scheduler.ts'
 
 type Load<T> = () => Promise<T>
+
+/** The entries of such a map are useless without the cell's secret, so a restore that loses the secret deletes them. */
+export type SealedMap = Pick<FeatureMap<unknown>, 'keys' | 'delete'>
 
 /**
  * Declares what a feature offers without loading it. The command line loads only the verb that is called, and a node
@@ -32,8 +35,8 @@ export interface Feature<Provided = unknown> {
   otherNames?: Readonly<Record<string, string>>
   /** A module whose exports are routes. */
   routes?: Load<Readonly<Record<string, unknown>>>
-  /** The commands that a cell can agree on (docs/agreed-commands.md). */
-  commands?: Load<{ COMMANDS: readonly AnyDefinition[] }>
+  /** The commands that a cell can agree on (docs/agreed-commands.md), and the maps that need the cell's secret. */
+  commands?: Load<{ COMMANDS: readonly AnyDefinition[]; SEALED_MAPS?: readonly SealedMap[] }>
   /** The schema of the feature's section in the configuration. */
   config?: Load<{ section: z.ZodType }>
   /** The feature's error codes. */

@@ -233,3 +233,5 @@ export const COMMANDS = [
   collectiveScale,
   collectiveFit,
 ]
+
+export { SEALED_MAPS } from './records.ts'

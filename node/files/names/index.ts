@@ -1,7 +1,7 @@
 // What other features may import from this one.
 export { names } from './feature.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
-export { publications } from './ipns/commands.ts'
 export type { IpnsNames } from './ipns/lookup.ts'
 export { followName, getName, publishName, removeName, setName, showNameHistory, unfollowName } from './routes.ts'
 export { exportedNames, NameImport } from './state-file.ts'
+export { authorizeNames, demandNameIn } from './named-paths.ts'

@@ -43,3 +43,6 @@ export const secretShare = defineCommand({
 
 /** The commands of the cell that came after its core commands. */
 export const COMMANDS = [memberGrant, secretShare, limitRaise]
+
+/** The cell makes a new secret only if it has none. */
+export const SEALED_MAPS = [secrets]

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { defineCommand, defineFeatureMap } from '../../../consensus/cell-state/index.ts'
+import { defineCommand, defineFeatureMap, type Tree } from '../../../consensus/cell-state/index.ts'
 
 const text = z.string().max(4000)
 
@@ -15,3 +15,9 @@ export const alertSet = defineCommand({
 })
 
 export const COMMANDS = [alertSet]
+
+/**
+ * A channel that is added again has not been told of any alert. The other entries stay and keep the names of their
+ * channels, so `kairos doctor` warns until these are added again.
+ */
+export const SEALED_MAPS = [{ keys: (tree: Tree) => alertMap.keys(tree, 'told/'), delete: alertMap.delete }]

@@ -1,4 +1,3 @@
 // What other features may import from this one.
-export { alertMap } from './commands.ts'
 export { alerts } from './feature.ts'
 export { listSeries } from './routes.ts'

@@ -79,7 +79,7 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const hasList = databases.has('db') && backup.files.key !== undefined
   const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
-  let tree = restoredState(backup.tree, identity, hasBlocks)
+  let tree = await restoredState(backup.tree, identity, hasBlocks)
   for (tree of takeOverPins(tree, identity.peerId)) {
     init.signal.throwIfAborted()
     await init.scratch.relieve(tree)

@@ -1,23 +1,23 @@
 import { takeOver, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
-import { SEALED_MAPS } from '../../compute/agents/index.ts'
-import { alertMap } from '../alerts/index.ts'
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
-import { publications } from '../../files/names/index.ts'
-import { authorities } from '../../state/tokens/index.ts'
 import type { Identity } from './identity.ts'
 import { secrets } from '../../mesh/cell/index.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
+import type { SealedMap } from '../../base/host/feature.ts'
 
 /**
  * The state that the restored cell starts from.
  *
  * @param hasBlocks - whether the blocks of the pins can be here
  */
-export function restoredState(tree: Tree, identity: Identity, hasBlocks: boolean): Tree {
+export async function restoredState(tree: Tree, identity: Identity, hasBlocks: boolean): Promise<Tree> {
+  const declared = await Promise.all(allFeatures().flatMap(({ commands }) => commands?.() ?? []))
+  const lost = losesSealed(tree, identity) ? declared.flatMap(({ SEALED_MAPS = [] }) => SEALED_MAPS) : []
   const { kind, peerId } = identity
   const isNewMesh = kind === 'new'
   return takeOver(tree, { peerId, isNewMesh }, (draft) => {
-    if (losesSealed(tree, identity)) forgetSealed(draft)
+    if (lost.length > 0) empty(draft, lost)
     if (isNewMesh || !hasBlocks) unpinEpochs(draft)
   })
 }
@@ -43,17 +43,10 @@ function losesSealed(tree: Tree, { kind, peerId }: Identity): boolean {
   return kind === 'new' || (secrets.use(tree).keys > 0 && secrets.get(tree, peerId) === undefined)
 }
 
-/**
- * The keys of names, the agents, the channels and the certificate authority need the old secret, and the cell makes a new
- * one only if it has none. Alerts keep the names of their channels, so `kairos doctor` warns until these are added again.
- */
-function forgetSealed(draft: Draft): void {
+function empty(draft: Draft, maps: readonly SealedMap[]): void {
   // A deletion may join two nodes of the tree, and none may be refused for that.
   draft.maxNodeBytes = Infinity
-  for (const map of [secrets, publications, channelMap, authorities, ...SEALED_MAPS])
-    for (const key of map.keys(draft.tree)) map.delete(draft, key)
-  // A channel that is added again has not been told of any alert.
-  for (const key of alertMap.keys(draft.tree, 'told/')) alertMap.delete(draft, key)
+  for (const map of maps) for (const key of map.keys(draft.tree)) map.delete(draft, key)
 }
 
 /** The node pinned these by itself, and nobody could supply their blocks again. The chain has its own store. */

@@ -16,3 +16,5 @@ export const channelSet = defineCommand({
 })
 
 export const COMMANDS = [channelSet]
+
+export const SEALED_MAPS = [channelMap]

@@ -168,3 +168,5 @@ export const COMMANDS = [
   tokenForget,
   policySet,
 ]
+
+export const SEALED_MAPS = [authorities]

@@ -2,6 +2,5 @@
 export { clientCertificateOf } from './admit.ts'
 export { authorities, AUTHORITY } from './commands.ts'
 export { tokens } from './feature.ts'
-export { demandNameIn } from '../../files/names/named-paths.ts'
 export { checkGrant, parseRights, rightText, type Right } from './rights.ts'
 export type { Tokens } from './types.ts'

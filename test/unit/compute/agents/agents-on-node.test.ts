@@ -17,14 +17,16 @@ describe('the switch for agents', () => {
 })
 
 describe('the agents of a backup', () => {
-  it('are left out of a new mesh, which could never open their key', () => {
+  it('are left out of a new mesh, which could never open their key', async () => {
     const draft = new Draft(initialState().tree, 1, 1)
     draft.room = 2
     vaultKeys.set(draft, 'key', new Uint8Array(80))
     heads.set(draft, 'counter', [0, 0, 0, 0])
-    const kept = (kind: string) =>
-      [vaultKeys, heads].map((map) => map.use(restoredState(draft.tree, { kind, peerId: NODE }, true)).keys)
-    expect(kept('same')).to.deep.equal([1, 1])
-    expect(kept('new')).to.deep.equal([0, 0])
+    const kept = async (kind: string) => {
+      const tree = await restoredState(draft.tree, { kind, peerId: NODE }, true)
+      return [vaultKeys, heads].map((map) => map.use(tree).keys)
+    }
+    expect(await kept('same')).to.deep.equal([1, 1])
+    expect(await kept('new')).to.deep.equal([0, 0])
   })
 })

@@ -56,7 +56,7 @@ describe('the rights that a token has passed on to an agent', () => {
     const withdrawal = await grant(tokenIssue, HONEST)
     expect(withdrawal()).to.equal(undefined)
     const id = new Uint8Array(16)
-    const restored = stateOf(restoredState(tree, { kind: 'same', peerId: HONEST }, true))
+    const restored = stateOf(await restoredState(tree, { kind: 'same', peerId: HONEST }, true))
     tree = nextGeneration(restored, { by: HONEST, cause: 'restore', time: now, id, incarnation: id }).tree
     expect(withdrawal()).to.include('void')
   })
