@@ -7,46 +7,56 @@ const never = (name, from, to, comment) => ({
   to: { path: to },
 })
 
-/** Folders of node/ that serve every feature. */
-const TOOLKITS = 'base'
-/** These files say what a feature is and what it gets, so they name the types of the services. They import no value. */
-const CONTRACT = '^node/base/host/(feature|feature-host|node-context|on-demand|feature-host|rewind)\\.ts$'
-/**
- * The only exceptions to the rule on index.ts. Like the files directly in node/, these folders assemble a program from the
- * parts of features, and no feature imports them. If the indexes exported those parts, each would load its whole feature.
- */
+/** The groups of node/, from the lowest to the highest (docs/architecture.md, "Groups"). */
+const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
+/** The files directly in node/ and the steps of the start assemble the program. */
+const PROGRAM = '^node/([^/]+$|app/start/)'
+/** These entry points pick the parts of features. If the indexes exported those parts, each would load its whole feature. */
 const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 
 module.exports = {
   forbidden: [
+    ...GROUPS.map((group, at) =>
+      never(
+        `${group}-imports-no-later-group`,
+        `^node/${group}/`,
+        `^node/(?!(${GROUPS.slice(0, at + 1).join('|')})/)[^/]+/`,
+        'move the shared code to the earlier group, or let the later feature declare what it adds',
+      ),
+    ),
+    never(
+      'every-folder-is-in-a-group',
+      '^node/',
+      `^node/(?!(${GROUPS.join('|')})/[^/]+/)[^/]+/`,
+      'put the file into a folder of one of the groups',
+    ),
+    {
+      name: 'no-feature-imports-the-program',
+      comment: 'read the declarations of all features from base/host/catalog.ts, and services from the context',
+      severity: 'error',
+      from: { path: '^node/', pathNot: PROGRAM },
+      to: { path: PROGRAM },
+    },
+    {
+      name: 'no-circle-joins-two-folders',
+      comment: 'types and lazy imports count too',
+      severity: 'error',
+      from: { path: '^(node/[^/]+/[^/]+|(?:consensus|protocols|wasm|bootstrap)/[^/]+)/' },
+      to: { circular: true, pathNot: '^$1/' },
+    },
     {
       name: 'no-cycles',
-      comment:
-        'but for what is loaded when it is called: the table of features names every verb, and `run` starts the table',
+      comment: 'within a folder, only a type or a lazy import may close a circle',
       severity: 'error',
       from: {},
       to: { circular: true, viaOnly: { dependencyTypesNot: ['type-only', 'dynamic-import'] } },
-    },
-    {
-      name: 'toolkits-know-no-feature',
-      comment: 'a toolkit reaches neither a feature nor the table of features, not even through other files',
-      severity: 'error',
-      from: { path: `^node/(${TOOLKITS})/`, pathNot: CONTRACT },
-      to: { path: `^node/(?!(${TOOLKITS})/)`, reachable: true },
-    },
-    {
-      name: 'the-contract-names-only-types',
-      comment: 'the contract may name the type of a service, but it loads no feature',
-      severity: 'error',
-      from: { path: CONTRACT },
-      to: { path: `^node/(?!(${TOOLKITS})/)`, dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'features-meet-at-their-index',
       comment: 'import another feature from its index.ts, and add the name there if it is missing',
       severity: 'error',
       from: { path: '^node/([^/]+/[^/]+)/', pathNot: ASSEMBLIES },
-      to: { path: `^node/(?!($1|${TOOLKITS})/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
+      to: { path: `^node/(?!($1|base)/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
     },
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),
     never(
