@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
-import { setTimeout as delay } from 'node:timers/promises'
+import { setImmediate, setTimeout as delay } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
-import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { pinCount, pinOf } from '../../../../consensus/cell-state/index.ts'
 import { createAuditHandler } from '../../../../protocols/audit/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Handler } from '../../../../protocols/shared/serve.ts'
@@ -22,6 +22,10 @@ import type { AuditInit } from './types.ts'
 const PIN_PREFIX = 'pin/'
 /** Pins can change during the wait for the next visit, so the wait is recomputed this often. */
 const LOOK_MS = 10_000
+/** With more pins than this, the start does not wait for the stored verdicts, because each needs a read of its pin. */
+const MANY_PINS = 1000
+/** Pins that are read before other work gets its turn. */
+const BATCH = 128
 
 export interface Audit extends Service, Proofs {
   /**
@@ -74,21 +78,32 @@ class AuditService implements Audit {
 
   async start(): Promise<void> {
     this.#stopping = new AbortController()
-    const { cell, self } = this.#init
-    const holders = (cid: string): readonly string[] => pinOf(cell.tree, cid)?.allocations ?? []
-    await this.#own.open((cid, peerId) => holders(cid).includes(peerId))
+    const { cell, log } = this.#init
+    const { signal } = this.#stopping
     await this.#precomputed.open((cid) => pinOf(cell.tree, cid) !== undefined)
-    for (const verdict of this.#own.all()) {
-      this.#findings.report(self, verdict)
-      if (!verdict.isProven) this.#auditor.later({ cid: verdict.cid, peerId: verdict.peerId, blocks: undefined })
-    }
+    const loaded = this.#loadVerdicts(signal).catch((error: unknown) => {
+      if (!signal.aborted) log.warn('the verdicts of earlier audits were not loaded', { reason: messageOf(error) })
+    })
+    this.#running = loaded
+    if (pinCount(cell.tree) <= MANY_PINS) await loaded
     this.#unsubscribe = cell.subscribe(
       (keys) => this.#changed(keys),
       () => this.#replaced(),
     )
     await this.#handler.start()
-    const { signal } = this.#stopping
-    this.#running = Promise.all([this.#audit(signal), this.#collect(signal)])
+    this.#running = loaded.then(() => Promise.all([this.#audit(signal), this.#collect(signal)]))
+  }
+
+  async #loadVerdicts(signal: AbortSignal): Promise<void> {
+    const { cell, self } = this.#init
+    await this.#own.open((cid, peerId) => {
+      signal.throwIfAborted()
+      return pinOf(cell.tree, cid)?.allocations.includes(peerId) === true
+    })
+    await inBatches(this.#own.all(), signal, (verdict) => {
+      this.#findings.report(self, verdict)
+      if (!verdict.isProven) this.#auditor.later({ cid: verdict.cid, peerId: verdict.peerId, blocks: undefined })
+    })
   }
 
   async stop(): Promise<void> {
@@ -170,7 +185,8 @@ class AuditService implements Audit {
 
   #replaced(): void {
     const known = [this.#findings, this.#own, this.#precomputed].flatMap((of) => of.cids())
-    for (const cid of new Set(known)) this.#pinChanged(cid)
+    // The state tells its failures to the node.
+    inBatches(new Set(known), this.#stopping.signal, (cid) => this.#pinChanged(cid)).catch(() => undefined)
   }
 
   #pinChanged(cid: string): void {
@@ -187,5 +203,14 @@ class AuditService implements Audit {
   #tidy(work: () => Promise<void>): void {
     // The database tells its failures to the node.
     this.#tidying = this.#tidying.then(work).catch(() => undefined)
+  }
+}
+
+async function inBatches<T>(items: Iterable<T>, signal: AbortSignal, visit: (item: T) => void): Promise<void> {
+  let count = 0
+  for (const item of items) {
+    if (++count % BATCH === 0) await setImmediate()
+    if (signal.aborted) return
+    visit(item)
   }
 }
