@@ -21,12 +21,15 @@ const LAST_WAIT_MS = 300_000
 const LOOKED_AT = 4_096
 /** Pins that the tracker queues in memory. The backlog fills only half of that, so that new pins need not wait for it. */
 const MAX_QUEUED = 10_000
+/** The tracker may have this many times as many pins in all. Further failed pins are parked in the backlog. */
+const TRACKED_PER_QUEUED = 4
+const PARKED_MS = 600_000
 
 export interface HoldingInit {
   cell: Pick<PinCell, 'tree'>
   self: string
   local: Pick<LocalPins, 'get' | 'list' | 'stat' | 'expectListed'>
-  tracker: Pick<Tracker, 'want' | 'drop' | 'statusOf' | 'cids' | 'queued'>
+  tracker: Pick<Tracker, 'want' | 'drop' | 'statusOf' | 'cids' | 'queued' | 'size' | 'forget'>
   observer: Pick<Observer, 'statuses'>
   pinsetIndex: Pick<PinsetIndex, 'find' | 'setBacklog' | 'isBacklogWhole' | 'refillBacklog' | 'isReplaying'>
   maxQueued?: number | undefined
@@ -55,13 +58,17 @@ export class Reconciler {
   /** Where the current pass through the backlog has paused. */
   #pass: { after?: string } | undefined
   #needsPass = true
+  /** When the parked pins are tried again; undefined if there are none. */
+  #parkedUntil: number | undefined
+  readonly #now: () => number
   #filling: Promise<void> = Promise.resolve()
   #fills = 0
 
   constructor(init: HoldingInit) {
     this.#init = init
     this.#maxQueued = init.maxQueued ?? MAX_QUEUED
-    this.#leaving = new RecheckQueue(init.now ?? machineTime)
+    this.#now = init.now ?? machineTime
+    this.#leaving = new RecheckQueue(this.#now)
   }
 
   /** Copies that are kept though they are not allocated here, until others have them. */
@@ -71,7 +78,7 @@ export class Reconciler {
 
   /** Whether the backlog may have pins that the tracker does not know. */
   get hasBacklog(): boolean {
-    return this.#needsPass || this.#pass !== undefined
+    return this.#needsPass || this.#pass !== undefined || this.#parkedUntil !== undefined
   }
 
   /** Whether the tracker is about to run out of work although the backlog has more. */
@@ -105,9 +112,10 @@ export class Reconciler {
 
   async #fill(signal: AbortSignal): Promise<void> {
     const { pinsetIndex, tracker } = this.#init
-    if (!this.hasBacklog || signal.aborted) return
-    if (this.#pass === undefined) this.#needsPass = false
-    const pass = (this.#pass ??= {})
+    const isDue = this.#needsPass || (this.#parkedUntil ?? Infinity) <= this.#now()
+    if (this.#pass === undefined && isDue) [this.#pass, this.#needsPass, this.#parkedUntil] = [{}, false, undefined]
+    const pass = this.#pass
+    if (pass === undefined || signal.aborted) return
     for await (const { cid, cursor } of pinsetIndex.find({ by: 'backlog' }, pass.after)) {
       if (signal.aborted || tracker.queued() >= this.#maxQueued / 2) return
       if (!this.#isMoving(cid) || this.#outdated.has(cid)) await this.follow(cid)
@@ -199,6 +207,20 @@ export class Reconciler {
   finished(cid: string): void {
     if (this.#looking.has(cid) || this.#outdated.has(cid) || this.#isMoving(cid)) return
     this.#init.pinsetIndex.setBacklog(cid, false)
+  }
+
+  /** Called when the tracker has failed to fetch a pin. With a full store, millions of pins may fail. */
+  failed(cid: string): void {
+    const { tracker, local } = this.#init
+    if (tracker.size <= TRACKED_PER_QUEUED * this.#maxQueued) return
+    tracker.forget(cid)
+    local.expectListed(cid)
+    this.#parkedUntil ??= this.#now() + PARKED_MS
+  }
+
+  /** Has the next `fill` try the parked pins again. */
+  retryParked(): void {
+    if (this.#parkedUntil !== undefined) this.#needsPass = true
   }
 
   /** @returns whether nothing is left to do for a pin that is not allocated here */
@@ -345,7 +367,7 @@ export interface RecoveryInit {
   applied: Pick<AgreedPins, 'pin'>
   local: Pick<LocalPins, 'get'>
   tracker: Pick<Tracker, 'recover' | 'statusOf'>
-  reconciler: Pick<Reconciler, 'follow'>
+  reconciler: Pick<Reconciler, 'follow' | 'retryParked'>
 }
 
 /** Tries failed copies again at once, here and at the other nodes that are to hold them. */
@@ -372,6 +394,7 @@ export class Recovery {
 
   async #here(cid: string | undefined): Promise<number> {
     const { tracker, local, reconciler } = this.#init
+    if (cid === undefined) reconciler.retryParked()
     const recovered = tracker.recover(cid)
     if (cid === undefined || tracker.statusOf(cid) !== undefined) return recovered
     const held = await local.get(CID.parse(cid))

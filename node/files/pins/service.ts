@@ -100,7 +100,7 @@ export class NodePins implements PinOperations, Service {
   #comparing: Promise<void> = Promise.resolve()
   #hasRead = false
   /** The pins in the backlog that the tracker does not know, as last counted. */
-  #waiting = 0
+  #waiting = { queued: 0, failed: 0 }
 
   constructor(init: NodePinsInit) {
     const { cell, mesh, content, local, pinsetIndex, proofs, log, measure, system = machineTime } = init
@@ -167,7 +167,10 @@ export class NodePins implements PinOperations, Service {
   /** How many pins of this node are in each status that is not final. */
   get counts(): Partial<Record<Tracked['status'], number>> {
     const counts = this.#tracker.counts()
-    return this.#waiting === 0 ? counts : { ...counts, pin_queued: (counts.pin_queued ?? 0) + this.#waiting }
+    const { queued, failed } = this.#waiting
+    if (queued > 0) counts.pin_queued = (counts.pin_queued ?? 0) + queued
+    if (failed > 0) counts.pin_error = (counts.pin_error ?? 0) + failed
+    return counts
   }
 
   async summary(): Promise<PinSummary> {
@@ -181,7 +184,9 @@ export class NodePins implements PinOperations, Service {
   async health(): Promise<PinHealth> {
     const cell = await cellHealth({ ...this.#init, isRepairing: this.#init.policy.enabled })
     const { failed, underWay } = trackedHealth(this.#tracker, this.#init.system?.())
-    return { failed, underWay: { ...underWay, count: underWay.count + this.#waiting }, cell }
+    failed.count += this.#waiting.failed
+    underWay.count += this.#waiting.queued
+    return { failed, underWay, cell }
   }
 
   /** The peer ids of the members that are likely to get a copy of new content. The cell decides. */
@@ -322,13 +327,15 @@ export class NodePins implements PinOperations, Service {
 
   #trackerChanged(cid: string): void {
     const tracked = this.#tracker.statusOf(cid)
-    if (tracked?.status === 'pin_error')
+    if (tracked?.status === 'pin_error') {
       this.#init.onEvent?.({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
+      this.#reconciler.failed(cid)
+    }
+    // If this fails, the periodic task tries again.
+    if (this.#reconciler.isStarving) this.#reconciler.fill(this.#stopped.signal).catch(() => undefined)
     if (tracked !== undefined) return
     // A stopping node no longer follows the changes, so the pin may need work again.
     if (!this.#stopped.signal.aborted) this.#reconciler.finished(cid)
-    // If this fails, the periodic task tries again.
-    if (this.#reconciler.isStarving) this.#reconciler.fill(this.#stopped.signal).catch(() => undefined)
     const isOurs = pinOf(this.#init.cell.tree, cid)?.allocations.includes(this.#init.mesh.self) === true
     this.#init.onEvent?.({ change: isOurs ? 'pinned' : 'unpinned', cid })
   }
@@ -351,13 +358,15 @@ export class NodePins implements PinOperations, Service {
     await this.#reconciler.release(signal)
   }
 
-  /** Derives the number from counters, because the backlog may have millions of rows. */
+  /** Derives the numbers from counters, because the backlog may have millions of rows. */
   async #countWaiting(): Promise<void> {
     const { cell, mesh, local } = this.#init
-    if (!this.#reconciler.hasBacklog) return void (this.#waiting = 0)
-    const { pinned } = (await local.stat()).pins
+    if (!this.#reconciler.hasBacklog) return void (this.#waiting = { queued: 0, failed: 0 })
+    const held = (await local.stat()).pins
     const { pin_queued = 0, pinning = 0, pin_error = 0 } = this.#tracker.counts()
-    this.#waiting = Math.max(0, pinsHeldBy(cell.tree, mesh.self) - pinned - pin_queued - pinning - pin_error)
+    const all = Math.max(0, pinsHeldBy(cell.tree, mesh.self) - held.pinned - pin_queued - pinning - pin_error)
+    const failed = Math.min(all, Math.max(0, held.failed - pin_error))
+    this.#waiting = { queued: all - failed, failed }
   }
 
   async #expire(): Promise<void> {

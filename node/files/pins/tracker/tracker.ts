@@ -46,6 +46,19 @@ export class Tracker {
     this.#aim(this.#tasks.get(cid)?.pin ?? { cid, mode: 'recursive', priority: 0, origins: [] }, 'unpin')
   }
 
+  /** The number of pins in memory. */
+  get size(): number {
+    return this.#tasks.size
+  }
+
+  /** Forgets a failed pin, so that it takes no memory. The caller must want it again later. */
+  forget(cid: string): void {
+    const task = this.#tasks.get(cid)
+    if (task?.state !== 'failed') return
+    this.#retries.delete(task)
+    this.#tasks.delete(cid)
+  }
+
   /** Counts the first attempts and unpins that are queued with at least this priority. */
   queued(priority = 0): number {
     return this.#fresh.ahead(priority) + this.#unpins.ahead(priority)

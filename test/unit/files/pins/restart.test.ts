@@ -196,6 +196,21 @@ describe('the pins of a full node across restarts', () => {
     await member.stop()
   })
 
+  it('that fail in great numbers wait on disk, count as failed, and are fetched after a recovery', async () => {
+    const member = await holding(0)
+    for (let n = 0; n < BLOCKS.length; n++) await member.pin(n)
+    member.store.blocks.clear()
+    await until(async () => {
+      await member.pins.known()
+      return (await member.pins.summary()).failed === BLOCKS.length
+    })
+    for (const { cid, bytes } of BLOCKS) await member.store.put(cid, bytes)
+    const { recovered } = await member.pins.recover(undefined, { local: true }, NEVER)
+    expect(recovered).to.be.within(1, 16)
+    await member.rest()
+    await member.stop()
+  })
+
   for (const [marks, looked] of [
     [['at', 'looked'], 0],
     [['at'], 10],
