@@ -18,6 +18,8 @@ interface Asked {
 
 /** The limit on reads in flight. Further reads are refused. */
 export const MAX_READS = 8192
+/** While a request is this young and unanswered, new reads gather, because each request costs a round of messages. */
+const GATHER_MS = 10
 
 /**
  * Linearizable reads with ReadIndex (Raft dissertation §6.4). A read may use the local state once this member has
@@ -52,9 +54,11 @@ export class Reads {
     return promise
   }
 
-  /** @returns the context for a new ReadIndex request; undefined if no read needs one */
+  /** @returns the context for a new ReadIndex request; undefined if no read needs one yet */
   ask(now: number): Uint8Array | undefined {
     if (this.#new.length === 0) return undefined
+    for (const { askedAt, isRetried } of this.#asked.values())
+      if (!isRetried && now - askedAt < GATHER_MS) return undefined
     const context = new Uint8Array(this.#nonce.length + 8)
     context.set(this.#nonce)
     new DataView(context.buffer).setBigUint64(this.#nonce.length, BigInt(++this.#counter))

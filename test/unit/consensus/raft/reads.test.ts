@@ -25,7 +25,7 @@ describe('reads by read index (Raft §6.4)', () => {
     const reads = begin()
     const waiting = [0, 1, 2].map((at) => {
       const read = reads.add(10_000)
-      reads.ask(at)
+      reads.ask(at * 20)
       return codeFrom(read)
     })
     reads.retry(300, 240)
@@ -34,6 +34,20 @@ describe('reads by read index (Raft §6.4)', () => {
     expect(reads.ask(301)).to.equal(undefined)
     reads.failAll()
     return Promise.all(waiting)
+  })
+
+  it('gathers new reads until the last request is answered or 10 ms old', async () => {
+    const reads = begin()
+    const waiting = [reads.add(1000)]
+    const first = reads.ask(0)!
+    waiting.push(reads.add(1000))
+    expect(reads.ask(9)).to.equal(undefined)
+    reads.answered(first, 7, 7)
+    expect(reads.ask(9)).to.not.equal(undefined)
+    waiting.push(reads.add(1000))
+    expect([reads.ask(18), reads.ask(19)].map(Boolean)).to.deep.equal([false, true])
+    reads.failAll()
+    expect(await Promise.all(waiting.map(codeFrom))).to.deep.equal([undefined, 'E_NO_QUORUM', 'E_NO_QUORUM'])
   })
 
   it('waits until the index is applied, and no longer than its deadline', async () => {
