@@ -1,4 +1,4 @@
-import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 import { etcdError, GrpcError } from './status.ts'
 
 /**
@@ -11,6 +11,8 @@ import { etcdError, GrpcError } from './status.ts'
 export type Kind = 'bytes' | 'string' | 'bool' | 'int' | 'id' | 'uid' | readonly string[] | (() => Message<object>)
 type Field = readonly [number: number, kind: Kind, repeated?: 'repeated']
 export type Values = Record<string, unknown>
+/** Bytes, or an unsigned number of 32 bits that is written as a varint. */
+type Part = Uint8Array | number
 
 /** Only transactions nest and repeat. These limits are above those of the store, and stop the decoder early. */
 export const MAX_DEPTH = 20
@@ -31,11 +33,12 @@ export class Message<T extends object> {
 
   /** Returns the message with gRPC's prefix: a flag for compression, and the length. */
   frame(value: T): Uint8Array {
-    const writer = new BinaryWriter().raw(new Uint8Array(5))
-    this.#write(writer, value as Values)
-    const bytes = writer.finish()
-    const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    frame.writeUInt32BE(frame.length - 5, 1)
+    const parts: Part[] = []
+    const size = this.#write(parts, value as Values)
+    const frame = Buffer.allocUnsafe(5 + size)
+    frame[0] = 0
+    let at = frame.writeUInt32BE(size, 1)
+    for (const part of parts) at = writePart(frame, at, part)
     return frame
   }
 
@@ -49,27 +52,33 @@ export class Message<T extends object> {
     }
   }
 
-  #write(writer: BinaryWriter, values: Values): void {
+  /** Lists the parts of a message first, so that one buffer is enough. @returns their size */
+  #write(parts: Part[], values: Values): number {
+    let size = 0
     for (const [name, [number, kind, repeated]] of this.fields) {
       const value = values[name]
       if (value === undefined) continue
-      if (repeated) for (const one of value as unknown[]) Message.#writeValue(writer, number, kind, one)
-      else if (!isDefault(kind, value)) Message.#writeValue(writer, number, kind, value)
+      if (repeated) for (const one of value as unknown[]) size += Message.#writeValue(parts, number, kind, one)
+      else if (!isDefault(kind, value)) size += Message.#writeValue(parts, number, kind, value)
     }
+    return size
   }
 
-  static #writeValue(writer: BinaryWriter, number: number, kind: Kind, value: unknown): void {
-    writer.tag(number, wireTypeOf(kind))
+  static #writeValue(parts: Part[], number: number, kind: Kind, value: unknown): number {
+    const tagSize = add(parts, (number << 3) | wireTypeOf(kind))
     if (typeof kind === 'function') {
-      kind().#write(writer.fork(), value as Values)
-      writer.join()
-    } else if (typeof kind === 'object') writer.uint32(kind.indexOf(value as string))
-    else if (kind === 'bytes') writer.bytes(value as Uint8Array)
-    else if (kind === 'string') writer.string(value as string)
-    else if (kind === 'bool') writer.bool(value as boolean)
-    else if (kind === 'id' || kind === 'uid') writer.uint64(BigInt(`0x0${value as string}`))
-    else if (value === (value as number) >>> 0) writer.uint32(value as number)
-    else writer.int64(BigInt(value as number))
+      const at = parts.push(0) - 1
+      const size = (parts[at] = kind().#write(parts, value as Values))
+      return tagSize + sizeOf(size) + size
+    }
+    if (kind === 'bytes' || kind === 'string') {
+      const bytes = kind === 'bytes' ? (value as Uint8Array) : Buffer.from(value as string)
+      return tagSize + add(parts, bytes.length) + add(parts, bytes)
+    }
+    if (typeof kind === 'object') return tagSize + add(parts, kind.indexOf(value as string))
+    if (kind === 'id' || kind === 'uid') return tagSize + add(parts, varintOf(BigInt(`0x0${value as string}`)))
+    const whole = Number(value)
+    return tagSize + add(parts, whole === whole >>> 0 ? whole : varintOf(BigInt(whole)))
   }
 
   #read(reader: BinaryReader, end: number, depth: number, left: { elements: number }): Values {
@@ -100,6 +109,34 @@ export class Message<T extends object> {
     if (reader.pos !== end) throw new RangeError('a field is longer than its message')
     return values
   }
+}
+
+function add(parts: Part[], part: Part): number {
+  parts.push(part)
+  return sizeOf(part)
+}
+
+function sizeOf(part: Part): number {
+  return typeof part === 'number' ? Math.ceil((32 - Math.clz32(part | 1)) / 7) : part.length
+}
+
+/** @returns the position after the part */
+function writePart(frame: Buffer, at: number, part: Part): number {
+  if (typeof part !== 'number') {
+    frame.set(part, at)
+    return at + part.length
+  }
+  for (; part > 0x7f; part >>>= 7) frame[at++] = part | 0x80
+  frame[at] = part
+  return at + 1
+}
+
+function varintOf(number: bigint): Uint8Array {
+  const bytes: number[] = []
+  let rest = BigInt.asUintN(64, number)
+  for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80)
+  bytes.push(Number(rest))
+  return Uint8Array.from(bytes)
 }
 
 function readScalar(reader: BinaryReader, kind: Exclude<Kind, () => unknown>, name: string): unknown {
