@@ -23,7 +23,7 @@ describe('kairos-mesh/client', () => {
     expect(await remote.count({ to: 1000 })).to.have.length(1000)
     expect(await failureOf(remote.echo())).to.include({ code: 'E_PARAMETER' })
     expect(await failureOf(remote.call('nothing'))).to.include({ code: 'E_NO_ROUTE' })
-    expect(await failureOf(remote.echo({ text: 'ü'.repeat(1_100_000) }))).to.include({ code: 'E_BODY_TOO_LARGE' })
+    expect(await failureOf(remote.echo({ text: 'ü'.repeat(1_600_000) }))).to.include({ code: 'E_BODY_TOO_LARGE' })
     remote.close()
     expect(await failureOf(remote.echo({ text: '' }))).to.include({ code: 'E_ABORTED' })
     expect(await failureOf(connect({ url: scene.url, token: 'wrong' }))).to.include({ code: 'E_UNAUTHORIZED' })

@@ -41,11 +41,11 @@ for (const transport of ['socket', 'url'])
       expect(scene.state.revision).to.equal(0)
     })
 
-    it('takes large calls right behind the token, and refuses a message over 2 MiB', async () => {
+    it('takes large calls right behind the token, and refuses a message over 3 MiB', async () => {
       const rpc = await open()
       rpc.send('rpc.authenticate', { token: TOKEN })
-      expect((await rpc.ask('echo', { text: 'x'.repeat(2_000_000) })).result.text).to.have.length(2_000_000)
-      rpc.send('echo', { text: 'x'.repeat(2_100_000) })
+      expect((await rpc.ask('echo', { text: 'x'.repeat(3_000_000) })).result.text).to.have.length(3_000_000)
+      rpc.send('echo', { text: 'x'.repeat(3_200_000) })
       const { code } = await rpc.closed
       if (transport === 'url') expect(code).to.equal(1009)
     })
