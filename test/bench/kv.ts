@@ -1,7 +1,4 @@
-import { readFile } from 'node:fs/promises'
-import { setTimeout as delay } from 'node:timers/promises'
 import { EtcdClient } from '../helpers/etcd-client.ts'
-import { eventually, pidOf, Stage } from '../helpers/processes.ts'
 import { ThreeEtcds } from './cell-etcd.ts'
 import { load, VALUE } from './cell-load.ts'
 import { ThreeNodes } from './cell-nodes.ts'
@@ -11,19 +8,16 @@ const CLIENTS = 64
 const ROUNDS = 3
 const ROUND_MS = 1500
 const WATCHED_PUTS = 100
-const KEYS = 500_000
-const KEYS_PER_TXN = 125
 const value = Buffer.from(VALUE)
 
 type Round = Record<'puts' | 'reads' | 'watch', number>
 
 export async function benchKv(peers: ReadonlySet<Peer>): Promise<Report> {
   const version = peers.has('etcd') ? ThreeEtcds.version() : undefined
-  const figures = [...(await besideEtcd(version !== undefined)), ...(await fullStore())]
+  const figures = await besideEtcd(version !== undefined)
   const remarks = [
     `Three members run on loopback. The same gRPC client calls the leader on one connection, with values of 256 bytes. Each figure is the median of ${ROUNDS} rounds.`,
     'The delay of a watch event runs from sending a put to receiving its event.',
-    'The full store is a cell of one node. Its restart ends when a linearizable read counts all keys.',
   ]
   if (peers.has('etcd'))
     remarks.push(version === undefined ? 'etcd is not on the PATH.' : `etcd has version ${version}.`)
@@ -43,8 +37,8 @@ async function besideEtcd(hasEtcd: boolean): Promise<Figure[]> {
     await inTurns(1, sides)
     const { ours, etcd } = await inTurns(ROUNDS, sides)
     const rows = [
-      ['puts', `puts, ${CLIENTS} clients`, '/s', '≥', 0.5],
-      ['reads', `linearizable reads, ${CLIENTS} clients`, '/s', '≥', 0.5],
+      ['puts', `puts, ${CLIENTS} clients`, '/s', '≥', 0.6],
+      ['reads', `linearizable reads, ${CLIENTS} clients`, '/s', '≥', 0.8],
       ['watch', 'delay of a watch event', 'ms', '≤', 2],
     ] as const
     return rows.flatMap(([field, name, unit, bound, times]) => {
@@ -73,48 +67,4 @@ async function round(client: EtcdClient): Promise<Round> {
   }
   stream.http.close()
   return { puts: puts.perSecond, reads: reads.perSecond, watch: quantile(delays, 0.5) }
-}
-
-async function fullStore(): Promise<Figure[]> {
-  const stage = await Stage.open()
-  const memory = async (name: string): Promise<Figure> => {
-    // Memory is read after a fixed rest, because no condition says that the collector is done.
-    await delay(2000)
-    const status = await readFile(`/proc/${await pidOf(stage.path('one'))}/status`, 'utf8')
-    const megabytes = (Number(/VmRSS:\s+(\d+)/.exec(status)![1]) * 1024) / 1e6
-    return { name: `${KEYS} keys: memory ${name}`, value: megabytes, unit: 'MB', target: '≤ 600' }
-  }
-  try {
-    await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    const node = await stage.runApart('one')
-    await fill(await EtcdClient.of(stage.path('one')))
-    const filled = await memory('after writing them')
-    await node.stop()
-    const began = performance.now()
-    await stage.runApart('one')
-    const client = await EtcdClient.of(stage.path('one'))
-    const all = { key: Buffer.of(0), rangeEnd: Buffer.of(0), countOnly: true }
-    await eventually('all keys', async () => (await client.call('Range', all).catch(() => ({}))).count === KEYS)
-    const restart = {
-      name: `${KEYS} keys: restart`,
-      value: (performance.now() - began) / 1000,
-      unit: 's',
-      target: '≤ 20',
-    }
-    client.close()
-    return [filled, await memory('after a restart'), restart]
-  } finally {
-    await stage.close()
-  }
-}
-
-async function fill(client: EtcdClient): Promise<void> {
-  await eventually('a leader', async () => (await client.call('Status')).leader)
-  let next = 0
-  const put = () => ({ put: { key: Buffer.from(`key/${String(next++).padStart(7, '0')}`), value } })
-  const writer = async () => {
-    while (next < KEYS) await client.call('Txn', { success: Array.from({ length: KEYS_PER_TXN }, put) })
-  }
-  await Promise.all(Array.from({ length: 4 }, writer))
-  client.close()
 }

@@ -53,4 +53,31 @@ describe('keys beside a node of a released version', function () {
       await checkout.remove()
     }
   })
+
+  it('keep the earlier limits beside the last release, and raise them when it is upgraded', async function () {
+    const checkout = await Checkout.of('754b92c')
+    if (checkout === undefined) return this.skip()
+    const cell = await RealCell.open({ apart: true })
+    const put = (node, key, value) => cell.call(node, 'kv/put', { body: { key, value } })
+    const large = 'x'.repeat(1_572_864)
+    try {
+      await cell.found('a')
+      await cell.enter('old', await cell.ticket('a'))
+      await cell.run('old', { bin: checkout.bin })
+      await cell.voters(2)
+      await eventually('a write', async () => (await put('old', 'first', 'v')).ok)
+      const answers = await Promise.all(['a', 'a', 'a', 'old'].map((node, n) => put(node, `k${n}`, 'v')))
+      expect(new Set(answers.map(({ data }) => data.revision)).size).to.equal(4)
+      const refusal = await put('a', 'large', large)
+      expect(refusal.code).to.equal('E_KV_TOO_LARGE')
+      expect(JSON.stringify(refusal)).to.include('old does not know')
+      await cell.end('old')
+      await cell.run('old')
+      await eventually('the larger value', async () => (await put('a', 'large', large)).ok)
+      expect((await cell.call('old', 'kv/list?key=large')).data.entries[0].value).to.have.length(large.length)
+    } finally {
+      await cell.close()
+      await checkout.remove()
+    }
+  })
 })
