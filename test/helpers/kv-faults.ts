@@ -9,7 +9,7 @@ import { eventually } from './processes.ts'
 import { disturb, Wire } from './wire.ts'
 
 const NAMES = ['a', 'b', 'c']
-const PAUSE_MS = 50
+const PAUSE_MS = 100
 
 /**
  * The revisions claim one order of all operations, so no search is needed. The history is linearizable if that order
@@ -52,7 +52,7 @@ export function itStaysLinearizable(disrupt): void {
   async function client(node, id) {
     const seen = {}
     for (let n = 0; isWriting; n++) {
-      await Promise.all(['x', 'y', 'z'].map((lane) => act(node, id + lane, n, seen)))
+      await Promise.all([...'uvwxyz'].map((lane) => act(node, id + lane, n, seen)))
       await delay(PAUSE_MS)
     }
   }
@@ -89,7 +89,7 @@ export function itStaysLinearizable(disrupt): void {
     const since = performance.now()
     const count = (node) =>
       history.filter((one) => one.node === node && one.began > since && one.value && one.answer.ok)
-    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 6), 90_000)
+    return eventually(`writes through ${nodes}`, async () => nodes.every((node) => count(node).length >= 9), 90_000)
   }
 
   before(async () => {
