@@ -209,5 +209,3 @@ export class FollowPeers {
     this.#pauses.set(peer.toString(), { times, untilMs: performance.now() + ms })
   }
 }
-
-export { rest as delay }

@@ -1,13 +1,13 @@
 import type { Libp2p, PeerId } from '@libp2p/interface'
 import { codeOf, messageOf, CodedError } from '../../../protocols/shared/errors.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { verifyAside } from '../../../protocols/shared/signature.ts'
 import { createSyncClient, SYNC_PROTOCOL, THIN_PROTOCOL, type SyncClient } from '../../../protocols/sync/index.ts'
 import type { Service } from '../../base/host/service.ts'
 import { catchUp } from './range-sync.ts'
 import { followOne } from './head-sync.ts'
 import {
-  delay,
   FollowPeers,
   FOLLOW_OPTIONS,
   type Source,
@@ -164,7 +164,7 @@ class Follower implements ChainSync {
     if (best > this.#init.chain.height) await this.#catchUp(sources)
     if (best > this.#init.chain.height) return
     this.#pace.enter('following')
-    await delay(everyMs - (performance.now() % everyMs), AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
+    await rest(everyMs - (performance.now() % everyMs), AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
   }
 
   async #follow(sources: readonly Source[]): Promise<void> {
@@ -205,7 +205,7 @@ class Follower implements ChainSync {
   async #wait(state: FollowState, problem: string | undefined): Promise<void> {
     this.#pace.enter(state, problem)
     const ms = state === 'idle' ? this.#options.checkMs : this.#options.retryMs
-    await delay(ms, AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
+    await rest(ms, AbortSignal.any([this.#stopped.signal, this.#waiting.signal]))
   }
 }
 

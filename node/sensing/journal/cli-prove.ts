@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { exportEpoch } from '../../mesh/chain/index.ts'
@@ -36,7 +37,7 @@ export function registerProve(journal: Command, io: Io): void {
       const client = createClient(io)
       const index = 'index' in entry ? entry.index : (await client.ask(showMemory, entry)).index
       const fixed = epoch === undefined ? undefined : await fixedAt(client, index)
-      const proof = await wholeOf(client.bytes(proveEntry, { index, size: fixed?.size }))
+      const proof = await buffer(client.bytes(proveEntry, { index, size: fixed?.size }))
       if (epoch !== undefined && fixed !== undefined)
         await writeOutput(io, epoch, client.bytes(exportEpoch, { height: fixed.height }))
       await writeOutput(io, output, [proof], { isText: true })
@@ -66,10 +67,4 @@ type Entry = { index: number } | { time: number }
 function entryArgument(text: string): Entry {
   const index = /^\d{1,15}$/.test(text) ? Number(text) : undefined
   return index === undefined ? { time: timeArgument(text) } : { index }
-}
-
-async function wholeOf(chunks: ReturnType<Client['bytes']>): Promise<Uint8Array> {
-  const all: Uint8Array[] = []
-  for await (const chunk of chunks) all.push(chunk)
-  return Buffer.concat(all)
 }
