@@ -14,6 +14,8 @@ const OUTSIDE_A_NODE = [
   'node/sensing/journal/time-argument.ts',
   'node/sensing/journal/verify-fixed.ts',
   'node/compute/sandbox/runtime/console.ts',
+  'node/state/kv/transfer/copy.ts',
+  'node/state/kv/transfer/types.ts',
   'node/ops/maintenance/api-source.ts',
   'node/ops/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',

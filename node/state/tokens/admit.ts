@@ -16,9 +16,13 @@ export function admitTokens(load: () => Promise<Tokens>): Admit {
   const first = async (proof: string | X509Certificate) => {
     loaded = await load().catch((error: unknown) => {
       if (codeOf(error) !== 'E_NOT_IN_ROLE') throw error
-      throw new CodedError('E_UNAUTHORIZED', 'this node is not a full node, so it cannot check capability tokens', {
-        hint: 'call a full node of the token’s cell with --api URL (`kairos peers` shows the roles), or use this node’s own api.token',
-      })
+      throw new CodedError(
+        'E_UNAUTHORIZED',
+        'this node is neither a full nor a light node, so it cannot check capability tokens',
+        {
+          hint: 'call a full node of the token’s cell with --api URL (`kairos peers` shows the roles), or use this node’s own api.token',
+        },
+      )
     })
     return loaded.authenticate(proof)
   }

@@ -5,13 +5,14 @@ import type { Tokens } from './types.ts'
 /** Capability tokens for programs, and the operator's policy, which limits all tokens. */
 export const tokens = defineFeature<Tokens>({
   name: 'tokens',
-  roles: ['full'],
+  roles: ['full', 'light'],
   verbs: { token: () => import('./cli-token.ts'), policy: () => import('./cli-policy.ts') },
   otherNames: { 'user add': 'token create NAME --allow ACTION', 'user list': 'token ls' },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   events: ['token', 'policy'],
+  queries: { tokens: { columns: [['STANDING', 0, (row) => row.at('standing').text()]] } },
   service: () => import('./service.ts'),
   onStolen: async (node, peerId): Promise<void> => (await node.load(tokens)).endIssuedBy(peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },

@@ -158,7 +158,10 @@ function lastExpiry(all: readonly (readonly [string, number, string])[]): number
   return Math.max(0, ...all.map(([, expires]) => expires))
 }
 
-function documentOf({ id, subject, rights, expires }: Terms, renewUntil: number | null): Omit<IssuedToken, 'token'> {
+export function documentOf(
+  { id, subject, rights, expires }: Terms,
+  renewUntil: number | null,
+): Omit<IssuedToken, 'token'> {
   const until = renewUntil === null ? null : new Date(renewUntil).toISOString()
   return { id, subject, rights: rights.map(rightText), expires: new Date(expires).toISOString(), renewUntil: until }
 }

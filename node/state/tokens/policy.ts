@@ -104,7 +104,10 @@ export function partsOf(text: string): Uint8Array<ArrayBuffer>[] {
 
 /** @returns undefined if the cell has no policy */
 export function agreedPolicy(tree: Tree): Policy | undefined {
-  const parts = [...policyParts.entries(tree)].map(([, part]) => part)
+  return policyOf([...policyParts.entries(tree)].map(([, part]) => part))
+}
+
+export function policyOf(parts: readonly Uint8Array[]): Policy | undefined {
   if (parts.length === 0) return undefined
   let text = ''
   try {

@@ -11,10 +11,12 @@ import { MAX_TOKENS, records } from './commands.ts'
 import { policyHandlers, tokenHandlers } from './handlers.ts'
 import { checkExpiry } from './expiry.ts'
 import { Ledger } from './ledger.ts'
+import { createOnLightNode } from './light.ts'
 import { authorizeNames } from '../../files/names/index.ts'
 import { agreedPolicy, type Policy } from './policy.ts'
 import { parseRights } from './rights.ts'
 import type { TokenRow } from './routes.ts'
+import { answerStanding } from './standing-query.ts'
 import { tokensAt, withdrawalOf } from './standing.ts'
 import type { Tokens } from './types.ts'
 import { Verifier } from './verifier.ts'
@@ -22,6 +24,10 @@ import { Verifier } from './verifier.ts'
 const POLICY_KEYS = featureMapKeys('policy')
 
 export function create(node: NodeContext): RunningFeature<Tokens> {
+  return node.cellState === undefined ? createOnLightNode(node) : createOnFullNode(node)
+}
+
+function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
   const cell = node.cellState!
   let agreed: { policy: Policy | undefined } | undefined
   const policy = () => (agreed ??= { policy: agreedPolicy(cell.tree) }).policy
@@ -64,6 +70,7 @@ export function create(node: NodeContext): RunningFeature<Tokens> {
     provides,
     stop: async () => void unsubscribe(),
     handlers: [...tokenHandlers({ ...parts, certificates }), ...policyHandlers(parts)],
+    answers: { tokens: answerStanding(node) },
     tasks: [
       { name: 'end expired tokens', everyMs: 250, isPunctual: true, run: () => verifier.endExpired() },
       { name: 'forget expired tokens', everyMs: 600_000, delayMs: 60_000, run: () => ledger.forgetExpired(retained) },

@@ -13,6 +13,8 @@ const REASONS = {
 }
 export type Standing = keyof typeof REASONS | 'valid'
 
+type Identity = Pick<Grant, 'subject' | 'id' | 'key'>
+
 export function recordName({ subject, id }: Pick<Grant, 'subject' | 'id'>): string {
   return `${subject}/${id}`
 }
@@ -22,13 +24,13 @@ export function keyHash(key: string): string {
 }
 
 /** The member that issued or renewed this copy of a token. */
-export function signerOf(tree: Tree, grant: Grant): string | undefined {
+export function signerOf(tree: Tree, grant: Identity): string | undefined {
   const wanted = keyHash(grant.key)
   return keys.get(tree, recordName(grant))?.find(([known]) => known === wanted)?.[2]
 }
 
 /** Says what the agreed state holds about a token, apart from its expiry. */
-export function standingOf(tree: Tree, grant: Grant): Standing {
+export function standingOf(tree: Tree, grant: Identity): Standing {
   const record = records.get(tree, recordName(grant))
   if (record === undefined) return 'unknown'
   const by = signerOf(tree, grant)

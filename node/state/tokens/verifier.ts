@@ -144,7 +144,7 @@ function cacheKeyOf(proof: string | X509Certificate): string | bigint {
   return typeof proof === 'string' ? proof : BigInt(`0x${proof.fingerprint256.replaceAll(':', '')}`)
 }
 
-function grantIn(token: string): Grant {
+export function grantIn(token: string): Grant {
   try {
     return readToken(token)
   } catch (error) {

@@ -178,6 +178,29 @@ describe('keys in a mesh of two cells and a light node', () => {
     }
   })
 
+  it('accepts a token on the light node, with its rights, the policy and its revocation', async () => {
+    const create = (node) =>
+      did(node, 'token', 'create', 'app', '--allow', 'kv.read:t/', '--allow', 'kv.write:t/', '-q')
+    const [token, foreign] = [await create('alpha'), await create('beta')]
+    const set = (key) => ['--token', token, 'kv', 'set', key, '1']
+    await did('lamp', ...set('t/a'))
+    expect(await refused('lamp', ...set('other'))).to.include('E_FORBIDDEN')
+    expect(await refused('lamp', '--token', token, 'pin', 'ls')).to.include('E_FORBIDDEN')
+    expect(await refused('lamp', '--token', foreign, 'kv', 'get', 't/a')).to.include('not known to this cell')
+    const input = 'forbid (principal, action == Action::"kv.write", resource);'
+    await mesh.stage.did('alpha', ['policy', 'set', '-'], { input })
+    expect(await refused('lamp', ...set('t/a'))).to.include('of the policy forbids')
+    await mesh.stage.did('alpha', ['policy', 'set', '-'], { input: '' })
+    await did('lamp', ...set('t/a'))
+    const url = (await readFile(mesh.stage.path('lamp', 'api'), 'utf8')).trim()
+    const open = (path) => fetch(`${url}/api/v1/${path}`, { headers: { authorization: `Bearer ${token}` } })
+    expect(await (await open('tokens/self')).json()).to.include({ subject: 'app' })
+    const watch = await open('kv/watch?prefix=t/')
+    await did('alpha', 'token', 'revoke', 'app')
+    expect(await watch.text()).to.include('revoked')
+    expect(await refused('lamp', ...set('t/a'))).to.include('the token was revoked')
+  })
+
   it('moves keys and leases to another cell, and writes nothing from a damaged or conflicting export', async () => {
     const [file, damaged] = [mesh.stage.path('keys.jsonl'), mesh.stage.path('damaged.jsonl')]
     const lease = await did('alpha', 'kv', 'lease', 'grant', '--for', '1h')
@@ -196,5 +219,14 @@ describe('keys in a mesh of two cells and a light node', () => {
     expect(await did('beta', 'kv', 'ls', 'move/')).to.equal('move/a = 1\nmove/b = 2')
     expect(await did('beta', 'kv', 'lease', 'show', lease)).to.include('move/a')
     expect(await did('beta', 'kv', 'get', 'move/b', '--json')).to.include('expires')
+  })
+
+  it('refuses a token on the light node while its cell is away', async () => {
+    const token = await did('alpha', 'token', 'create', 'reader', '--allow', 'reg.read', '-q')
+    await did('lamp', 'space', 'create', 'own')
+    await did('lamp', 'reg', 'set', 'own/door', 'open')
+    await did('lamp', '--token', token, 'reg', 'get', 'own/door')
+    await mesh.end('alpha')
+    expect(await refused('lamp', '--token', token, 'reg', 'get', 'own/door')).to.include('cannot check the token')
   })
 })

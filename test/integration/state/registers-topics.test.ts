@@ -173,11 +173,6 @@ describe('registers, topics and schemas in a mesh', () => {
     await shows('alpha', 'own/level', '2')
   })
 
-  it('tell the holder of a capability token to go from a light node to a full node', async () => {
-    const token = await did('alpha', 'token', 'create', 'app', '--allow', 'reg.read', '-q')
-    expect(await refused('guest', '--token', token, 'reg', 'get', 'own/door')).to.match(/not a full node[^]*--api URL/)
-  })
-
   it('keep both sides of a partition through kill -9, until somebody observes', async () => {
     await Promise.all([mesh.end('guest'), mesh.end('beta')])
     await setMany('alpha', 'north')

@@ -1,0 +1,127 @@
+// How a light node asks a full node of its cell about a token (protocols/query/spec.md, `tokens`).
+import { hash } from 'node:crypto'
+import { z } from 'zod'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { QueryAnswer } from '../../base/host/query-topic.ts'
+import { fullNodesOf, isOfCell } from '../../mesh/membership/index.ts'
+import type { Grant } from './blocks.ts'
+import { policyParts, records } from './commands.ts'
+import { policyOf, type Policy } from './policy.ts'
+import { recordName, standingOf, type Standing } from './standing.ts'
+
+const ASK_MS = 3000
+const MAX_ASKED = 4
+/** A full node answers eight queries of one peer at a time. */
+const MAX_AT_ONCE = 4
+const MAX_WAITING = 1024
+
+const question = z.object({ subject: z.string(), id: z.string(), key: z.string(), policy: z.string() })
+const head = z.object({
+  standing: z.enum(['valid', 'revoked', 'stolen', 'void', 'unknown', 'replaced']),
+  renewUntil: z.number().nullable(),
+  policy: z.string(),
+})
+const part = z.object({ part: z.string() })
+const MAX_ROWS = 17
+
+export interface Verdict {
+  standing: Standing
+  renewUntil: number | null
+  policy: Policy | undefined
+  /** When the question was sent, by `performance.now`. */
+  askedAt: number
+}
+
+export function answerStanding({ membership, cellState }: NodeContext): QueryAnswer {
+  return async function* (params, { peer }) {
+    const asked = question.safeParse(params).data
+    if (asked === undefined || peer === undefined || !isOfCell(membership, peer, ['light'])) return
+    await cellState!.read()
+    const { tree } = cellState!
+    const standing = standingOf(tree, asked)
+    const parts = standing === 'valid' ? [...policyParts.entries(tree)].map(([, bytes]) => Buffer.from(bytes)) : []
+    const policy = parts.length === 0 ? '' : hash('sha256', Buffer.concat(parts))
+    yield { standing, policy, renewUntil: records.get(tree, recordName(asked))?.renewUntil ?? null }
+    if (policy !== asked.policy) for (const bytes of parts) yield { part: bytes.toString('base64') }
+  }
+}
+
+export class StandingAsker {
+  readonly #node: NodeContext
+  readonly #slots = new Semaphore(MAX_AT_ONCE)
+  /** Callers share a question only until it is sent, so each gets an answer that is newer than its call. */
+  readonly #unsent = new Map<string, Promise<Verdict>>()
+  #known: { hash: string; policy: Policy | undefined } = { hash: '', policy: undefined }
+  #answeredLast: string | undefined
+
+  constructor(node: NodeContext) {
+    this.#node = node
+  }
+
+  /** @throws {CodedError} E_NO_QUORUM, E_CELL_BUSY, E_MEMBER_OUTDATED */
+  async ask(grant: Grant): Promise<Verdict> {
+    const name = `${recordName(grant)} ${grant.key}`
+    if (!this.#unsent.has(name)) {
+      if (this.#unsent.size >= MAX_WAITING) throw new CodedError('E_CELL_BUSY', 'too many tokens wait for their check')
+      const queuedAt = performance.now()
+      const send = (): Promise<Verdict> => {
+        this.#unsent.delete(name)
+        if (performance.now() - queuedAt > MAX_ASKED * ASK_MS) throw unchecked('the cell answers too slowly')
+        return this.#askAny(grant)
+      }
+      this.#unsent.set(name, this.#slots.run(send))
+    }
+    return this.#unsent.get(name)!
+  }
+
+  async #askAny(grant: Grant): Promise<Verdict> {
+    const { membership } = this.#node
+    const peers = fullNodesOf(this.#node, membership.self.cell).map(String)
+    peers.sort((a, b) => Number(b === this.#answeredLast) - Number(a === this.#answeredLast))
+    let failure = unchecked('it knows no full node of its cell')
+    for (const peer of peers.slice(0, MAX_ASKED)) {
+      try {
+        const verdict = await this.#askOne(peer, grant)
+        this.#answeredLast = peer
+        return verdict
+      } catch (error) {
+        const name = membership.member(peer)?.name ?? peer
+        failure = codeOf(error) === 'E_QUERY_UNKNOWN' ? outdated(name) : unchecked(`${name}: ${messageOf(error)}`)
+      }
+    }
+    throw failure
+  }
+
+  async #askOne(peer: string, { subject, id, key }: Grant): Promise<Verdict> {
+    const [known, askedAt, signal] = [this.#known, performance.now(), AbortSignal.timeout(ASK_MS)]
+    const params: Record<string, string> = { subject, id, key, policy: known.hash }
+    const rows: unknown[] = []
+    for await (const { data, error } of this.#node.operations.query('tokens', { peer }, signal, params)) {
+      if (error !== undefined) throw new CodedError(error.code, error.message)
+      if (rows.push(data) > MAX_ROWS) throw new Error('the answer is too long')
+    }
+    signal.throwIfAborted()
+    if (rows.length === 0) throw new Error('it does not know this node as a light node of its cell')
+    const { policy: policyHash, ...verdict } = head.parse(rows[0])
+    if (policyHash === '') return { ...verdict, askedAt, policy: undefined }
+    if (policyHash === known.hash) return { ...verdict, askedAt, policy: known.policy }
+    const parts = rows.slice(1).map((row) => Buffer.from(part.parse(row).part, 'base64'))
+    if (hash('sha256', Buffer.concat(parts)) !== policyHash) throw new Error('the policy is incomplete')
+    this.#known = { hash: policyHash, policy: policyOf(parts) }
+    return { ...verdict, askedAt, policy: this.#known.policy }
+  }
+}
+
+export function unchecked(reason: string): CodedError {
+  return new CodedError('E_NO_QUORUM', `this light node cannot check the token (${reason})`, {
+    hint: 'try again when it reaches a quorum of its cell, or use this node’s own api.token',
+  })
+}
+
+function outdated(name: string): CodedError {
+  return new CodedError('E_MEMBER_OUTDATED', `${name} runs a release that checks no tokens for light nodes`, {
+    hint: `upgrade ${name}, or call it directly with --api URL`,
+  })
+}
