@@ -7,17 +7,18 @@ import { readAddress } from './read-address.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
 import type { Network } from './types.ts'
 
-export async function peersOf({ network, pool }: Pick<Parts, 'network' | 'pool'>): Promise<PeerRow[]> {
+interface PeerParts extends Pick<Parts, 'network'> {
+  /** The reports that this node has heard. */
+  pool: { ageSeconds(peerId: string): PeerRow['reportAgeSeconds'] }
+}
+
+export async function peersOf({ network, pool }: PeerParts): Promise<PeerRow[]> {
   const rows = await network.peers()
   return rows.map((peer) => ({ ...peer, reportAgeSeconds: pool.ageSeconds(peer.peerId) }))
 }
 
 /** @throws {CodedError} E_DIAL_FAILED, or the peer's refusal */
-export async function connectTo(
-  parts: Pick<Parts, 'network' | 'pool'>,
-  address: string,
-  signal: AbortSignal,
-): Promise<PeerRow> {
+export async function connectTo(parts: PeerParts, address: string, signal: AbortSignal): Promise<PeerRow> {
   const peerId = await parts.network.connect(address, signal)
   const row = (await peersOf(parts)).find((peer) => peer.peerId === peerId)
   if (row === undefined) throw new CodedError('E_DIAL_FAILED', `${peerId} hung up after it was dialled`)
