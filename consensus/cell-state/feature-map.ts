@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { defineCodec } from '../../protocols/shared/codec.ts'
+import { defineCodec, type Codec } from '../../protocols/shared/codec.ts'
 import type { Draft } from './draft.ts'
 import { MAX_FEATURE_BYTES, MAX_FEATURE_KEYS, MAX_VALUE_BYTES } from './limits.ts'
 import { featureUseRecord, KEY, readRecord, type Result } from './records.ts'
@@ -69,14 +69,6 @@ export function defineFeatureMap<Value>(
   const codec = defineCodec(`state ${name}`, MAX_VALUE_BYTES, schema)
   const prefix = KEY.feature(name, '')
 
-  /** A value that cannot be decoded again must not be written, because reading it would stop every member. */
-  const isValid = (key: string, value: Value): boolean => {
-    try {
-      return FEATURE_KEY.test(key) && codec.decode(codec.encode(value)) !== undefined
-    } catch {
-      return false
-    }
-  }
   const sizeOf = (draft: Draft, key: string): number => {
     const value = get(draft.tree, prefix + key)
     return value === undefined ? 0 : key.length + value.byteLength
@@ -98,15 +90,16 @@ export function defineFeatureMap<Value>(
       return { keys, bytes }
     },
     set(draft, key, value) {
-      if (!isValid(key, value)) return { ok: false, code: 'E_COMMAND_MALFORMED' }
+      const written = FEATURE_KEY.test(key) ? readableBytes(codec, value) : undefined
+      if (written === undefined) return { ok: false, code: 'E_COMMAND_MALFORMED' }
       const before = sizeOf(draft, key)
       const isNew = before === 0
       const [keys, bytes] = useIn(draft.tree)
-      const use: [number, number] = [keys + Number(isNew), bytes - before + key.length + codec.encode(value).byteLength]
+      const use: [number, number] = [keys + Number(isNew), bytes - before + key.length + written.byteLength]
       if (use[0] > maxKeys || use[1] > maxBytes || (isNew && draft.room === 0)) return FULL
-      if (!draft.tryWrite(prefix + key, codec.encode(value))) return FULL
+      if (!draft.tryWrite(prefix + key, written)) return FULL
       if (isNew) draft.room -= 1
-      draft.set(KEY.featureUse(name), featureUseRecord, use)
+      if (use[0] !== keys || use[1] !== bytes) draft.set(KEY.featureUse(name), featureUseRecord, use)
       return { ok: true }
     },
     delete(draft, key) {
@@ -118,6 +111,16 @@ export function defineFeatureMap<Value>(
       else draft.set(KEY.featureUse(name), featureUseRecord, [keys - 1, bytes - before])
       return { ok: true }
     },
+  }
+}
+
+/** A value that cannot be decoded again must not be written, because reading it would stop every member. */
+function readableBytes<Value>(codec: Codec<Value>, value: Value): Uint8Array | undefined {
+  try {
+    const bytes = codec.encode(value)
+    return codec.decode(bytes) === undefined ? undefined : bytes
+  } catch {
+    return undefined
   }
 }
 

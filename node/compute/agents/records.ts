@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import {
   defineFeatureMap,
+  get,
   MAX_FEATURE_BYTES,
   MAX_FEATURE_KEYS,
   type Tree,
@@ -21,7 +22,17 @@ const PER_AGENT = { maxKeys: MAX_AGENTS, maxBytes: MAX_FEATURE_BYTES }
 /** `generation` rises with every move and update. `born` is the first generation, and `time` is when it began. */
 const agent = z.strictObject({ ...program, owner: word, generation: whole, born: whole, time: whole })
 export type AgentRecord = z.output<typeof agent>
-export const agentRecords = defineFeatureMap('agents', agent, PER_AGENT)
+const storedAgents = defineFeatureMap('agents', agent, PER_AGENT)
+/** A step reads its agent's record six times in a cell of three, so a record is decoded once for each stored value. */
+const decoded = new WeakMap<Uint8Array, AgentRecord>()
+export const agentRecords: typeof storedAgents = {
+  ...storedAgents,
+  get(tree, name) {
+    const stored = get(tree, storedAgents.keyOf(name))
+    if (stored !== undefined && !decoded.has(stored)) decoded.set(stored, Object.freeze(storedAgents.get(tree, name)!))
+    return stored && decoded.get(stored)
+  },
+}
 
 /** The committed steps, the messages ever stored, those that still wait, and the last cron slot. */
 const head = z.tuple([whole, whole, whole, whole])

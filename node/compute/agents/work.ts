@@ -7,6 +7,8 @@ import { HinderedStep } from './retries.ts'
 import type { Step } from './step-commands.ts'
 import type { Vault } from './vault.ts'
 
+const MAX_HASHED_KEYS = 16
+
 /** A message in a mailbox. */
 export interface Mail {
   method: string
@@ -64,6 +66,8 @@ export class Work {
   readonly #cell: { readonly tree: Tree }
   #state: Map<string, string> | undefined
   #lastMail: number | undefined
+  /** Most steps change the same few keys, and each hash is an HMAC. */
+  readonly #stateKeys = new Map<string, string>()
 
   constructor(name: string, cell: { readonly tree: Tree }, vault: Vault) {
     const { tree } = cell
@@ -135,6 +139,12 @@ export class Work {
     return { step, keys: keys + parts + sends.length + Number(reply !== null) }
   }
 
+  #stateKey(key: string): string {
+    if (this.#stateKeys.size > MAX_HASHED_KEYS) this.#stateKeys.clear()
+    if (!this.#stateKeys.has(key)) this.#stateKeys.set(key, `s/${this.#vault.hash(key)}`)
+    return this.#stateKeys.get(key)!
+  }
+
   #write(done: Outcome, book: Bookkeeping, now: number): { writes: Step['writes']; keys: number } {
     const vault = this.#vault
     const writes = new Map<string, Uint8Array | null>()
@@ -143,9 +153,9 @@ export class Work {
       writes.set(key, vault.seal(JSON.stringify(value)))
       keys += Number(isNew)
     }
-    for (const key of done.removed) if (this.state.delete(key)) writes.set(`s/${vault.hash(key)}`, null)
+    for (const key of done.removed) if (this.state.delete(key)) writes.set(this.#stateKey(key), null)
     for (const [key, value] of done.set) {
-      put(`s/${vault.hash(key)}`, [key, value], !this.state.has(key))
+      put(this.#stateKey(key), [key, value], !this.state.has(key))
       this.state.set(key, JSON.stringify(value))
     }
     const fired = book.timer === undefined ? [] : [{ name: book.timer, delay: null, data: undefined }]

@@ -1,5 +1,7 @@
 import { getPriority } from 'node:os'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
+import { sharedBarrier } from '../../../../node/compute/agents/batcher.ts'
 import { methodsOfScript } from '../../../../node/compute/agents/calls.ts'
 import { Engine } from '../../../../node/compute/agents/engine.ts'
 import { blameOf, Retries } from '../../../../node/compute/agents/retries.ts'
@@ -43,6 +45,22 @@ describe('a failed step of an agent', () => {
     } finally {
       await engine.stop()
     }
+  })
+})
+
+describe('the read barrier of agents', () => {
+  it('gives all who call during one read the next, and starts that even if the first hangs', async () => {
+    const reads = []
+    const barrier = sharedBarrier(() => new Promise((resolve) => reads.push(resolve)))
+    const first = barrier()
+    while (reads.length < 1) await nextTurn()
+    const later = [barrier(), barrier()]
+    while (reads.length < 2) await nextTurn()
+    reads[0]()
+    expect(await Promise.race([later[0].then(() => 'later'), first.then(() => 'first')])).to.equal('first')
+    reads[1]()
+    await Promise.all(later)
+    expect(reads).to.have.length(2)
   })
 })
 
