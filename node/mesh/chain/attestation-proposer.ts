@@ -116,8 +116,9 @@ export class AttestationProposer {
     const shared = this.#unattestedChange(operator)
     // The difference can be negative, because a recovery may have moved the chain's time back.
     const isEarly = this.#proposed !== undefined && Math.abs(state.time - this.#proposed.time) < T_PACE_MS
-    // A summary already carries the cell's T, and every light node would have to receive the attestation.
-    const isSaid = shared === 0 && (hasSummaries(state.policy) || hasAttestedT(operator, t))
+    // A summary carries the cell's T, and every light node receives attestations, so a mere change of T needs none.
+    const hasT = hasSummaries(state.policy) ? Boolean(operator.attested?.t) === Boolean(t) : hasAttestedT(operator, t)
+    const isSaid = shared === 0 && hasT
     if (!isSilent && hasAttestedFacts(operator, facts) && (isEarly || isSaid)) return undefined
     const content = hex(encode({ t, shared, ...facts }))
     const isInFlight = this.#proposed?.content === content && state.height < this.#proposed.epoch + PATIENCE

@@ -11,7 +11,7 @@ import { ReportPublisher } from './report-publisher.ts'
 import { ReportPool } from './reports.ts'
 import { createCoherence, type CoherenceService } from './service.ts'
 import { signalConfig } from './settings.ts'
-import { SummaryExchange } from './summaries/exchange.ts'
+import { mayBeSite, SummaryExchange } from './summaries/exchange.ts'
 import { warningsOf } from './warnings.ts'
 
 type Head = () => Uint8Array | undefined
@@ -115,8 +115,7 @@ function createPublisher(
     cell: {
       topic: parts.summaries.names.reports,
       isUsed: () => hasSummaries(mesh.state.policy),
-      // A node in low power learns of an epoch too late to report for it.
-      isSite: node.config.power !== 'low',
+      isSite: mayBeSite(node),
       has: parts.summaries.isOfCell,
     },
     onReport: (envelope, report) =>

@@ -202,7 +202,7 @@ for (const release of RELEASES) {
         await oldNode.stop()
         await stage.run('old')
         await eventually('the motion is accepted', async () => (await stage.kairos('old', motion)).code === 0)
-        await eventually('both have switched', async () => /summaries +on/.test(await did('new', 'validators')))
+        await eventually('both have switched', async () => /summaries: +on/.test(await did('new', 'validators')))
         expect(await read('new', 'epoch', 'verify', before)).to.include({ recomputed: true })
         const ticket = (await stage.did('old', ['invite', '--role', 'light', '-q'])).trim()
         const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))

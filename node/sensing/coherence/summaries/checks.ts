@@ -6,6 +6,7 @@ import { reportIn } from '../../../../protocols/phase/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
+import { mayBeSite } from './exchange.ts'
 
 const CHECK = 'own report'
 /** One late report is normal, so a site is told only if this many epochs in a row lack its report. */
@@ -13,10 +14,10 @@ const EXAMINED_EPOCHS = 3
 
 /** Tells a site whether the latest epochs counted its report, and if not, why. */
 export async function checkOwnReport(node: Parts): Promise<Finding[]> {
-  const { mesh, membership, coherence, config } = node
+  const { mesh, membership, coherence } = node
   const { height, policy, operators } = mesh.state
   if (!hasSummaries(policy) || !coherence.isLive) return []
-  if (config.power === 'low') return [good(CHECK, 'a node in low power is no signal site, so its reports do not count')]
+  if (!mayBeSite(node)) return [good(CHECK, 'this node is no signal site, because of `power` or `phase.light_site`')]
   if (!operators.some(({ cell }) => cell === membership.self.cell))
     return [good(CHECK, `the cell ${membership.self.cell} has no weight in the chain, so its reports do not count`)]
   // An epoch carries the reports of the one before it, and the first report may have come too late.

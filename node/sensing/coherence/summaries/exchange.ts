@@ -33,6 +33,11 @@ export interface SummaryExchangeInit {
   authors: Pick<AuthorLookup, 'ask'>
 }
 
+/** A node in low power learns of an epoch too late to report for it. */
+export function mayBeSite({ config, membership }: Pick<EarlyContext, 'config' | 'membership'>): boolean {
+  return membership.self.role === 'full' || (config.power !== 'low' && config.phase.light_site)
+}
+
 /** Connects this node to the topics of a mesh with summaries (protocols/summary/spec.md). It is idle in other meshes. */
 export class SummaryExchange {
   readonly topics: readonly TopicSpec[]
@@ -95,10 +100,10 @@ export class SummaryExchange {
 
   /** Only the cell's full nodes receive a light node's report. */
   #reachMembers(report: PhaseReport): void {
-    const { network, config } = this.#node
+    const { network } = this.#node
     const members = this.#membersOf(this.#node.membership.self.cell).map(peerOf)
     const away = members.filter((peer) => network.libp2p.getConnections(peer).length === 0)
-    const wanted = config.power === 'low' ? 0 : Math.min(MEMBERS_OF_SITE, members.length)
+    const wanted = Math.min(mayBeSite(this.#node) ? MEMBERS_OF_SITE : 1, members.length)
     const missing = wanted - (members.length - away.length)
     if (missing <= 0) return
     // Sites start at different members, and each report tries the next ones.
@@ -115,6 +120,8 @@ export class SummaryExchange {
     const node = this.#node
     const { network, cellState: cell, metrics } = node
     if (this.#hearsGossip) network.pubsub.subscribe(this.names.summaries)
+    // A relay may be the only peer of a site, so it forwards the reports of its own cell.
+    if (node.membership.self.role === 'relay') network.pubsub.subscribe(this.names.reports)
     if (cell === undefined) return
     const tell = (bytes: Uint8Array): void => this.#send(this.names.signing, bytes)
     const signer = new CellSigner({ node, cell, isOfCell: this.isOfCell, tell, publish: (one) => this.#publish(one) })

@@ -1,0 +1,46 @@
+import { expect } from 'chai'
+import { summaryWith } from '../../../../consensus/chain/inclusion.ts'
+import { compareSiteReports, summariesIn } from '../../../../consensus/chain/summary.ts'
+import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
+import { ReportProofs } from '../../../../node/mesh/chain/report-proofs.ts'
+import { reportIn } from '../../../../protocols/phase/index.ts'
+import { MemorySublevel } from '../../../helpers/memory-sublevel.ts'
+import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
+
+describe('the reports that a cell of forty sites keeps', () => {
+  const mesh = new TestMesh({ a: 1 }, {}, 3)
+  const sites = Array.from({ length: 40 }, (_, at) => new TestNode('a', `site-${at}`))
+  let proofs: ReportProofs
+
+  /** Keeps an epoch in which all sites but the first have reported. */
+  function keep(epoch: number) {
+    const reports = sites.slice(1).map((site) => mesh.report(site, [1000, 0], epoch, 1, 5))
+    const ordered = reports.map((bytes) => siteReport(reportIn(bytes), bytes)!).sort(compareSiteReports)
+    proofs.keep(
+      epoch,
+      ordered.map(({ bytes }) => bytes),
+    )
+    return summariesIn(mesh.mesh, [mesh.summary('a', sites, reports)])
+  }
+
+  beforeEach(() => {
+    const store = new MemorySublevel()
+    const membership = { self: { cell: 'a' }, member: () => undefined }
+    const network = { libp2p: { peerId: mesh.nodes[0]!.peerId } }
+    proofs = new ReportProofs({ store: () => store, membership, network, mesh: { keep: 2, state: mesh.state } } as any)
+  })
+
+  it('prove the report of a site that the summary does not name, and no report of a silent site', async () => {
+    const summaries = keep(1)
+    const inclusion = (await proofs.find(summaries, sites[7]!.key))!
+    expect(summaryWith(inclusion, summaries)).to.equal(summaries[0])
+    expect(reportIn(inclusion.report).author).to.deep.equal(sites[7]!.key)
+    expect(await proofs.find(summaries, sites[0]!.key)).to.equal(undefined)
+  })
+
+  it('are deleted after their epoch', async () => {
+    const [oldest, kept] = [1, 2, 3, 4].map(keep)
+    expect(await proofs.find(kept!, sites[7]!.key)).to.have.property('cell', 'a')
+    expect(await proofs.find(oldest!, sites[7]!.key).catch((error) => error.code)).to.equal('E_REPORT_NOT_KEPT')
+  })
+})
