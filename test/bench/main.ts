@@ -17,6 +17,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   admission: async () => (await import('./admission.ts')).benchAdmission,
   cell: async () => (await import('./cell.ts')).benchCell,
   state: async () => (await import('./state.ts')).benchState,
+  disk: async () => (await import('./state-keys.ts')).benchStateKeys,
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   jobs: async () => (await import('./jobs.ts')).benchJobs,
   names: async () => (await import('./names.ts')).benchNames,
@@ -37,11 +38,11 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   learn: async () => (await import('./learn.ts')).benchLearn,
   page: async () => (await import('./page.ts')).benchPage,
 }
-/** What is asked for by one name: blocks that move, and pins that hold them. */
-const COMPANIONS: Record<string, string> = { content: 'pins' }
+/** Groups that run whenever another one is named. */
+const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
-/** The time limit of one group. */
-const LONGEST_MS = 900_000
+/** The time limit of one group. Writing gigabytes takes longer than the others need. */
+const longestMs = (name: string) => (name === 'disk' ? 3_600_000 : 900_000)
 
 type Measured = Record<string, Report | { error: string }>
 
@@ -116,7 +117,7 @@ async function writeResults(measured: Measured): Promise<void> {
 async function measure(name: string): Promise<Report> {
   const options = ['--alone', ...[...peers].map((peer) => `--${peer}`)]
   const args = ['--disable-warning=ExperimentalWarning', import.meta.filename, ...options, name]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: LONGEST_MS })
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: longestMs(name) })
   return JSON.parse(stdout) as Report
 }
 

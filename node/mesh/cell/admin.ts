@@ -139,16 +139,18 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
     if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
       this.#requireCurrent(peer.toString(), 'a member is in quarantine')
-    if (get(this.#tree, DIVIDER) !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys')
+    // The divider's value is the command version that the rows of the keys need.
+    const keys = get(this.#tree, DIVIDER)
+    if (keys !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys', keys[0])
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }
 
   /** Refuses earlier releases, which know nothing of generations, quarantines and keys, and would act on another state. */
-  #requireCurrent(peerId: string, reason: string): void {
+  #requireCurrent(peerId: string, reason: string, version = 0): void {
     const heads = this.#init.headsOf(peerId)
     if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
-    if (isOutdated(heads))
+    if (isOutdated(heads) || Number(heads['commands']) < version)
       throw new CodedError(
         'E_MEMBER_OUTDATED',
         `${this.#nameOf(peerId) || peerId} needs an upgrade: ${reason}, and an earlier release cannot follow that`,
