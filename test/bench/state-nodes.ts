@@ -54,11 +54,15 @@ export async function nodeFigures({ what, plant, maxRssMb }: StateCase): Promise
 }
 
 /** As if commands had led there: what the node had, and the entries, ascending, under the same applied index. */
-export async function plant(cell: RealCell, added: (before: Tree) => Iterable<TreeEntry>): Promise<void> {
+export async function plant(
+  cell: RealCell,
+  added: (before: Tree) => Iterable<TreeEntry>,
+  edit = (tree: Tree) => tree,
+): Promise<void> {
   const [directory, onFatal] = [cell.stage.path('a', 'cell', 'state'), () => undefined]
   const database = await openDatabase(directory, { ...STATE_DATABASE, onFatal })
   const store = await StateStore.open({ database, directory, onFatal }, new Uint8Array())
-  const before = store.tree!
+  const before = edit(store.tree!)
   await store.replaceAll(store.applied, merged([...allEntries(before)], added(before)))
   await store.close()
   await database.close()
