@@ -2,7 +2,7 @@
 // oxlint-disable-next-line import/no-unassigned-import
 import 'reflect-metadata'
 import * as x509 from '@peculiar/x509'
-import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto'
+import { KeyObject, webcrypto } from 'node:crypto'
 import { isIP } from 'node:net'
 
 /** Every TLS client supports this curve. */
@@ -51,6 +51,10 @@ function leafFor(usage: x509.ExtendedKeyUsage): x509.Extension[] {
   ]
 }
 
+function signingKeyOf({ key }: Identity) {
+  return crypto.subtle.importKey('pkcs8', x509.PemConverter.decodeFirst(key), ALGORITHM, false, ['sign'])
+}
+
 /** @param issuer - undefined for a certificate that signs itself */
 async function create(
   issuer: Identity | undefined,
@@ -72,7 +76,7 @@ async function create(
       notBefore: new Date(now - BACKDATED_MS),
       notAfter: new Date(expires),
       publicKey,
-      signingKey: issuer ? createPrivateKey(issuer.key).toCryptoKey(ALGORITHM, false, ['sign']) : privateKey,
+      signingKey: issuer ? await signingKeyOf(issuer) : privateKey,
       signingAlgorithm: ALGORITHM,
       extensions: [...extensions, ...identifiers],
     },
