@@ -60,6 +60,8 @@ export class StateStore {
   readonly #init: StateStoreInit
   readonly #nodes: NodeStore
   readonly #holds = new ViewHolds()
+  /** The first sweep that keeps only the core of a checkpoint deletes its top, so later sweeps find the core here. */
+  readonly #cores = new WeakMap<NodeRef, Link[]>()
   readonly #closed = new AbortController()
   #head: Head
   #hasStamp = false
@@ -290,8 +292,12 @@ export class StateStore {
 
   #coreOf(top: NodeRef): (NodeRef | Link)[] {
     if (top.layer !== DIVIDER_LAYER) return [top]
-    const [core] = decodeLinks(this.#nodes.links(top.id))
-    return core === undefined ? [] : [core]
+    let core = this.#cores.get(top)
+    if (core === undefined) {
+      const [link] = decodeLinks(this.#nodes.links(top.id))
+      this.#cores.set(top, (core = link === undefined ? [] : [link]))
+    }
+    return core
   }
 
   async #inBackground(work: Promise<void>): Promise<void> {

@@ -74,6 +74,20 @@ describe('the state store', () => {
     }
   })
 
+  it('keeps the core of a mark through several sweeps, after the rest of its checkpoint is deleted', () =>
+    cell.using(async ({ state }) => {
+      await state.save(first(200), 1)
+      const mark = withoutAnnex(state.tree!)
+      const core = () => Array.from(entries(mark, { prefix: 'key-' }), ([key]) => key)
+      const before = core()
+      for (let index = 2; index <= 5; index++) {
+        await state.save(filled(state.tree!, 200, `round ${index}`), index)
+        await sweep(state)
+      }
+      expect(cell.fatal).to.deep.equal([])
+      expect(core()).to.deep.equal(before)
+    }))
+
   it('keeps the nodes of a view, an iteration and a mark while they are held, and deletes them afterwards', async () => {
     await cell.using(({ state }) => state.save(first(), 1))
     await cell.using(async ({ state }) => {
