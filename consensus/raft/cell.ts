@@ -23,7 +23,8 @@ export class Cell {
   readonly #inbox: InMessage[] = []
   #isScheduled = false
   #isStopped = false
-  #cancelTick = () => {}
+  /** Undefined while no tick is due. */
+  #cancelTick: (() => void) | undefined
   /** Called when another member becomes the leader, or when this member stops. */
   #onSucceeded = () => {}
 
@@ -164,17 +165,27 @@ export class Cell {
     if (this.#isStopped) return
     this.#isStopped = true
     this.#onSucceeded()
-    this.#cancelTick()
+    this.#cancelTick?.()
     this.#proposals.failAll()
     this.#reads.failAll()
   }
 
   #tickLater(): void {
     if (this.#isStopped) return
-    this.#cancelTick = this.#init.clock.after(this.#options.tickMs, () => {
+    this.#cancelTick ??= this.#init.clock.after(this.#options.tickMs, () => {
+      this.#cancelTick = undefined
+      if (this.#isAtRest) return
       this.#tickLater()
       this.#tick()
     })
+  }
+
+  /** A leader without other members has nobody to send heartbeats to, so it needs no ticks until something happens. */
+  get #isAtRest(): boolean {
+    const { voters, votersOutgoing, learners } = this.configuration
+    const isAlone = this.status.role === 'leader' && voters.length + votersOutgoing.length + learners.length === 1
+    if (!isAlone || !this.#driver.isRunning || !this.#proposals.isEmpty || !this.#reads.isEmpty) return false
+    return nextChanges(this.#init.desired(), this.configuration, this.status).length === 0
   }
 
   #tick(): void {
@@ -214,6 +225,7 @@ export class Cell {
   #schedule(): void {
     if (this.#isScheduled || this.#isStopped) return
     this.#isScheduled = true
+    this.#tickLater()
     this.#init.clock.after(0, () => {
       this.#isScheduled = false
       if (this.#driver.isRunning) this.#turn()
@@ -244,6 +256,7 @@ export class Cell {
 
   #onStatus(status: EngineStatus, before: EngineStatus | undefined): void {
     this.#init.events.onStatus?.(status)
+    if (before !== undefined) this.#tickLater()
     if (status.leader === 0 || status.leader === before?.leader) return
     if (status.leader !== this.#init.id) this.#onSucceeded()
     // Requests that were forwarded to the previous leader may be lost, so they are sent again.
@@ -256,6 +269,8 @@ export class Cell {
     for (const one of applied) this.#proposals.applied(one)
     this.#reads.applied(this.applied)
     this.#init.events.onApplied?.(applied)
+    // The entries may have changed the desired members.
+    this.#tickLater()
     const { snapshotEvery, snapshotBytes } = this.#options
     const isDue = this.applied - this.snapshotIndex >= snapshotEvery || this.#driver.bytesSinceSnapshot >= snapshotBytes
     if (isDue && this.#driver.fetching.length === 0) this.#startSnapshot()

@@ -19,6 +19,7 @@ export function earlyContext(runtime: Runtime, services: Agreeing): EarlyContext
     clock,
     meshTime: {
       now: () => time().now(),
+      keep: () => time().keep(),
       boundMs: () => time().boundMs(),
       fromHost: (hostMs) => time().fromHost(hostMs),
     },

@@ -65,7 +65,7 @@ export class Runtime {
       types: declaredList('events'),
       rights: declaredTable('eventRights'),
     })
-    this.scheduler = new Scheduler(this.main, { tickMs: isLowPower ? LOW_POWER_TICK_MS : undefined })
+    this.scheduler = new Scheduler(this.main, { tickMs: isLowPower ? LOW_POWER_TICK_MS : undefined, gridMs: 1000 })
     this.features = new FeatureHost(allFeatures(), this.life)
     // A caller may ignore `stopped`, so its rejection must not count as unhandled.
     this.stopped.catch(() => undefined)

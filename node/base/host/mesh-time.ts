@@ -7,3 +7,11 @@ export interface MeshTime {
   /** Converts a recent time stamp that this machine's clock made to mesh time. */
   readonly fromHost: (hostMs: number) => number
 }
+
+export interface KeptMeshTime extends MeshTime {
+  /**
+   * A feature that reads `now()` awaits this once before. A node stores its time only while it is in use, and `now()` never
+   * passes the stored time.
+   */
+  readonly keep: () => Promise<void>
+}

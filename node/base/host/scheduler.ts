@@ -45,6 +45,8 @@ export interface TaskState {
 export interface SchedulerOptions {
   /** Runs start only at multiples of this time, so that the node wakes once for all of them. */
   tickMs?: number | undefined
+  /** Pauses of at least this time end at its nearest multiple, so that tasks of different paces share a wake-up. */
+  gridMs?: number
   /** A monotonic clock in milliseconds. */
   now?: () => number
 }
@@ -140,7 +142,8 @@ class Runner {
 
   #runAfter(pauseMs: number): void {
     if (this.#signal.aborted) return
-    const [now, tickMs] = [this.#context.now(), this.#tickMs]
+    const { gridMs = Infinity } = this.#context
+    const [now, tickMs] = [this.#context.now(), this.#tickMs || (pauseMs >= gridMs ? gridMs : 0)]
     // Rounding to the nearest tick keeps a task of one tick from skipping every other one.
     const ticks = Math.round((now + Math.max(pauseMs, tickMs)) / tickMs)
     const waitMs = tickMs === 0 || pauseMs === 0 ? pauseMs : ticks * tickMs - now

@@ -1,6 +1,8 @@
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client'
+import { sampleLagWhileScraped } from './loop-lag.ts'
 
-const LOW_POWER_LAG_MS = 60_000
+/** prom-client cannot be told not to sample the event loop's lag, so it samples this rarely. */
+const RARE_LAG_MS = 60_000
 
 /** What a number counts; the last word of a metric's name. */
 type Unit = 'bytes' | 'count' | 'entries' | 'ratio' | 'replicas' | 'seconds' | 'total'
@@ -33,8 +35,8 @@ export function createMetrics({ isLowPower = false } = {}): Metrics {
   const registry = new Registry()
   const refreshers: (() => void | Promise<void>)[] = []
   const registers = [registry]
-  // Measuring the event loop's lag wakes the process every 10 ms, which is most of what an idle light node costs.
-  collectDefaultMetrics({ register: registry, ...(isLowPower && { eventLoopMonitoringPrecision: LOW_POWER_LAG_MS }) })
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: RARE_LAG_MS })
+  if (!isLowPower) refreshers.push(sampleLagWhileScraped(registry))
   return {
     registry,
     counter: (name, help, labels = []) => new Counter({ name, help, labelNames: labels, registers }),

@@ -1,6 +1,7 @@
 import type { Libp2p } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Service } from '../../base/host/service.ts'
+import { Ticker } from '../../base/host/ticker.ts'
 
 const LOOK_EVERY_MS = 500
 const DIAL_TIMEOUT_MS = 10_000
@@ -19,10 +20,10 @@ export interface MemberDialerInit {
  * Keeps all members of a cell connected to each other. Members that joined through the same node know only that node,
  * and could not elect a leader if it failed.
  */
-export function createMemberDialer({ libp2p, members }: MemberDialerInit): Service {
+export function createMemberDialer({ libp2p, members }: MemberDialerInit): Service & { membersChanged(): void } {
   const abort = new AbortController()
   const absences = new Map<string, { since: number; triedAt: number }>()
-  let timer: NodeJS.Timeout | undefined
+  const ticker = new Ticker(LOOK_EVERY_MS, look, () => members().length > 0)
 
   function look(): void {
     const now = performance.now()
@@ -40,9 +41,10 @@ export function createMemberDialer({ libp2p, members }: MemberDialerInit): Servi
 
   return {
     name: 'acquaintance',
-    start: async () => void (timer = setInterval(look, LOOK_EVERY_MS)),
+    start: async () => ticker.start(),
+    membersChanged: ticker.wake,
     stop: async () => {
-      clearInterval(timer)
+      ticker.stop()
       abort.abort()
     },
   }

@@ -1,9 +1,10 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import type { Configuration } from '../../../wasm/raft/types.ts'
 import { revocationOf } from '../../../consensus/cell-state/index.ts'
 import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './machine.ts'
-import { addressees, leastId, standing } from './membership-queries.ts'
+import { addressees, desiredMembers, leastId, standing } from './membership-queries.ts'
 
 export interface CellPeersInit extends Pick<CellServiceInit, 'membership'> {
   machine: () => CellMachine
@@ -12,8 +13,10 @@ export interface CellPeersInit extends Pick<CellServiceInit, 'membership'> {
 /** Tells which peers belong to this cell, and under which Raft ids, according to the agreed state. */
 export class CellPeers {
   readonly #init: CellPeersInit
-  /** A cache, which is cleared when the membership changes. */
+  /** Caches, which are cleared when the membership changes. */
   readonly #leastIds = new Map<string, number>()
+  #others: string[] | undefined
+  #desired: { configuration: Configuration | undefined; members: ReturnType<typeof desiredMembers> } | undefined
 
   constructor(init: CellPeersInit) {
     this.#init = init
@@ -22,6 +25,7 @@ export class CellPeers {
   /** Must be called whenever the membership changes. */
   changed(): void {
     this.#leastIds.clear()
+    this.#others = this.#desired = undefined
   }
 
   /** Whether the peer is an admitted full node of this cell. */
@@ -48,8 +52,16 @@ export class CellPeers {
   }
 
   others(): string[] {
-    const peerIds = standing(this.#init.machine().tree).map(({ peerId }) => peerId)
-    return peerIds.filter((peerId) => peerId !== this.#init.membership.self.peerId)
+    return (this.#others ??= standing(this.#init.machine().tree)
+      .map(({ peerId }) => peerId)
+      .filter((peerId) => peerId !== this.#init.membership.self.peerId))
+  }
+
+  /** The members that Raft's configuration should have. The leader asks at every tick. */
+  desired(configuration: Configuration | undefined): ReturnType<typeof desiredMembers> {
+    if (this.#desired === undefined || this.#desired.configuration !== configuration)
+      this.#desired = { configuration, members: desiredMembers(this.#init.machine().tree, configuration) }
+    return this.#desired.members
   }
 
   byId(): Map<number, PeerId> {

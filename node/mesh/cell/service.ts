@@ -26,7 +26,7 @@ import type { CellServiceInit } from './init.ts'
 import { CellMachine, type Changes } from './machine.ts'
 import { openCellStores, type CellStores } from './open.ts'
 import { CellPeers } from './peers.ts'
-import { cellRecord, desiredMembers, rootOf, standing } from './membership-queries.ts'
+import { cellRecord, rootOf, standing } from './membership-queries.ts'
 import { isOfferLost } from './restore.ts'
 import { StateView } from './state-view.ts'
 import type { CellStatusDocument } from './schemas.ts'
@@ -266,7 +266,7 @@ export class NodeCell implements CellService {
       loadEngine: () => loadRaft(),
       seed: randomBytes(6).readUIntBE(0, 6),
       nonce: randomBytes(8),
-      desired: () => desiredMembers(this.#machine.tree, this.#cell?.configuration),
+      desired: () => this.#peers.desired(this.#cell?.configuration),
       events: {
         onStatus: (status) => this.#noteStatus(status),
         onApplied: () => this.#cell && this.#leaderTasks?.applied(this.#cell),
@@ -368,6 +368,7 @@ export class NodeCell implements CellService {
 
   #membersChanged(): void {
     this.#peers.changed()
+    this.#memberDialer.membersChanged()
     this.#keepVersions()
     this.#leaderTasks?.membersChanged()
     this.#transport.members(this.#peers.byId())

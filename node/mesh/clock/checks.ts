@@ -1,6 +1,6 @@
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { TimeConfig } from './config.ts'
-import type { SourceRow, TimeReading } from './mesh/mesh-clock.ts'
+import type { SourceRow, TimeQuality } from './mesh/mesh-clock.ts'
 import { aheadOrBehind, msText, summaryText } from './text.ts'
 
 /** A machine that NTP keeps is closer than this. */
@@ -10,7 +10,7 @@ const MAX_EXCESS_MS = 15_000
 const LOW_POWER_BOUND_MS = 1000
 
 export function checkMeshClock(
-  reading: TimeReading,
+  reading: TimeQuality,
   sources: readonly SourceRow[],
   config: TimeConfig,
   isLowPower = false,
@@ -22,7 +22,7 @@ export function checkMeshClock(
   ]
 }
 
-function meshClock(reading: TimeReading, sources: readonly SourceRow[], isLowPower: boolean): Finding {
+function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPower: boolean): Finding {
   const check = 'mesh clock'
   const summary = summaryText(reading)
   const namesOf = (state: SourceRow['state']): string =>
@@ -45,7 +45,7 @@ function meshClock(reading: TimeReading, sources: readonly SourceRow[], isLowPow
   )
 }
 
-function hostClock({ hostAheadMs, boundMs }: TimeReading, config: TimeConfig): Finding[] {
+function hostClock({ hostAheadMs, boundMs }: TimeQuality, config: TimeConfig): Finding[] {
   if (!(Math.abs(hostAheadMs) - boundMs > Math.max(HOST_TOLERANCE_MS, config.host_error_ms ?? 0))) return []
   const message = `is ${aheadOrBehind(hostAheadMs)}, compared with mesh time`
   return [
@@ -57,7 +57,7 @@ function hostClock({ hostAheadMs, boundMs }: TimeReading, config: TimeConfig): F
   ]
 }
 
-function listeners({ utcBoundMs }: TimeReading, sources: readonly SourceRow[], { sntp, udp }: TimeConfig): Finding[] {
+function listeners({ utcBoundMs }: TimeQuality, sources: readonly SourceRow[], { sntp, udp }: TimeConfig): Finding[] {
   const findings: Finding[] = []
   const slow = sources.filter(({ via }) => via === 'stream').map(({ name }) => name)
   if (udp.listen !== undefined && slow.length > 0)

@@ -24,9 +24,9 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-function documentOf(node: NodeContext): TimeDocument {
+async function documentOf(node: NodeContext): Promise<TimeDocument> {
   const { cell, chain } = recordedTimes(node)
-  const { time, state, boundMs, utcBoundMs, hostAheadMs } = node.use(clock).read()
+  const { time, state, boundMs, utcBoundMs, hostAheadMs } = await node.use(clock).readOnce()
   return {
     time: preciseIso(time),
     unixMs: time,

@@ -42,6 +42,7 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
   return {
     provides: meshClock,
     async start() {
+      if (config.sntp.listen !== undefined || node.config.signal.source !== 'none') await meshClock.keep()
       if (config.udp.listen !== undefined || config.sntp.listen !== undefined)
         await (await import('./listeners.ts')).listen(node, config, meshClock, sockets)
       await handler.start()
@@ -67,8 +68,8 @@ export async function create(node: EarlyContext, config: TimeConfig): Promise<Ru
         run: (signal) => meshClock.dialLeader(signal),
       },
     ],
-    status: () => [{ label: 'time', text: summaryText(meshClock.read()) }],
-    checks: () => [checkJump(node), ...checkMeshClock(meshClock.read(), meshClock.rows(), config, isLowPower)],
+    status: () => [{ label: 'time', text: summaryText(meshClock.quality()) }],
+    checks: () => [checkJump(node), ...checkMeshClock(meshClock.quality(), meshClock.rows(), config, isLowPower)],
   }
 }
 
@@ -78,7 +79,7 @@ export async function signTime(
   meshClock: MeshClock,
   sha256: Uint8Array,
 ): Promise<SignedTime | null> {
-  const { time, boundMs, utcBoundMs } = meshClock.read()
+  const { time, boundMs, utcBoundMs } = await meshClock.readOnce()
   const isUtc = Number.isFinite(utcBoundMs)
   const errorMs = isUtc ? utcBoundMs : boundMs
   if (!Number.isFinite(errorMs)) return null
@@ -96,7 +97,7 @@ function registerMetrics({ metrics }: EarlyContext, meshClock: MeshClock): void 
     'How far the clock of the machine is ahead of mesh time',
   )
   metrics.beforeScrape(() => {
-    const reading = meshClock.read()
+    const reading = meshClock.quality()
     inStep.set(reading.state === 'in step' ? 1 : 0)
     bound.set(reading.boundMs / 1000)
     utcBound.set(reading.utcBoundMs / 1000)

@@ -3,6 +3,7 @@ import type { Identify } from '@libp2p/identify'
 import type { Connection, ComponentLogger, Libp2p, MessageStream, PeerId } from '@libp2p/interface'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
+import { Ticker } from '../../base/host/ticker.ts'
 import { isOutlived, isSuspect, judgeLink, type LinkHealth } from './link-health.ts'
 
 const TICK_MS = 500
@@ -59,23 +60,28 @@ export class Liveness implements Service {
   readonly #stopped = new AbortController()
   /** Counts ticks, so a stall of this process is never held against a peer. */
   #now = 0
-  #timer: NodeJS.Timeout | undefined
+  readonly #ticker: Ticker
 
   constructor(init: LivenessInit) {
     this.#init = init
+    this.#ticker = new Ticker(
+      init.tickEveryMs ?? TICK_MS,
+      () => this.#tick(),
+      () => this.#links.size > 0,
+    )
     this.#log = init.logger.forComponent('kairos:liveness')
   }
 
   async start(): Promise<void> {
-    const { libp2p, tickEveryMs = TICK_MS } = this.#init
+    const { libp2p } = this.#init
     libp2p.addEventListener('connection:open', this.#onOpen)
     libp2p.addEventListener('connection:close', this.#onClose)
     for (const connection of libp2p.getConnections()) this.#track(connection)
-    this.#timer = setInterval(() => this.#tick(), tickEveryMs)
+    this.#ticker.start()
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#ticker.stop()
     this.#init.libp2p.removeEventListener('connection:open', this.#onOpen)
     this.#init.libp2p.removeEventListener('connection:close', this.#onClose)
     this.#stopped.abort()
@@ -108,6 +114,7 @@ export class Liveness implements Service {
   }
 
   #track(connection: Connection): void {
+    this.#ticker.wake()
     const times = { heardAt: this.#now, pingedAt: this.#now, outlivedAt: undefined, roundTripMs: 0, roundTrips: [] }
     const link: Tracked = { connection, ...times, isPingOpen: false, isInDoubt: false, isSpare: false }
     this.#links.set(connection, link)

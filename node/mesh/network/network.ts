@@ -254,6 +254,7 @@ class MeshNetwork implements Network {
       this.pubsub.topicValidators.set(spec.topic, validator)
     }
     this.libp2p.addEventListener('peer:connect', ({ detail }) => {
+      this.#watchdog.joined()
       this.events.emit('connected', { peerId: detail.toString() })
     })
     this.libp2p.addEventListener('peer:disconnect', ({ detail }) => {

@@ -3,6 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
+import { Ticker } from '../../base/host/ticker.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
 import { withoutPeer } from './address-scope.ts'
@@ -59,11 +60,17 @@ export class Reconnect implements Service {
   readonly #init: ReconnectInit
   readonly #targets = new Map<string, Target>()
   readonly #stopped = new AbortController()
-  #timer: NodeJS.Timeout | undefined
+  readonly #ticker: Ticker
   #isNeeded: (peerId: string) => boolean = () => false
 
   constructor(init: ReconnectInit) {
     this.#init = init
+    const everyMs = TICK_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
+    this.#ticker = new Ticker(
+      everyMs,
+      () => this.#tick(),
+      () => init.isLowPower === true || this.#lacksTarget(),
+    )
   }
 
   async start(): Promise<void> {
@@ -75,12 +82,12 @@ export class Reconnect implements Service {
     for (const address of this.#init.bootstrap) this.#add('bootstrap', peerIdOf(address), [multiaddr(address)])
     this.#init.libp2p.addEventListener('peer:discovery', this.#onDiscovery)
     this.#init.libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
-    this.#timer = setInterval(() => this.#tick(), TICK_MS * (this.#init.isLowPower ? LOW_POWER_SLOWDOWN : 1))
+    this.#ticker.start()
     this.#tick()
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#ticker.stop()
     this.#stopped.abort()
     this.#init.libp2p.removeEventListener('peer:discovery', this.#onDiscovery)
     this.#init.libp2p.removeEventListener('peer:disconnect', this.#onDisconnect)
@@ -113,6 +120,11 @@ export class Reconnect implements Service {
     return this.#missingPeers() > 0
   }
 
+  #lacksTarget(): boolean {
+    const connected = new Set(this.#init.libp2p.getPeers().map(String))
+    return [...this.#targets].some(([key, { dialling }]) => dialling || !connected.has(key))
+  }
+
   #missingPeers(): number {
     const { libp2p } = this.#init
     if (this.#init.isLowPower) return LOW_POWER_PEERS - libp2p.getPeers().length
@@ -131,6 +143,7 @@ export class Reconnect implements Service {
   readonly #onDisconnect = ({ detail }: CustomEvent<PeerId>): void => {
     const target = this.#targets.get(detail.toString())
     if (target !== undefined) postpone(target, 0)
+    this.#ticker.wake()
   }
 
   #add(kind: Target['kind'], peerId: PeerId | undefined, addresses: Multiaddr[]): void {
@@ -139,6 +152,7 @@ export class Reconnect implements Service {
     const isAddress = peerId === undefined
     const waiting = { attempt: 0, dueMs: 0, dialling: false }
     this.#targets.set(key, { kind, peerId, isAddress, addresses: [...addresses, ...known], ...waiting })
+    this.#ticker.wake()
   }
 
   /** Dials only as many peers as are missing, and first those that the node depends on. */

@@ -1,5 +1,6 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Service } from '../../base/host/service.ts'
+import { Ticker } from '../../base/host/ticker.ts'
 import { GRAYLIST_THRESHOLD, INVALID_MESSAGE_WEIGHT } from './gossip.ts'
 import type { PeerScores } from './peer-score.ts'
 import { LOW_POWER_SLOWDOWN, WATCHDOG_INTERVAL_MS } from './limits.ts'
@@ -58,27 +59,35 @@ export class Watchdog implements Service {
   readonly #init: WatchdogInit
   /** The scores that were negative at the last check. */
   readonly #last = new Map<string, number>()
-  #timer: NodeJS.Timeout | undefined
+  readonly #ticker: Ticker
 
   constructor(init: WatchdogInit) {
     this.#init = init
-  }
-
-  async start(): Promise<void> {
-    this.#timer = setInterval(
+    const everyMs = WATCHDOG_INTERVAL_MS * (init.isLowPower ? LOW_POWER_SLOWDOWN : 1)
+    this.#ticker = new Ticker(
+      everyMs,
       () => this.#look(),
-      WATCHDOG_INTERVAL_MS * (this.#init.isLowPower ? LOW_POWER_SLOWDOWN : 1),
+      () => [...init.connected()].length > 0,
     )
   }
 
+  async start(): Promise<void> {
+    this.#ticker.start()
+  }
+
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#ticker.stop()
   }
 
   /** @returns a lookup of current scores, including the ledger, that uses one snapshot for all peers */
   scores(): (peerId: string) => number {
     const gossip = this.#gossipScores()
     return (peerId) => gossip.of(peerId) + this.#init.ledger.score(peerId)
+  }
+
+  /** To be called when a peer connects, because the watchdog rests while there is none. */
+  joined(): void {
+    this.#ticker.wake()
   }
 
   /** To be called when a peer leaves: gossipsub forgets its score when it comes back, the ledger does not. */

@@ -5,8 +5,10 @@ import { LAYERS, type EntryKind, type Said } from './entries.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 10_000
-/** The interval while there is no signal, so that an idle node writes little. */
-const SILENT_MS = 60_000
+/** The interval while only other nodes have a signal. */
+const LISTENING_MS = 60_000
+/** The interval while the mesh has no signal, so that an idle node writes little. */
+const SILENT_MS = 300_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
 
@@ -34,7 +36,9 @@ export function listen(node: Sources, say: (said: Said) => void): { stop(): void
   }
   const onTimer = (): void => {
     const silentMs = performance.now() - notedAt
-    if (node.coherence.isLive || silentMs > SILENT_MS - PHASE_MS / 2) notePhase()
+    const isHeard = node.coherence.isLive || node.pool.freshReports > 0
+    const pauseMs = node.coherence.isLive ? 0 : isHeard ? LISTENING_MS : SILENT_MS
+    if (silentMs > pauseMs - PHASE_MS / 2) notePhase()
   }
   void noteEvents(node, stopped.signal, (type, data) => {
     // The periodic values could miss the moment of the change.

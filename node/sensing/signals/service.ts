@@ -38,6 +38,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
   return {
     provides: signals,
     async start() {
+      await node.meshTime.keep()
       await authors.start()
       await registry.start()
     },

@@ -47,6 +47,11 @@ export class ForwardTime {
     return this.#last
   }
 
+  /** Returns what `read` would give under a high enough ceiling. The result must not be shown as a time. */
+  peek(estimate: number, now: number): number {
+    return this.#wanted(estimate, now)
+  }
+
   /** The node has joined the mesh. What it showed before had no bound, and is taken back if it was far ahead. */
   join(estimate: number): void {
     if (this.#last - estimate > MAX_PROVISIONAL_MS) this.#last = Math.max(estimate, Math.min(this.#last, this.#firm))

@@ -1,6 +1,6 @@
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { ClockState } from '../../../../protocols/time/index.ts'
-import type { MeshTime } from '../../../base/host/mesh-time.ts'
+import type { KeptMeshTime } from '../../../base/host/mesh-time.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { Bounds } from './course.ts'
 import { Discipline, type Moment, type Roster } from './discipline.ts'
@@ -18,16 +18,21 @@ const MAX_LEADERS = 3
 const SUSPEND_MS = 50
 /** The network usually connects a node to its cell by itself within this time. */
 const DIAL_AFTER_MS = 15_000
+/** After the time was last read, the ceiling is kept ahead of it for this long. */
+const IN_USE_MS = 30_000
 
 type Node = Pick<EarlyContext, 'clock' | 'membership' | 'mesh' | 'network' | 'store'>
 
-export interface TimeReading extends Bounds {
-  time: number
+export interface TimeQuality extends Bounds {
   state: ReturnType<Discipline['stateAt']>
   /** How far the machine's clock is ahead of the estimate of mesh time. */
   hostAheadMs: number
   /** How far `time` is ahead of that estimate, because it must not go backwards. */
   excessMs: number
+}
+
+interface TimeReading extends TimeQuality {
+  time: number
 }
 
 export interface SourceRow {
@@ -42,7 +47,7 @@ export interface SourceRow {
 }
 
 /** The mesh clock of a running node. It measures the validators in rounds, and hands the results to the discipline. */
-export class MeshClock implements MeshTime {
+export class MeshClock implements KeptMeshTime {
   readonly sources: Sources
   readonly #node: Node
   readonly #hostErrorMs: number
@@ -56,6 +61,8 @@ export class MeshClock implements MeshTime {
   #nextRoundAt = 0
   #dials = 0
   #isStopped = false
+  /** Until when the stored ceiling is kept ahead of the time, on the monotonic clock. */
+  #usedUntil = performance.now() + IN_USE_MS
 
   private constructor(node: Node, hostErrorMs: number, forward: ForwardTime) {
     this.#node = node
@@ -75,21 +82,44 @@ export class MeshClock implements MeshTime {
 
   readonly now = (): number => {
     const now = performance.now()
+    this.#usedUntil = Math.max(this.#usedUntil, now + IN_USE_MS)
     return this.#forward.read(this.#estimate(now), now)
   }
 
-  readonly boundMs = (): number => this.read().boundMs
+  readonly keep = (): Promise<void> => {
+    this.#usedUntil = Infinity
+    return this.raiseCeiling()
+  }
+
+  readonly boundMs = (): number => this.quality().boundMs
 
   readonly fromHost = (hostMs: number): number => {
     this.#noticeSuspend()
     return this.#estimate(hostMs - this.#hostOffsetMs)
   }
 
+  /** Reads the time once, on a node that may not have stored it for a while. */
+  async readOnce(): Promise<TimeReading> {
+    this.#usedUntil = Math.max(this.#usedUntil, performance.now() + IN_USE_MS)
+    await this.raiseCeiling()
+    return this.read()
+  }
+
+  /** Call `keep` first. */
   read(): TimeReading {
+    return this.#reading('read')
+  }
+
+  /** Describes the time without showing it, so that nothing needs to be stored. */
+  quality(): TimeQuality {
+    return this.#reading(this.#usedUntil === Infinity ? 'read' : 'peek')
+  }
+
+  #reading(how: 'read' | 'peek'): TimeReading {
     this.#noticeSuspend()
     const now = performance.now()
     const estimate = this.#estimate(now)
-    const time = this.#forward.read(estimate, now)
+    const time = this.#forward[how](estimate, now)
     const { boundMs, utcBoundMs } = this.#discipline.boundsAt(now)
     const excessMs = time - estimate
     return {
@@ -162,15 +192,16 @@ export class MeshClock implements MeshTime {
     await this.#node.network.connect(leaders[this.#dials++ % leaders.length]!, signal)
   }
 
-  /** Keeps the stored ceiling ahead of the time. Call it every second. */
+  /** Keeps the stored ceiling ahead of the time while the time is in use. Call it every second. */
   async raiseCeiling(): Promise<void> {
     const now = performance.now()
-    if (!this.#isStopped) await this.#forward.raise(this.#estimate(now), now, this.#discipline.hasJoined)
+    if (!this.#isStopped && now < this.#usedUntil)
+      await this.#forward.raise(this.#estimate(now), now, this.#discipline.hasJoined)
   }
 
   /** Lets the time go back to where the mesh is. @returns by how much it went back */
   async reset(): Promise<number> {
-    const before = this.now()
+    const { time: before } = await this.readOnce()
     this.#discipline.breakPromises()
     await this.#steer()
     const now = performance.now()

@@ -62,6 +62,7 @@ describe('cell: what fails, and starts again', () => {
     const { promise: reading, resolve: read } = Promise.withResolvers<void>()
     log.reading = reading
     isPoisoned = true
+    cell.unreachable(2)
     await until(() => members.traps.length === 1)
     isPoisoned = false
     let hasStopped = false

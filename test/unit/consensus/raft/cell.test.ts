@@ -25,6 +25,21 @@ describe('cell: one member after the other, in memory', () => {
     for (const values of others) expect(values).to.deep.equal(first)
   })
 
+  it('a lone leader sets no timer while nothing happens, and still takes commands', async () => {
+    members = new Members([1])
+    let timers = 0
+    const after = (ms: number, run: () => void) => {
+      timers += 1
+      const timer = setTimeout(() => ((timers -= 1), run()), ms)
+      return () => clearTimeout(timer)
+    }
+    const cell = await members.start(1, { clock: { now: () => performance.now(), after } })
+    for (const id of ['a', 'b']) {
+      expect(await put(cell, id)).to.include({ commandId: id })
+      await until(() => timers === 0)
+    }
+  })
+
   it('many commands share a write of the log: the group commit', async () => {
     members = new Members([1, 2, 3])
     await members.startAll()

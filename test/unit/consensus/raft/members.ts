@@ -136,7 +136,7 @@ export class Members {
   losesOffers = false
   /** one way, of every message */
   delayMs = 0
-  desired: DesiredMember[]
+  #desired: DesiredMember[]
   readonly #roots = new Map<string, string[]>([['first', []]])
   readonly #options: Partial<CellOptions>
   readonly #founders: number[]
@@ -144,7 +144,17 @@ export class Members {
   constructor(founders: number[], options: Partial<CellOptions> = {}) {
     this.#founders = founders
     this.#options = { tickMs: 5, retryMs: 200, ...options }
-    this.desired = founders.map((id) => ({ id, isRemoved: false }))
+    this.#desired = founders.map((id) => ({ id, isRemoved: false }))
+  }
+
+  get desired(): DesiredMember[] {
+    return this.#desired
+  }
+
+  /** In a node, the entry that changes the members also wakes a leader that rests. */
+  set desired(members: DesiredMember[]) {
+    this.#desired = members
+    for (const cell of this.cells.values()) void cell.receive([])
   }
 
   async start(id: number, changes: Partial<Parameters<typeof Cell.start>[0]> = {}): Promise<Cell> {

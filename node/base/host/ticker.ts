@@ -1,0 +1,39 @@
+/** Repeats a check only while there is something to check, so that an idle node is not woken for it. */
+export class Ticker {
+  readonly #everyMs: number
+  readonly #tick: () => void
+  readonly #isNeeded: () => boolean
+  #timer: NodeJS.Timeout | undefined
+  #isStarted = false
+
+  /** @param isNeeded - asked after each tick; when it returns false, the ticks pause until `wake` is called */
+  constructor(everyMs: number, tick: () => void, isNeeded: () => boolean) {
+    this.#everyMs = everyMs
+    this.#tick = tick
+    this.#isNeeded = isNeeded
+  }
+
+  start(): void {
+    this.#isStarted = true
+    this.wake()
+  }
+
+  /** Resumes the ticks. It does nothing before `start` and after `stop`. */
+  readonly wake = (): void => {
+    if (!this.#isStarted) return
+    this.#timer ??= setInterval(() => {
+      this.#tick()
+      if (!this.#isNeeded()) this.#pause()
+    }, this.#everyMs)
+  }
+
+  stop(): void {
+    this.#isStarted = false
+    this.#pause()
+  }
+
+  #pause(): void {
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+}
