@@ -10,6 +10,7 @@ import { isMet, PEERS, withoutDetails, type Bench, type Figure, type Peer, type 
 const GROUPS: Record<string, () => Promise<Bench>> = {
   coherence: async () => (await import('./coherence.ts')).benchCoherence,
   node: async () => (await import('./node.ts')).benchNode,
+  idle: async () => (await import('./idle.ts')).benchIdle,
   mesh: async () => (await import('./mesh.ts')).benchMesh,
   epochs: async () => (await import('./epochs.ts')).benchEpochs,
   clock: async () => (await import('./clock.ts')).benchClock,
