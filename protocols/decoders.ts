@@ -17,6 +17,7 @@ import { reachCodecs } from './reach/index.ts'
 import { recoveryCodecs } from './recovery/index.ts'
 import { signalsCodec } from './signals/index.ts'
 import { registersCodecs } from './registers/index.ts'
+import { paceCodec } from './pace/index.ts'
 import { statusCodec } from './status/index.ts'
 import { INCLUSION } from './summary/index.ts'
 import { syncCodecs } from './sync/index.ts'
@@ -52,6 +53,7 @@ export const DECODERS: readonly Decoder[] = [
   signalsCodec,
   ...registersCodecs,
   statusCodec,
+  paceCodec,
   INCLUSION.requests,
   ...syncCodecs,
   topicsCodec,

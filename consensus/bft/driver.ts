@@ -132,6 +132,11 @@ export class BftDriver {
     return promise
   }
 
+  /** Asks the application again whether it is busy, if the next height has not begun. */
+  look(): void {
+    this.#timer.end()
+  }
+
   /** Stops the driver and waits for pending disk and application calls. It is safe to call more than once. */
   async stop(): Promise<void> {
     this.#halt()

@@ -74,6 +74,8 @@ export interface ApplicationInit {
 export class EpochApplication implements Application {
   readonly reports: ReportPool
   readonly pending: PendingPool
+  /** Somebody waits for the epochs up to this height. */
+  awaited = 0
   readonly #init: ApplicationInit
   readonly #ports: EpochPorts
   #state: MeshState
@@ -104,7 +106,7 @@ export class EpochApplication implements Application {
   }
 
   get isBusy(): boolean {
-    return this.pending.isBusy || this.reports.isMoving
+    return this.awaited > this.height || this.pending.isBusy || this.reports.isMoving
   }
 
   get isIncomplete(): boolean {

@@ -2,6 +2,7 @@ import { CodedError } from '../../protocols/shared/errors.ts'
 import { FOUNDING_VALIDATORS, foundingValidators, powersOf } from '../light/powers.ts'
 import { DEFAULT_TRUSTING_MS } from '../light/skip.ts'
 import { keyOfPeerId } from '../light/text.ts'
+import { IDLE_FACTOR } from './pace.ts'
 import type { MeshState, Operator, Policy } from './types.ts'
 import { inOrder } from './validators.ts'
 
@@ -19,8 +20,6 @@ export interface GenesisLike {
     readonly founders: readonly { readonly peerId: string; readonly role: string }[]
   }[]
 }
-
-const IDLE_FACTOR = 10
 
 /**
  * The state that the first epoch follows on: the founders that are full nodes are their operators' members and, up to

@@ -1,8 +1,9 @@
-import { compareBytes, equalBytes } from '../light/bytes.ts'
+import { compareBytes } from '../light/bytes.ts'
 import { hex } from './cid.ts'
+import { hasMoved } from './pace.ts'
 import { reportersAfter, type OpenedReport } from './reports.ts'
-import { isCertified, type SignedSummary } from './summary.ts'
-import type { Extension, MeshState } from './types.ts'
+import { isCertified, sitesIn, type SignedSummary } from './summary.ts'
+import type { Extension, MeshState, Policy } from './types.ts'
 
 /** Validators wait for a cell that has sent a summary for one of this many latest final epochs. */
 const LATELY_EPOCHS = 2
@@ -90,8 +91,8 @@ export class SummaryPool {
 
   /** Whether a summary for the current epoch has other values than the last counted summary of its cell. */
   get isMoving(): boolean {
-    const { height } = this.#state
-    const isNews = ({ summary }: HeldSummary): boolean => !hasSameValues(summary, this.#counted.get(summary.cell))
+    const { height, policy } = this.#state
+    const isNews = ({ summary }: HeldSummary): boolean => differs(summary, this.#counted.get(summary.cell), policy)
     return this.#bestOf(height).some(isNews) || this.#bestOf(height + 1).some(isNews)
   }
 
@@ -110,9 +111,8 @@ function isBetter(one: HeldSummary, than: HeldSummary): boolean {
   return (than.summary.size - one.summary.size || compareBytes(one.digest, than.digest)) < 0
 }
 
-function hasSameValues({ sites, rhythms }: SignedSummary, other: SignedSummary | undefined): boolean {
-  if (other?.sites !== sites || other.rhythms.length !== rhythms.length) return false
-  return rhythms.every(
-    ([omega, packed], at) => omega === other.rhythms[at]![0] && equalBytes(packed, other.rhythms[at]![1]),
-  )
+function differs(summary: SignedSummary, counted: SignedSummary | undefined, policy: Policy): boolean {
+  if (counted?.sites !== summary.sites || counted.size !== summary.size) return true
+  const before = sitesIn(counted)
+  return sitesIn(summary).some(({ t, omega }, at) => omega !== before[at]!.omega || hasMoved(before[at]!.t, t, policy))
 }

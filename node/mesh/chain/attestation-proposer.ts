@@ -80,6 +80,19 @@ export class AttestationProposer {
     this.#mean = { epoch, t }
   }
 
+  /** Whether the chain lacks a change of the cell, or leaves out a member until a later epoch. */
+  get isWaiting(): boolean {
+    const { cell, mesh, name } = this.#init
+    const operator = operatorOf(name, mesh.state)
+    const facts = cell.isLeader ? factsOf(name, cell.tree, mesh.state) : undefined
+    if (operator === undefined || facts === undefined) return false
+    const isLeftOut = ({ peerId }: { peerId: string }) =>
+      (memberOf(cell.tree, peerId)?.leaving ?? 0) > mesh.state.height
+    return (
+      !hasAttestedFacts(operator, facts) || this.#unattestedChange(operator) > 0 || standing(cell.tree).some(isLeftOut)
+    )
+  }
+
   propose(): void {
     const isNotNow = this.#isProposing || this.#isStopped || !this.#init.cell.isLeader
     const proposed = isNotNow ? undefined : this.#due()

@@ -97,6 +97,11 @@ export class Attester implements Service {
     for (const end of this.#ends.splice(0)) end()
   }
 
+  /** Whether the cell needs another epoch: signatures are resent, and attestations proposed again, only after one. */
+  get isWaiting(): boolean {
+    return this.#own.length > 0 || this.#proposer.isWaiting
+  }
+
   /**
    * Called before a member leaves.
    *

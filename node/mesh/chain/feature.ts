@@ -1,3 +1,4 @@
+import { paceTopic } from '../../../protocols/pace/topic.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
@@ -20,5 +21,7 @@ export const chain = defineFeature({
     motion: { action: 'chain.read' },
   },
   queries: QUERIES,
+  manualGossip: (meshId) => [paceTopic(meshId)],
+  early: () => import('./pace-gossip.ts'),
   service: () => import('./handlers.ts'),
 })

@@ -6,6 +6,7 @@ import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { SyncHandler } from '../../../protocols/sync/index.ts'
+import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
 import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
@@ -20,6 +21,7 @@ import { keepers } from './keepers.ts'
 import { createFollowing, followProblem, syncClient, type ChainSync } from './sync.ts'
 import { Motions } from './governance.ts'
 import { hearOthers, patienceOf } from './hear-others.ts'
+import { ChainPace } from './pace.ts'
 import { createNaming } from './peer-names.ts'
 import { readMemory } from './recovery/memory-file.ts'
 import { RecoveryOperations } from './recovery/operations.ts'
@@ -41,6 +43,7 @@ const UNDER_WAY = 2
 export class NodeMesh implements MeshService {
   readonly name = 'mesh'
   recovery!: RecoveryOperations
+  readonly pace: ChainPace
   readonly #init: MeshServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -73,6 +76,17 @@ export class NodeMesh implements MeshService {
     this.#mesh = CID.parse(membership.meshId).bytes
     this.#ports = createEpochPorts(this.#mesh)
     this.#naming = createNaming(init, () => this.state)
+    this.pace = new ChainPace({
+      self: init.privateKey.publicKey.raw,
+      clock,
+      state: () => this.state,
+      isIdle: () => this.#validating?.status?.step === 'waiting',
+      onWanted: (height) => {
+        this.#record.application.awaited = height
+        this.#validating?.look()
+      },
+      onBehind: (height) => this.#follow?.behind(height + 1),
+    })
     this.#reports = new ReportFetch({
       reports: () => this.#record.application.reports,
       request: (epoch, digests, of) => this.#transport?.requestReports(epoch, digests, of),
@@ -104,6 +118,7 @@ export class NodeMesh implements MeshService {
     this.#last = head && lastOf(head)
     membership.noteRecord(record.state)
     record.onFinal((final, state) => this.#final(final, state))
+    this.pace.enter()
     this.#motions = new Motions({
       privateKey: this.#init.privateKey,
       record,
@@ -124,6 +139,7 @@ export class NodeMesh implements MeshService {
       ...this.#init,
       record,
       epochs: this.#ports,
+      pace: this.pace,
       memory: await readMemory(this.#init.directory),
       validating: () => this.#validating,
       isBeginning: () => this.#follow === undefined,
@@ -174,6 +190,7 @@ export class NodeMesh implements MeshService {
     })
     if (beginning === undefined) return
     await this.#record.beginAt(beginning)
+    this.pace.enter()
     this.#pending = undefined
     this.#init.membership.noteRecord(this.state)
     this.#log.info('the chain begins at a checkpoint', { height: this.state.height })
@@ -229,6 +246,7 @@ export class NodeMesh implements MeshService {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
+    this.pace.stop()
     await this.#recovery?.stop()
     this.#waits.abort()
     await this.#beginning
@@ -368,11 +386,13 @@ export class NodeMesh implements MeshService {
       const { isSelf } = this.#naming
       this.#attester = createAttester({ ...this.#init, cell, record, transport, isSelf })
       await this.#attester.start()
+      this.pace.wakeWhile(() => this.#attester!.isWaiting)
     }
   }
 
   #final(final: FinalEpoch, state: MeshState): void {
     this.#last = lastOf(final)
+    this.pace.enter()
     this.#tally.counters.evidence += final.block.evidence.length
     this.#transport?.reached(state.height)
     this.#init.membership.noteRecord(state)

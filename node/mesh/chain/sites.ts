@@ -40,9 +40,13 @@ const MAX_NAMED = 10
 export function registerSite({ mesh, cellState, coherence, pool, membership, log }: Parts): () => void {
   const { peerId, cell } = membership.self
   let isSubmitting = false
-  return mesh.onFinal((_final, { policy }) => {
-    if (cellState === undefined || isSubmitting || !countsSites(policy) || !coherence.isLive) return
-    if (signalSites.get(cellState.tree, peerId) !== undefined || !isInCell(cellState.tree, peerId)) return
+  const isUnlisted = (): boolean => {
+    if (cellState === undefined || !countsSites(mesh.state.policy) || !coherence.isLive) return false
+    return signalSites.get(cellState.tree, peerId) === undefined && isInCell(cellState.tree, peerId)
+  }
+  const stopWaking = mesh.pace.wakeWhile(() => isUnlisted() && operatorOf(cell, mesh.state) !== undefined)
+  const unsubscribe = mesh.onFinal(() => {
+    if (cellState === undefined || isSubmitting || !isUnlisted()) return
     const reporting = pool.reporting(cell)
     if (!reporting.includes(peerId)) return
     const peerIds = [...new Set([peerId, ...reporting])].slice(0, MAX_ADDED_SITES)
@@ -53,6 +57,10 @@ export function registerSite({ mesh, cellState, coherence, pool, membership, log
       .catch((error: unknown) => log.forComponent('kairos:mesh').debug('no site added', { reason: messageOf(error) }))
       .finally(() => (isSubmitting = false))
   })
+  return () => {
+    stopWaking()
+    unsubscribe()
+  }
 }
 
 /** @throws {CodedError} E_NOT_IN_ROLE, E_PEER_ID_INVALID, E_SITE_UNKNOWN, E_SITE_REPORTS, E_NO_QUORUM */

@@ -5,6 +5,7 @@ import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/typ
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
+import type { ChainPace } from './pace.ts'
 import type { RecoveryOperations } from './recovery/operations.ts'
 import type { MotionOptions } from './routes.ts'
 import type {
@@ -40,6 +41,8 @@ export interface MeshService extends Service, MeshOperations {
   /** Calls the listener in order for each epoch that becomes final, by consensus or by sync. */
   onFinal(listener: (final: FinalEpoch, state: MeshState) => void): () => void
   readonly recovery: Pick<RecoveryOperations, 'status' | 'recover' | 'cancel' | 'follow' | 'rewind'>
+  /** Whatever waits for an epoch must ask for it here, because a quiet chain makes few by itself. */
+  readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>
   /** Hooks for the metrics. */
   readonly observe: MeshObserver
 }

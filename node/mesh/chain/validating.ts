@@ -147,6 +147,10 @@ export class Validating {
     await this.#driver?.stop()
   }
 
+  look(): void {
+    this.#driver?.look()
+  }
+
   receive(from: Uint8Array, height: number, bytes: Uint8Array): void {
     this.#driver?.receive(from, height, bytes)
   }

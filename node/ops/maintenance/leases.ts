@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { pulseMs } from '../../../consensus/chain/pace.ts'
 import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf, leaseText, type Lease } from './lease.ts'
 import type { Member, Source } from './source.ts'
 import { hasVeto } from './stop-checks.ts'
@@ -103,10 +104,10 @@ export function checkLease({ members, cellProblem }: Survey, node: Seen): Missin
 
 /** Moves the node's vote to the other members of its cell, and waits until the chain no longer needs it. */
 export async function handOver(source: Source, { chain }: Survey, node: Seen): Promise<void> {
-  const { epochMs, idleEpochMs } = chain.policy
+  const { epochMs } = chain.policy
   await source.unlist?.(node.peerId, chain.height + Math.ceil(LEASE_MS / epochMs) + HAND_OVER_EPOCHS)
   const deadline =
-    performance.now() + Math.min(LEASE_MS / 4, Math.max(MIN_HAND_OVER_MS, HAND_OVER_EPOCHS * idleEpochMs))
+    performance.now() + Math.min(LEASE_MS / 4, Math.max(MIN_HAND_OVER_MS, HAND_OVER_EPOCHS * pulseMs(chain.policy)))
   let view = await source.validators()
   // An attestation from before the hand-over may still list the node, and must reach the chain first.
   const attested = view.pending?.attested ?? 0

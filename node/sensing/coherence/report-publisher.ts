@@ -68,6 +68,8 @@ export interface ReportPublisherInit {
   }
   /** Called for every valid signed report, this node's own included. */
   onReport: (envelope: Uint8Array, report: PhaseReport) => void
+  /** Called when a report is repeated because its epoch is not final yet, with its T and the present one. */
+  onRepeat?: (reported: ComplexQ30, present: ComplexQ30) => void
   /** CIDs of the heads of this node's logs. */
   heads: () => Uint8Array[]
   /** Called for an author that is known to be a member. */
@@ -216,6 +218,8 @@ export class ReportPublisher implements Service {
     const inCell = cell?.isUsed() === true ? cell : undefined
     const { bytes, report, isNew } = await this.#own.of(inCell?.isSite === false ? 0 : height() + 1)
     if (!isNew && !isDue) return
+    const { re, im } = coherence.engine.own.t
+    if (!isNew) this.#init.onRepeat?.(report.sync, q30([re, im]))
     this.#hasSpoken = true
     pool.put(this.#self, report)
     onReport(bytes, report)

@@ -1,3 +1,4 @@
+import { hasMoved, isQuiet } from '../../../consensus/chain/pace.ts'
 import { countsSites, hasSummaries, knowsSites } from '../../../consensus/chain/sites.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -77,6 +78,7 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await summaries.start()
       await publisher.start()
       mesh.onFinal(() => void (mesh.isCurrent && publisher.advanced()))
+      if (node.cellState !== undefined) wakeOnSilence(node, pool)
       await authors.start()
     },
     async stop() {
@@ -86,6 +88,22 @@ export async function create(node: EarlyContext): Promise<RunningFeature<Reporti
       await coherence.stop()
     },
   }
+}
+
+/** A site that falls silent has already signed for the next epoch, so only the third epoch from now shows its absence. */
+function wakeOnSilence({ mesh }: EarlyContext, pool: ReportPool): void {
+  let reports = 0
+  let until = 0
+  const isWaiting = (): boolean => {
+    if (pool.freshReports < reports) {
+      until = mesh.state.height + 3
+      mesh.pace.wake(3)
+    }
+    reports = pool.freshReports
+    return mesh.state.height < until
+  }
+  mesh.pace.wakeWhile(isWaiting)
+  mesh.onFinal(() => void (isQuiet(mesh.state.policy) && isWaiting()))
 }
 
 function createPublisher(
@@ -120,6 +138,8 @@ function createPublisher(
     },
     onReport: (envelope, report) =>
       hasSummaries(mesh.state.policy) ? parts.summaries.report(envelope, report) : mesh.onReport(envelope, report),
+    // A node signs one report for each epoch, so it needs the next epoch to report a change.
+    onRepeat: (reported, present) => void (hasMoved(reported, present, mesh.state.policy) && mesh.pace.wake()),
     publish: (topic, bytes) => network.publish(topic, bytes),
     isMember: (peerId) => membership.member(peerId) !== undefined,
     onMember: (author) => network.spoke(author),

@@ -1,3 +1,5 @@
+import { isQuiet } from '../../../consensus/chain/pace.ts'
+import { rest as pause } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ndjson } from '../../base/http/answer.ts'
@@ -12,6 +14,10 @@ import { COPIES, RunningJournal } from './running.ts'
 import type { JournalStore } from './store.ts'
 import { tailEntries } from './tail.ts'
 import { readResource } from './tiles.ts'
+
+/** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
+const EPOCHS_TO_CARRY = 3
+const CARRY_TIMEOUT_MS = 8000
 
 /** The journal on this node, and the answers to questions about it. */
 export function create(node: NodeContext, config: JournalConfig): RunningFeature {
@@ -56,7 +62,11 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       serve(route.proveEntry, ({ params: { index, size } }) =>
         textOf(size === undefined ? running.prove(index) : prove(running.journal, index, { size, signatures: [] })),
       ),
-      serve(route.fixedBy, ({ params: { index } }) => epochOf(node.operations.mesh, running.journal, index)),
+      serve(route.fixedBy, async ({ params: { index }, signal }) => {
+        const find = () => epochOf(node.operations.mesh, running.journal, index)
+        const found = await find()
+        return found.height === null && (await carryFreshReport(node, signal)) ? find() : found
+      }),
       serve(route.readTlog, async ({ params: { rest } }) => {
         const [peer = '', ...path] = rest.split('/')
         return readResource(await held.of(peer), path.join('/'))
@@ -64,4 +74,16 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ...(copies === 'none' ? [] : [serve(route.listWitnessed, () => running.witnessed())]),
     ],
   }
+}
+
+/** Wakes a quiet chain, and waits until it carries a new report of this node. @returns false if there is nothing to wait for */
+async function carryFreshReport({ mesh, coherence }: NodeContext, signal: AbortSignal): Promise<boolean> {
+  if (!isQuiet(mesh.state.policy) || !coherence.isLive) return false
+  const wanted = mesh.state.height + EPOCHS_TO_CARRY
+  const carried = new AbortController()
+  const unsubscribe = mesh.onFinal((_final, { height }) => void (height >= wanted && carried.abort()))
+  mesh.pace.wake(EPOCHS_TO_CARRY)
+  await pause(CARRY_TIMEOUT_MS, AbortSignal.any([signal, carried.signal]))
+  unsubscribe()
+  return true
 }

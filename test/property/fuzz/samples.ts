@@ -30,6 +30,7 @@ import {
 import { agentsCodecs } from '../../../protocols/agents/index.ts'
 import { jobsCodecs } from '../../../protocols/jobs/index.ts'
 import { INCLUSION } from '../../../protocols/summary/index.ts'
+import { paceCodec } from '../../../protocols/pace/index.ts'
 import { kvCodecs } from '../../../protocols/kv/index.ts'
 import { modelsCodecs } from '../../../protocols/models/index.ts'
 import { answerCodec as linksAnswerCodec, questionCodec } from '../../../protocols/links/codec.ts'
@@ -222,6 +223,7 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
     time: 1_700_000_000_000,
   }),
   'inclusion request': INCLUSION.requests.encode({ epoch: 12, root: new Uint8Array(32), author: new Uint8Array(32) }),
+  'pace message': paceCodec.encode({ type: 'wake', height: 12 }),
   'sync request': syncRequestCodec.encode({ type: 'range', from: 12, count: 64 }),
   'sync answer': syncAnswerCodec.encode({
     type: 'epoch',

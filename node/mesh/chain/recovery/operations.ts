@@ -63,7 +63,7 @@ export class RecoveryOperations {
     const { recovery, naming, cell } = this.#init
     if (!recovery.isStalled) return undefined
     const missing = cell === undefined ? undefined : missingQuorum(this.#state, naming)
-    const isLong = recovery.silenceMs > 3 * this.#state.policy.idleEpochMs + HALTED_MARGIN_MS
+    const isLong = recovery.silenceMs > 3 * recovery.signEveryMs + HALTED_MARGIN_MS
     return missing ?? (isLong ? problems.halted(this.#state, naming, recovery.silenceMs) : undefined)
   }
 

@@ -6,6 +6,7 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { isQuorum, totalPower, type CellEntry, type MeshState } from '../../../../consensus/chain/index.ts'
+import { pulseMs } from '../../../../consensus/chain/pace.ts'
 import { includesKey, powerOf } from '../../../../consensus/chain/validators.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
 import { factsOf, operatorOf } from '../attestation-proposer.ts'
@@ -54,7 +55,7 @@ export function needsRecovery(cell: string, tree: Tree, state: MeshState): boole
  */
 export function mayHaveOtherOperators(cell: string, tree: Tree, state: MeshState): boolean {
   const began = generationOf(tree)?.previous.time ?? 0
-  const marginMs = state.height === 0 ? 0 : 2 * state.policy.idleEpochMs + OLD_EPOCHS_MS
+  const marginMs = state.height === 0 ? 0 : state.policy.idleEpochMs + pulseMs(state.policy) + OLD_EPOCHS_MS
   if (state.time + marginMs > began) return false
   const isOfOtherCell = (bytes: Uint8Array): boolean => {
     const certificate = certificateCodec.decode(bytes)

@@ -19,6 +19,7 @@ import { machineTime } from '../../../base/host/wall-clock.ts'
 import type { EpochRecord } from '../epoch-record.ts'
 import { patienceOf } from '../hear-others.ts'
 import { keepers } from '../keepers.ts'
+import type { ChainPace } from '../pace.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { syncClient } from '../sync.ts'
 import type { MeshServiceInit } from '../types.ts'
@@ -30,12 +31,13 @@ const PLEDGED_ROUND_MS = 500
 const TOLD_ROUND_MS = 1_000
 /** A peer that says it has later epochs, and gives none for this long, no longer holds up a recovery. */
 const NO_PROGRESS_MS = 15_000
-/** Added to two idle epochs: after this silence the chain counts as stalled. */
+/** Added to two missed signs of life: after this silence the chain counts as stalled. */
 const STALL_MARGIN_MS = 5_000
 
 export interface ChainRecoveryInit extends MeshServiceInit {
   record: EpochRecord
   epochs: EpochPorts
+  pace: Pick<ChainPace, 'silenceMs' | 'signEveryMs'>
   memory: RecoveryMemory
   validating: () => Validating | undefined
   /** Whether the node is still looking for the epoch of `mesh.checkpoint`. */
@@ -53,7 +55,6 @@ export class ChainRecovery {
   readonly #cell: string
   readonly #stopped = new AbortController()
   readonly #startedAt = performance.now()
-  #finalAt = performance.now()
   /** When this node first saw that a peer is ahead of its present height. */
   #behindSince: { readonly height: number; readonly at: number } | undefined
   #running: Promise<void> | undefined
@@ -77,13 +78,9 @@ export class ChainRecovery {
   async start(): Promise<void> {
     const { record, cell } = this.#init
     const wake = (): void => this.wake()
-    const onFinal = (): void => {
-      this.#finalAt = performance.now()
-      wake()
-    }
     const onKeys = (keys: readonly string[]): void =>
       void (keys.some((key) => /^(member|revoked)\//.test(key)) && wake())
-    this.#ends = [record.onFinal(onFinal), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
+    this.#ends = [record.onFinal(wake), ...(cell === undefined ? [] : [cell.subscribe(onKeys, wake)])]
     await this.#wire.start()
     wake()
   }
@@ -100,13 +97,18 @@ export class ChainRecovery {
     return this.recoverer.without === undefined && !this.#needsRecovery
   }
 
-  /** How long no epoch has become final here, ms. */
+  /** How long the chain has given no sign of life here, ms. */
   get silenceMs(): number {
-    return performance.now() - this.#finalAt
+    return this.#init.pace.silenceMs
+  }
+
+  /** The longest silence of a healthy chain, ms. */
+  get signEveryMs(): number {
+    return this.#init.pace.signEveryMs
   }
 
   get isStalled(): boolean {
-    return this.silenceMs > 2 * this.#init.record.state.policy.idleEpochMs + STALL_MARGIN_MS
+    return this.silenceMs > 2 * this.signEveryMs + STALL_MARGIN_MS
   }
 
   /** Whether the chain of a single operator needs a recovery that the cell does not start by itself. */

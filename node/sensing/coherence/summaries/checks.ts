@@ -31,7 +31,10 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
     if (finding.remedy === undefined) return [finding]
     findings.push(finding)
   }
-  return findings.length < EXAMINED_EPOCHS ? [] : findings.slice(0, 1)
+  if (findings.length === EXAMINED_EPOCHS) return findings.slice(0, 1)
+  // A quiet chain would take long to make the epochs that the next check needs.
+  if (Number.isFinite(first)) mesh.pace.wake(EXAMINED_EPOCHS)
+  return []
 }
 
 async function examine({ mesh, membership, privateKey, proofs }: Parts, height: number): Promise<Finding> {

@@ -11,7 +11,7 @@ import type { LightEpoch, LightError } from './messages.ts'
 
 /** An epoch can be a megabyte, so a fast chain is only sampled. */
 export const EVERY_MS = 5000
-/** An epoch that is this old shows that the chain has halted here. */
+/** An epoch that is this much older than the idle pace explains shows that the chain has halted here. */
 const HALTED_MS = 60_000
 /** The remedy for a browser that was offline for too long, or was removed from the mesh. */
 export const AGAIN = 'leave the mesh here, and join again'
@@ -44,6 +44,7 @@ export class Epochs {
   /** Why no newer epoch could be verified; undefined if there is no problem. */
   problem: LightError | undefined
   readonly #init: EpochsInit
+  #idleMs = 0
   readonly #mesh: Uint8Array | undefined
   readonly #stopped = new AbortController()
   #timer = 0
@@ -102,11 +103,9 @@ export class Epochs {
       trust: this.last?.trust ?? verified.trust,
       recovery: header.recovery,
     }
-    this.#init.onVerified(
-      this.last,
-      content.state === null ? undefined : stateCodec.decode(content.state),
-      content.epoch,
-    )
+    const state = content.state === null ? undefined : stateCodec.decode(content.state)
+    this.#idleMs = state?.policy.idleEpochMs ?? this.#idleMs
+    this.#init.onVerified(this.last, state, content.epoch)
   }
 
   /** @throws {CodedError} E_LIGHT_RECOVERY when the file passes a recovery that this node's operator does not stand for */
@@ -117,7 +116,8 @@ export class Epochs {
     const ahead = epochs.filter(({ header }) => isRecovery(header) && header.height > height)
     const [first] = ahead
     if (first === undefined) return []
-    const hasHalted = height <= first.header.recovery!.after + 1 || Date.now() - (this.last?.time ?? 0) > HALTED_MS
+    const hasHalted =
+      height <= first.header.recovery!.after + 1 || Date.now() - (this.last?.time ?? 0) > this.#idleMs + HALTED_MS
     if (!hasHalted || !this.#init.isOfCell(peer)) throw unaccepted(first, 'no node of this cell has confirmed that yet')
     return ahead.map(({ header, cid }) => ({ height: header.height, cid }))
   }

@@ -1,0 +1,55 @@
+import { isQuiet } from '../../../consensus/chain/pace.ts'
+import { paceCodec, paceTopic } from '../../../protocols/pace/index.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { TopicSpec } from '../../base/host/network-hooks.ts'
+import type { EarlyContext } from '../../base/host/node-context.ts'
+
+/** An author sends at most one heartbeat a second, and one wake-up for each epoch. */
+const BUDGET = { ratePerSecond: 50, burst: 100 }
+
+/** Connects the chain's pace to its gossip topic, as soon as the chain is quiet. */
+export function create(node: EarlyContext): RunningFeature {
+  const { mesh, network, config, membership, log } = node
+  const topic = paceTopic(membership.meshId)
+  let hasJoined = false
+  let unsubscribe = (): void => undefined
+
+  function join(): void {
+    if (hasJoined || config.power === 'low' || !isQuiet(mesh.state.policy)) return
+    hasJoined = true
+    network.pubsub.subscribe(topic)
+    mesh.pace.connect((message) => {
+      if (network.libp2p.getPeers().length === 0) return
+      network
+        .publish(topic, paceCodec.encode(message))
+        .catch((error) => log.forComponent('kairos:mesh').debug('message not sent', { topic, code: codeOf(error) }))
+    })
+  }
+
+  return {
+    gossip: [topicOf(topic, mesh)],
+    async start() {
+      unsubscribe = mesh.onFinal(join)
+      join()
+    },
+    stop: async () => unsubscribe(),
+  }
+}
+
+function topicOf(topic: string, { pace }: EarlyContext['mesh']): TopicSpec {
+  const keyOf = (author: { publicKey?: { raw: Uint8Array } | undefined }) => author.publicKey?.raw ?? new Uint8Array()
+  return {
+    topic,
+    budget: BUDGET,
+    validate({ author, data }) {
+      try {
+        return pace.isNews(keyOf(author), paceCodec.decode(data)) ? ACCEPT : ignore('E_GOSSIP_REPLAY')
+      } catch (error) {
+        return reject(codeOf(error))
+      }
+    },
+    deliver: ({ author, data }) => pace.receive(keyOf(author), paceCodec.decode(data)),
+  }
+}

@@ -1,0 +1,163 @@
+import type { Clock } from '../../../consensus/bft/index.ts'
+import { hex, isQuorum, powerOf, totalPower, type MeshState } from '../../../consensus/chain/index.ts'
+import { isPending } from '../../../consensus/chain/governance.ts'
+import { MAX_MOTIONS_OF_CELL } from '../../../consensus/chain/limits.ts'
+import { isQuiet, pulseMs } from '../../../consensus/chain/pace.ts'
+import { hasSummaries } from '../../../consensus/chain/sites.ts'
+import { MAX_WAKE_EPOCHS, type PaceMessage } from '../../../protocols/pace/index.ts'
+
+/** A wake-up that asks for nothing new is sent or forwarded at most this often. */
+const REPEAT_MS = 1000
+
+export interface ChainPaceInit {
+  self: Uint8Array
+  clock: Clock
+  state: () => MeshState
+  /** Whether this node is a validator that is ready to vote, and has not begun the next height. */
+  isIdle: () => boolean
+  /** Called when the epochs up to this height are awaited. */
+  onWanted: (height: number) => void
+  /** Called when a validator has a later final epoch than this node. */
+  onBehind: (height: number) => void
+}
+
+/** Asks a quiet chain for the epochs that something waits for, and tells its silence from a halt (protocols/pace/spec.md). */
+export class ChainPace {
+  readonly #init: ChainPaceInit
+  readonly #needs = new Set<() => boolean>()
+  /** When each validator last sent a heartbeat for the present height, by key in hex. */
+  readonly #beats = new Map<string, number>()
+  /** Undefined while this node does not take part in the topic. */
+  #send: ((message: PaceMessage) => void) | undefined
+  #lastWake = { height: 0, at: -Infinity }
+  #aliveAt: number
+  /** The keys of the last validator set from which a quorum of heartbeats came. */
+  #beatingSet = ''
+  #cancel = (): void => undefined
+  #isStopped = false
+
+  constructor(init: ChainPaceInit) {
+    this.#init = init
+    this.#aliveAt = init.clock.now()
+  }
+
+  /** How long the chain has given no sign of life here, neither an epoch nor a quorum of heartbeats. */
+  get silenceMs(): number {
+    return this.#init.clock.now() - this.#aliveAt
+  }
+
+  /** The longest time between two signs of life of a healthy chain. */
+  get signEveryMs(): number {
+    const { policy } = this.#init.state()
+    return this.#expectsHeartbeats ? pulseMs(policy) : policy.idleEpochMs
+  }
+
+  /** Call it when the node has subscribed to the topic. */
+  connect(send: (message: PaceMessage) => void): void {
+    this.#send = send
+  }
+
+  /** Call it at the start, and after each final epoch. */
+  enter(): void {
+    this.#aliveAt = this.#init.clock.now()
+    this.#beats.clear()
+    this.#pulseLater()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#cancel()
+  }
+
+  /** Asks for so many further epochs now. It does nothing unless the chain is quiet. */
+  wake(epochs = 1): void {
+    const { policy, height } = this.#init.state()
+    const message = { type: 'wake', height: height + epochs } as const
+    if (isQuiet(policy) && this.#takeWake(message.height)) this.#send?.(message)
+  }
+
+  /**
+   * Lets a quiet chain make an epoch at every pulse while `isWaiting` returns true.
+   *
+   * @returns a function that ends this
+   */
+  wakeWhile(isWaiting: () => boolean): () => void {
+    this.#needs.add(isWaiting)
+    return () => void this.#needs.delete(isWaiting)
+  }
+
+  /** Whether a peer's message is worth taking and forwarding. */
+  isNews(author: Uint8Array, { type, height }: PaceMessage): boolean {
+    const state = this.#init.state()
+    return type === 'wake' ? this.#isNewWake(height) : height >= state.height && powerOf(state.validators, author) > 0
+  }
+
+  /** Takes a message that is news. */
+  receive(author: Uint8Array, { type, height }: PaceMessage): void {
+    if (type === 'wake') this.#takeWake(height)
+    else if (height > this.#init.state().height) this.#init.onBehind(height)
+    else this.#takeHeartbeat(author)
+  }
+
+  #isNewWake(wanted: number): boolean {
+    const { height } = this.#init.state()
+    if (wanted <= height || wanted > height + MAX_WAKE_EPOCHS) return false
+    return wanted > this.#lastWake.height || this.#init.clock.now() - this.#lastWake.at >= REPEAT_MS
+  }
+
+  #takeWake(wanted: number): boolean {
+    if (!this.#isNewWake(wanted)) return false
+    this.#lastWake = { height: Math.max(wanted, this.#lastWake.height), at: this.#init.clock.now() }
+    this.#init.onWanted(this.#lastWake.height)
+    return true
+  }
+
+  #takeHeartbeat(author: Uint8Array): void {
+    const { validators } = this.#init.state()
+    this.#beats.set(hex(author), this.#init.clock.now())
+    const beats = validators.map(({ key, power }) => ({ power, at: this.#beats.get(hex(key)) ?? -Infinity }))
+    const total = totalPower(validators)
+    let power = 0
+    const { at } = beats.sort((a, b) => b.at - a.at).find((beat) => isQuorum((power += beat.power), total))!
+    if (at === -Infinity) return
+    this.#aliveAt = Math.max(this.#aliveAt, at)
+    this.#beatingSet = this.#setName
+  }
+
+  get #setName(): string {
+    return this.#init
+      .state()
+      .validators.map(({ key }) => hex(key))
+      .join()
+  }
+
+  /** Validators of earlier releases send no heartbeats, and a chain with summaries has none of those. */
+  get #expectsHeartbeats(): boolean {
+    return this.#send !== undefined && (hasSummaries(this.#init.state().policy) || this.#beatingSet === this.#setName)
+  }
+
+  #pulseLater(): void {
+    const { policy } = this.#init.state()
+    this.#cancel()
+    if (isQuiet(policy) && !this.#isStopped) this.#cancel = this.#init.clock.after(pulseMs(policy), () => this.#pulse())
+  }
+
+  #pulse(): void {
+    const { self, isIdle } = this.#init
+    const state = this.#init.state()
+    this.#pulseLater()
+    const isValidator = isIdle()
+    if (isValidator) {
+      this.#takeHeartbeat(self)
+      this.#send?.({ type: 'heartbeat', height: state.height })
+    }
+    const isInDoubt = this.#expectsHeartbeats && this.silenceMs > 1.5 * pulseMs(state.policy)
+    if (isInDoubt || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
+      this.wake()
+  }
+}
+
+/** A motion lapses, takes effect and makes room for the next one at a certain height. */
+function awaitsMotions({ motions, height }: MeshState): boolean {
+  return motions.length >= MAX_MOTIONS_OF_CELL || motions.some((motion) => isPending(motion, height))
+}

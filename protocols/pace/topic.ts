@@ -1,0 +1,1 @@
+export const paceTopic = (meshId: string): string => `/kairos/pace/1/${meshId}`

@@ -1,0 +1,121 @@
+import { expect } from 'chai'
+import { ReportPool, type ComplexQ30, type MeshState } from '../../../../consensus/chain/index.ts'
+import { hasMoved } from '../../../../consensus/chain/pace.ts'
+import { ChainPace } from '../../../../node/mesh/chain/pace.ts'
+import type { PaceMessage } from '../../../../protocols/pace/index.ts'
+import { VirtualClock } from '../../consensus/bft/ports.ts'
+import { TestMesh } from '../../consensus/chain/mesh.ts'
+
+const PULSE_MS = 10_000
+const QUIET = { epochMs: 1000, idleEpochMs: 300_000 }
+const real = (size: number): ComplexQ30 => [Math.round(size * 2 ** 30), 0]
+const withPolicy = (state: MeshState, policy: object): MeshState => ({
+  ...state,
+  policy: { ...state.policy, ...policy },
+})
+
+describe('the pace of a quiet chain', () => {
+  function scene({ version = 3 as 2 | 3, policy = QUIET, isIdle = true } = {}) {
+    const state = withPolicy(new TestMesh({ a: 1, b: 1, c: 1, d: 1 }, {}, version).state, policy)
+    const [self, ...others] = state.validators.map(({ key }) => key)
+    const [clock, sent, behind] = [new VirtualClock(), [] as PaceMessage[], [] as number[]]
+    const pace = new ChainPace({
+      self: self!,
+      clock,
+      state: () => state,
+      isIdle: () => isIdle,
+      onWanted: () => undefined,
+      onBehind: (height) => behind.push(height),
+    })
+    pace.connect((message) => sent.push(message))
+    pace.enter()
+    async function pulses(count: number, beating: readonly Uint8Array[]): Promise<void> {
+      for (let at = 0; at < count; at++) {
+        await clock.pass(PULSE_MS)
+        for (const key of beating) pace.receive(key, { type: 'heartbeat', height: 0 })
+      }
+    }
+    return { pace, others, clock, sent, behind, pulses, wakes: () => sent.filter(({ type }) => type === 'wake') }
+  }
+
+  it('counts the heartbeats of a quorum as a sign of life, and asks for no epoch', async () => {
+    const { pace, others, pulses, wakes } = scene()
+    await pulses(20, others.slice(0, 2))
+    expect([pace.silenceMs, pace.signEveryMs, wakes()]).to.deep.equal([0, PULSE_MS, []])
+  })
+
+  it('is silent without a quorum of heartbeats, and then asks for an epoch', async () => {
+    const { pace, others, pulses, wakes } = scene()
+    await pulses(2, others.slice(0, 1))
+    expect([pace.silenceMs, wakes()]).to.deep.equal([2 * PULSE_MS, [{ type: 'wake', height: 1 }]])
+  })
+
+  it('sends no heartbeat while this validator is deciding an epoch', async () => {
+    const { sent, others, pulses } = scene({ isIdle: false })
+    await pulses(3, others)
+    expect(sent).to.deep.equal([])
+  })
+
+  it('expects no heartbeats from validators that may run an earlier release, until they have sent some', async () => {
+    const { pace, others, pulses, wakes } = scene({ version: 2 })
+    await pulses(5, [])
+    expect([pace.signEveryMs, wakes()]).to.deep.equal([QUIET.idleEpochMs, []])
+    await pulses(1, others)
+    expect(pace.signEveryMs).to.equal(PULSE_MS)
+  })
+
+  it('asks for an epoch at each pulse while something waits', async () => {
+    const { pace, others, pulses, wakes } = scene()
+    const end = pace.wakeWhile(() => true)
+    await pulses(2, others)
+    end()
+    await pulses(2, others)
+    expect(wakes()).to.have.length(2)
+  })
+
+  it('forwards one wake-up a second for the same epoch, and nothing that is stale, far ahead or of a stranger', async () => {
+    const { pace, others, clock, behind } = scene()
+    const stranger = new Uint8Array(32)
+    const areNews = (...heights: number[]) => heights.map((height) => pace.isNews(stranger, { type: 'wake', height }))
+    expect(areNews(0, 1, 4, 5)).to.deep.equal([false, true, true, false])
+    pace.receive(stranger, { type: 'wake', height: 1 })
+    expect(areNews(1, 2)).to.deep.equal([false, true])
+    await clock.pass(1000)
+    expect(areNews(1)).to.deep.equal([true])
+    expect(pace.isNews(stranger, { type: 'heartbeat', height: 0 })).to.equal(false)
+    pace.receive(others[0]!, { type: 'heartbeat', height: 7 })
+    expect(behind).to.deep.equal([7])
+  })
+
+  it('sends nothing in a chain whose idle epochs come at every pulse', async () => {
+    const { pace, sent, pulses } = scene({ policy: { epochMs: 1000, idleEpochMs: PULSE_MS } })
+    pace.wake()
+    await pulses(3, [])
+    expect(sent).to.deep.equal([])
+  })
+
+  it('takes a move of T for a change from 0.01 on, or when it crosses the collapse threshold', () => {
+    const { policy } = withPolicy(new TestMesh({ a: 1 }, {}, 3).state, QUIET)
+    expect(hasMoved(real(0.5), real(0.509), policy)).to.equal(false)
+    expect(hasMoved(real(0.5), real(0.511), policy)).to.equal(true)
+    expect(hasMoved(real(0.974), real(0.975), policy)).to.equal(true)
+    expect(hasMoved(real(0.5), real(0.501), { ...policy, idleEpochMs: PULSE_MS })).to.equal(true)
+  })
+
+  it('begins an epoch for a summary only if a site has moved since the last counted one', () => {
+    const isMovingAt = (size: number): boolean => {
+      const mesh = new TestMesh({ a: 1 }, {}, 3)
+      const summary = (t: ComplexQ30) =>
+        mesh.summary('a', mesh.nodes, [mesh.report(mesh.nodes[0]!, t, undefined, 1, 5)])
+      const pool = new ReportPool(mesh.state, mesh.ports.openReport)
+      const counted = summary(real(0.5))
+      pool.put(counted)
+      mesh.advance({ holds: () => [counted] })
+      mesh.advance()
+      pool.enter(withPolicy(mesh.state, QUIET), [counted])
+      expect(pool.put(summary(real(size)))).to.equal(undefined)
+      return pool.isMoving
+    }
+    expect([0.505, 0.52].map(isMovingAt)).to.deep.equal([false, true])
+  })
+})
