@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtemp } from 'node:fs/promises'
 import { expect } from 'chai'
 import { endpointOf, EtcdClient } from '../helpers/etcd-client.ts'
 import { requireEtcdProgram } from '../helpers/etcd-server.ts'
@@ -97,6 +98,14 @@ describe('etcd’s clients', () => {
         expect(await ctl('endpoint', 'health')).to.include('is healthy')
         expect(await ctl('member', 'list')).to.match(/^\w+, started, one, \/p2p\/\w+, http:.*, false\n$/)
         expect(await ctl('alarm', 'list')).to.equal('')
+      })
+
+      it('finds the members with a client certificate', async () => {
+        const pki = await mkdtemp(stage.path('pki-'))
+        await stage.did('one', ['token', 'create', 'admin', '--allow', 'kv.read', '--certificate', pki])
+        const files = ['--cacert', `${pki}/ca.crt`, '--cert', `${pki}/client.crt`, '--key', `${pki}/client.key`]
+        const tls = ['--endpoints', url.replace('http:', 'https:'), ...files]
+        expect(await finished(start(['endpoint', 'health', '--cluster'], tls))).to.include(`${tls[1]} is healthy`)
       })
 
       it('connects with TLS and through the socket', async () => {

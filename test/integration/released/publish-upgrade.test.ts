@@ -53,6 +53,12 @@ describe('publishing in a cell with a member of release 754b92c', () => {
       expect(await ask(arg)).to.match(/limit is 3072 until .* old does not know/)
   })
 
+  it('names the member to upgrade for a certificate, and issues no token then', async () => {
+    const create = ['token', 'create', 'kube', '--allow', 'kv.read', '--certificate', stage.path('pki')]
+    expect((await run('new', create)).stderr).to.include('old does not know')
+    expect((await run('old', ['token', 'ls'])).stdout).to.not.include('kube')
+  })
+
   it('accepts what either member has added and refuses a foreign block, before and after the upgrade', async function () {
     this.timeout(2 * LONGEST_START_MS)
     await did('new', ['pin', 'add', await addFolder('old', 'first'), '--public'])
