@@ -131,8 +131,9 @@ export class ReportPool {
     this.#forget()
     const shares = this.isSummarised ? this.summaries.sites : this.#shares()
     const heard = new Map([...this.#entries].map(([peerId, entry]) => [peerId, this.#heardIn(entry)]))
+    // The rows must add up to the mesh's value, so a summary takes precedence over a newer report.
     for (const [peerId, site] of this.summaries.named)
-      if (heard.get(peerId)?.isFresh !== true) heard.set(peerId, this.#heardOf(site))
+      if (this.summaries.isFresh(site) || heard.get(peerId)?.isFresh !== true) heard.set(peerId, this.#heardOf(site))
     return [...heard].map(([peerId, { t, isLight, isCollapsed, nEffMilli, omega, ageMs, isFresh, cell }]) => {
       const member = this.#init.member(peerId)
       const pair = complex({ re: t[0], im: t[1] })
@@ -142,7 +143,7 @@ export class ReportPool {
         name: member?.name ?? peerId,
         role: member?.role ?? (isLight || cell === undefined ? 'light' : 'full'),
         cell: member?.cell ?? cell ?? '',
-        weight: shares.get(peerId)?.weight ?? 0,
+        weight: shares.get(peerId)?.weight ?? this.#unnamedWeight(peerId, omega),
         t: pair,
         magnitudeSquared,
         collapsed: isCollapsed,
@@ -153,6 +154,12 @@ export class ReportPool {
         ...(omega !== undefined && { omega }),
       }
     })
+  }
+
+  /** The weight of a site of this node's cell, if the cell's summary is too large to name its sites. */
+  #unnamedWeight(peerId: string, omega: number | undefined): number {
+    const cell = this.isSummarised && this.isSiteReporting(peerId) ? this.#init.member(peerId)?.cell : undefined
+    return cell === undefined ? 0 : this.summaries.unnamedWeight(cell, omega)
   }
 
   #shares(): SummaryView['sites'] {

@@ -118,6 +118,13 @@ export class SummaryView {
     return this.#weigh().sites
   }
 
+  /** The weight of one report with this ω in the cell's summary; 0 if that summary is stale or names its sites. */
+  unnamedWeight(cell: string, omega: number | undefined): number {
+    const summary = this.#fresh().find((one) => one.cell === cell && one.names.length === 0)
+    if (summary === undefined || omega !== this.#weigh().global.rhythm) return 0
+    return (this.#init.chain()?.operators.find((operator) => operator.cell === cell)?.weight ?? 0) / summary.sites
+  }
+
   #fresh(): SignedSummary[] {
     const now = this.#init.now()
     return [...this.#cells.values()].flatMap(({ summary, staleAt }) => (staleAt >= now ? summary : []))

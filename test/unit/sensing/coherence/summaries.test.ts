@@ -73,6 +73,7 @@ describe('the live value from summaries', () => {
     expect(dissenters).to.deep.equal(['2 of the cell a'])
     expect(view.cells()[0]).to.include({ cell: 'a', sites: 40, reports: 39, dissenting: 2 })
     expect([...view.sites]).to.deep.equal([[lone.peerId, { weight: 1, dissents: false }]])
+    expect([view.unnamedWeight('a', 5), view.unnamedWeight('a', 7)]).to.deep.equal([1 / 40, 0])
     now = 60_000
     expect(view.global()).to.include({ weightReporting: 0, collapsed: false })
   })
