@@ -8,7 +8,7 @@ export interface PlannedNode {
   /** In containers, where founders make the genesis together, and `alpha-1` invites the others. */
   founder: boolean
   /** Column of the recording; none for roles without a transducer. */
-  column: 'temperature' | 'pressure' | 'wind' | null
+  column: 'temperature' | 'pressure' | null
 }
 
 export const OPERATOR_WEIGHT = 3
@@ -21,7 +21,7 @@ export const NODES: readonly PlannedNode[] = [
   { name: 'delta-1', cell: 'delta', role: 'full', founder: true, column: 'pressure' },
   { name: 'alpha-2', cell: 'alpha', role: 'full', founder: false, column: 'temperature' },
   { name: 'alpha-3', cell: 'alpha', role: 'full', founder: false, column: 'temperature' },
-  { name: 'light', cell: 'alpha', role: 'light', founder: false, column: 'wind' },
+  { name: 'light', cell: 'alpha', role: 'light', founder: false, column: 'temperature' },
   { name: 'witness', cell: 'alpha', role: 'witness', founder: false, column: null },
   { name: 'relay', cell: 'alpha', role: 'relay', founder: false, column: null },
 ]
@@ -33,10 +33,10 @@ const TAU_MAX_PER_TAU = 3.676138347
 const EMISSARY_TAU_DAYS = 10
 const MASTER_TAU_DAYS = 30
 /**
- * Sensor noise in °C, hPa and m/s, and lost readings. With this much the days of summer stay coherent and
+ * Sensor noise in °C and hPa, and lost readings. With this much the days of summer stay coherent and
  * the small days of winter do not: coherence grows, collapses, breaks and heals once a year.
  */
-const SENSOR_NOISE = { temperature: 1, pressure: 0.05, wind: 0.1 }
+const SENSOR_NOISE = { temperature: 1, pressure: 0.05 }
 const GAP_RATE = 0.002
 
 /** ω of the mesh: one cycle a day, rad/s. */

@@ -148,12 +148,15 @@ describe('local mesh', () => {
       expect(collapsed.falseAlarm).to.be.lessThan(1e-3)
     })
 
-    it('shows the light node and does not weigh it; roles without a transducer hear all and say nothing', async () => {
+    it('weighs the light node as a site of its cell; roles without a transducer hear all and say nothing', async () => {
       for (const name of ['witness', 'relay', 'light', 'alpha-2']) {
-        const rows = (await coherenceOf(name))?.reports ?? []
+        const rows = await eventually(`${name} weighs seven sites`, async () => {
+          const { reports = [] } = (await coherenceOf(name)) ?? {}
+          return reports.filter(({ weight }) => weight > 0).length === 7 && reports
+        })
         const weights = Object.fromEntries(rows.map((row) => [row.name, row.weight]))
-        const full = { 'alpha-1': 1, 'alpha-2': 1, 'alpha-3': 1, 'beta-1': 3, 'gamma-1': 3, 'delta-1': 3 }
-        expect(weights, name).to.deep.equal({ ...full, light: 0 })
+        const alpha = { 'alpha-1': 0.75, 'alpha-2': 0.75, 'alpha-3': 0.75, light: 0.75 }
+        expect(weights, name).to.deep.equal({ ...alpha, 'beta-1': 3, 'gamma-1': 3, 'delta-1': 3 })
       }
     })
 
@@ -182,7 +185,8 @@ describe('local mesh', () => {
       for (const name of ['alpha-1', 'light', 'witness']) {
         const view = await eventually(`gamma-1 stale on ${name}`, async () => {
           const document = await coherenceOf(name)
-          return document?.reports.find((row) => row.name === 'gamma-1')?.state === 'stale' && document
+          const stale = document?.reports.filter(({ weight }) => weight === 0) ?? []
+          return stale.length === 1 && stale[0]!.name === 'gamma-1' && stale[0]!.state === 'stale' && document!
         })
         expect(view.global.weightReporting, name).to.be.closeTo(9 / 12, 1e-9)
         expect(view.reports.find((row) => row.name === 'gamma-1')?.weight, name).to.equal(0)

@@ -17,7 +17,7 @@ const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 100)
 const SETTLE_MS = 3000
 const CPU_MS = 8000
 const READY_MS = 280_000
-const SITES = NODES.filter(({ role }) => role === 'full').length
+const SITES = NODES.filter(({ column }) => column !== null).length
 /** The unit of the CPU times in /proc. */
 const TICK_MS = 10
 
@@ -106,7 +106,7 @@ async function completeUnderLoad(mesh: string): Promise<Figure> {
     let complete = 0
     for (let height = first; height < first + EPOCHS; height++)
       if ((await epochAt(height)).reports === SITES) complete++
-    const name = 'local mesh with all cores busy: epochs that hold all six reports'
+    const name = 'local mesh with all cores busy: epochs that hold all seven reports'
     return { name, value: (100 * complete) / EPOCHS, unit: '%', target: '≥ 99', beside: { epochs: EPOCHS } }
   } finally {
     for (const child of busy) child.kill('SIGKILL')

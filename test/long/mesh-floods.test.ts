@@ -16,7 +16,7 @@ describe('a running mesh that members flood', () => {
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found([...HONEST, 'delta'], 300)
+    await mesh.found([...HONEST, 'delta'], 300, [], '--no-summaries')
     // Each has its own processor time: what floods one must not make the others late.
     await Promise.all(HONEST.map((name) => mesh.runApart(name)))
     liar = await mesh.member('delta')

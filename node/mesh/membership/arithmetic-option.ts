@@ -9,18 +9,19 @@ export interface ArithmeticFlags {
 export function arithmeticOption(): Option {
   return new Option(
     '--arithmetic <kind>',
-    'who shares an operator’s weight: its signal sites (the default), or the nodes that report, so that earlier releases can join',
+    'found the mesh without summaries; its signal sites share an operator’s weight, or the nodes that report, so that all earlier releases can join',
   ).choices(['sites', 'reports'])
 }
 
 export function summariesOption(): Option {
   return new Option(
-    '--summaries',
-    'let each cell sign one summary of its reports; earlier releases cannot join',
-  ).conflicts('arithmetic')
+    '--no-summaries',
+    'list every report in the epochs instead of one summary for each cell, so that the previous release can join',
+  )
 }
 
+/** `--arithmetic` makes the same genesis as in the release that introduced it. */
 export function genesisVersion({ arithmetic, summaries }: ArithmeticFlags): Genesis['version'] {
   if (arithmetic === 'reports') return 1
-  return summaries === true ? 3 : 2
+  return arithmetic === 'sites' || summaries === false ? 2 : 3
 }

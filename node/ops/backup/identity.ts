@@ -100,7 +100,7 @@ async function newMesh({ header: { name, cell }, genesis: old }: Verified): Prom
   const key = await generateKeyPair('Ed25519')
   const peerId = key.publicKey.toString()
   const { omega, collapseThreshold, epochMs } = old
-  const settings = { version: 2, name: old.name, omega, collapseThreshold, epochMs } as const
+  const settings = { version: 3, name: old.name, omega, collapseThreshold, epochMs } as const
   const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
   const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
   return { kind: 'new', peerId, meshId: meshIdOf(genesis), isOwnDirectory: false, files }

@@ -105,7 +105,7 @@ describe('who comes in, by the agreement of a cell of three real nodes', () => {
       hello: () => ({
         mesh: meshIdOf(genesis),
         version: ADMISSION_VERSION,
-        chainVersion: 2,
+        chainVersion: 3,
         name: 'friend',
         chain: [...chain, certificate],
       }),

@@ -23,7 +23,7 @@ describe('a running mesh to which members send garbage', () => {
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found(FOUR, 300)
+    await mesh.found(FOUR, 300, [], '--no-summaries')
     await Promise.all(HONEST.map((name) => mesh.run(name)))
     liar = await mesh.member('delta')
     await mesh.join('light', 'alpha', 'light')

@@ -20,7 +20,7 @@ describe('a running mesh one of whose four operators lies in its reports', () =>
 
   before(async () => {
     mesh = await Operators.open()
-    await mesh.found(FOUR, 400)
+    await mesh.found(FOUR, 400, [], '--no-summaries')
     // Different windows: honest nodes differ a little.
     const windows = { alpha: '5', beta: '2', gamma: '1' }
     await Promise.all(HONEST.map((name) => mesh.run(name, { KAIROS_MASTER_TAU_MAX: windows[name as 'alpha'] })))

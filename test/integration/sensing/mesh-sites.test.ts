@@ -39,7 +39,7 @@ describe('three sites of one cell that are 120° apart', () => {
   before(async function () {
     this.timeout(4 * LONGEST_START_MS)
     mesh = await Operators.open()
-    await mesh.found(['one'], 200)
+    await mesh.found(['one'], 200, [], '--no-summaries')
     await mesh.run('one', await signalOf('one'))
     for (const name of SITES.slice(1)) await mesh.join(name, 'one', 'full')
     await Promise.all(SITES.slice(1).map(async (name) => mesh.runApart(name, await signalOf(name))))

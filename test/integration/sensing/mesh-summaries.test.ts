@@ -26,7 +26,7 @@ describe('a mesh that switches to summaries by cell', () => {
   before(async function () {
     this.timeout(4 * LONGEST_START_MS)
     mesh = await Operators.open()
-    await mesh.found(['alpha', 'beta'], 200, [], '--arithmetic', 'sites')
+    await mesh.found(['alpha', 'beta'], 200, [], '--no-summaries')
     await Promise.all(['alpha', 'beta'].map((name) => mesh.run(name, PATIENT)))
     await mesh.join('second', 'alpha', 'full')
     await mesh.join('sensor', 'alpha', 'light')
