@@ -1,6 +1,7 @@
 import { defineCommand } from './command-table.ts'
 import type { Draft } from './draft.ts'
 import { INITIAL_MAX_ENTRIES, MAX_ENTRIES } from './limits.ts'
+import { requireVersion } from './needed-version.ts'
 import { counterRecord } from './records.ts'
 
 const LIMIT_KEY = 'meta/max-entries'
@@ -18,6 +19,7 @@ export const limitRaise = defineCommand({
   grows: 0,
   apply(draft) {
     draft.set(LIMIT_KEY, counterRecord, MAX_ENTRIES)
+    requireVersion(draft, 6)
     return { ok: true }
   },
 })

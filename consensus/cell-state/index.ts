@@ -19,6 +19,7 @@ export { generationOf, isLeftBehind, nextGeneration, withWholeLog, type Generati
 export { grantees, isGranted, memberGrant } from './grants.ts'
 export * from './limits.ts'
 export { applyEntries, applyEntry, type Batch, type Halt, type Mark, type Outcome, type State } from './machine.ts'
+export { neededVersion, requireVersion } from './needed-version.ts'
 export * from './pin-claims.ts'
 export { EVERYWHERE, pinCidSchema, pinSpecSchema, type PinSpec } from './pin-fields.ts'
 export * from './pin-readers.ts'

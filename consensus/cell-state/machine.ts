@@ -85,12 +85,14 @@ export interface Batch {
  * Applies committed entries in order; how they are cut into batches makes no difference to the state.
  *
  * @param configured - the configuration that each `change` entry led to
+ * @param maxChanges - the batch ends early, with the entry that brings the number of changed keys to this
  */
 export function applyEntries(
   start: State,
   entries: readonly Entry[],
   configured: ReadonlyMap<number, Configuration>,
   table?: CommandTable,
+  maxChanges = Infinity,
 ): Batch {
   let state = start
   const applied: Applied[] = []
@@ -101,6 +103,7 @@ export function applyEntries(
     state = outcome.state
     for (const { key, value } of outcome.changes) changes.set(key, value)
     applied.push({ index: entry.index, commandId: outcome.commandId, result: outcome.result })
+    if (changes.size >= maxChanges) break
   }
   return { state, applied, changes, halt: undefined }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { bytes } from '../../protocols/shared/fields.ts'
-import { defineCommand, DIVIDER, get, rank, type Draft } from '../cell-state/index.ts'
+import { defineCommand, rank, requireVersion, type Draft } from '../cell-state/index.ts'
 import { LIMITS, LIMITS_V5, MAX_BATCH, MAX_LEASES, MAX_QUOTA_BYTES, PART_BYTES, type Limits } from './limits.ts'
 import { decodeRequest } from './requests.ts'
 import { ownLease, Transaction, type Step } from './txn.ts'
@@ -10,8 +10,8 @@ import { isHistoryFull, KeyWriter, metaToWrite, Refusal, saveMeta } from './writ
 
 /** What one sweep deletes of each kind, so that no command takes long. */
 const SWEPT_AT_ONCE = 2048
-/** A batch ends with the request that reaches this many changes, for the same reason. */
-const BATCH_CHANGES = 4096
+/** A batch ends with the request that reaches this much work, for the same reason. */
+const BATCH_WORK = 4096
 /** The parts of a request whose proposer has died are deleted after this time. */
 const STAGED_MS = 60_000
 /** 64 MiB. */
@@ -90,10 +90,10 @@ export const kvBatch = defineCommand({
 export function applyBatch(draft: Draft, salt: string, writes: readonly Write[], limits: Limits): Outcome[] {
   const first = metaToWrite(draft, salt)
   let meta = first
-  let changes = 0
+  let work = 0
   const outcomes: Outcome[] = []
   for (const write of writes) {
-    if (changes >= BATCH_CHANGES) break
+    if (work >= BATCH_WORK) break
     const writer = new KeyWriter(draft, meta, limits)
     let outcome = attempt(writer, write)
     if (draft.hasOverflowed) {
@@ -103,13 +103,12 @@ export function applyBatch(draft: Draft, salt: string, writes: readonly Write[],
     }
     if (typeof outcome !== 'string' && writer.hasChanged) meta = writer.meta
     dropParts(writer, write)
-    changes += writer.changes
+    work += writer.work
     outcomes.push(outcome)
   }
   if (meta === first) return outcomes
   saveMeta(draft, meta)
-  // The divider's value is the version that a new member must know to read the store.
-  if (get(draft.tree, DIVIDER)!.length === 0) draft.setBytes(DIVIDER, Uint8Array.of(kvBatch.since))
+  requireVersion(draft, kvBatch.since)
   return outcomes
 }
 

@@ -75,6 +75,7 @@ export class Transaction {
     if (lease !== '') ownLease(view, lease, this.#subject)
     if (ignoreValue) this.#keptBytes += sizeOf(old)
     if (this.#keptBytes > MAX_KEPT_BYTES) throw new Refusal('E_KV_TOO_LARGE')
+    if (ignoreValue) writer.work += Math.floor(sizeOf(old) / BYTES_PER_VISIT)
     const value = ignoreValue ? view.value(old) : (request.value ?? NO_VALUE)
     const keptExpiry = ignoreLease ? old[4] : 0
     const expires = ttl === undefined ? keptExpiry : writer.draft.time + ttl * 1000
@@ -97,11 +98,17 @@ export class Transaction {
     let isEmpty = true
     for (const [, record] of this.#before.records(spanOf(compare))) {
       isEmpty = false
-      if (++this.#visited > MAX_TOUCHED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+      this.#visit(1)
+      if (this.#visited > MAX_TOUCHED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
       if (!this.#holdsFor(compare, record)) return false
     }
     // No comparison of a value holds for a missing key, not even `notEqual`.
     return !isEmpty || (compare.target !== 'value' && this.#holdsFor(compare, ABSENT))
+  }
+
+  #visit(keys: number): void {
+    this.#visited += keys
+    if (this.#writer !== undefined) this.#writer.work += keys
   }
 
   #holdsFor(compare: Compare, record: KeyRecord): boolean {
@@ -114,7 +121,7 @@ export class Transaction {
     if (compare.target === 'lease') return Number(signed(lease) - signed(compare.lease))
     if (compare.target !== 'value') return { create, mod, version }[compare.target] - compare.number
     const value = this.#before.value(record)
-    this.#visited += Math.floor(value.length / BYTES_PER_VISIT)
+    this.#visit(Math.floor(value.length / BYTES_PER_VISIT))
     return Buffer.compare(value, compare.value)
   }
 }

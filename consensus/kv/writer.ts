@@ -30,6 +30,8 @@ export class KeyWriter {
   readonly meta: Meta
   /** The state before the request. */
   readonly before: KeyView
+  /** One for each key that the request has changed or compared, and for each 4 KiB that it has compared or copied. */
+  work = 0
   #changes = 0
 
   /** @param meta - the counters before the request, from `metaToWrite` or an earlier request of the command */
@@ -50,10 +52,6 @@ export class KeyWriter {
   /** The state so far, which later writes leave as it is. */
   get view(): KeyView {
     return new KeyView(this.draft.tree, { ...this.meta })
-  }
-
-  get changes(): number {
-    return this.#changes
   }
 
   get hasChanged(): boolean {
@@ -207,6 +205,7 @@ export class KeyWriter {
 
   #nextPosition(): string {
     if (this.#changes >= limit.MAX_TOUCHED_KEYS) throw new Refusal('E_KV_TOO_MANY_KEYS')
+    this.work += 1
     this.meta.revision = this.before.meta.revision + 1
     return sortable(this.meta.revision) + sortable(this.#changes++, 3)
   }

@@ -1,6 +1,6 @@
 // A box that is too large for one entry continues under `AGENT/~/KEY/NUMBER` in the same map. The parts so sort after
 // the agent's other entries, and the commands of version 5 that remove an agent remove them too.
-import type { Draft, FeatureMap, Tree } from '../../../consensus/cell-state/index.ts'
+import { requireVersion, type Draft, type FeatureMap, type Tree } from '../../../consensus/cell-state/index.ts'
 import { MAX_BOX_BYTES } from './limits.ts'
 
 type Boxes = FeatureMap<Uint8Array>
@@ -28,6 +28,8 @@ export function writeBox(draft: Draft, map: Boxes, key: string, box: Uint8Array 
   const count = partsIn(box?.length ?? 0)
   for (const unused of [...map.keys(draft.tree, prefix)].slice(count)) map.delete(draft, unused)
   if (box === null) return map.delete(draft, key).ok
+  // An earlier release would take the first part for the whole box.
+  if (count > 0) requireVersion(draft, 6)
   for (let at = 0; at <= count; at++) {
     const part = box.subarray(at * MAX_BOX_BYTES, (at + 1) * MAX_BOX_BYTES)
     if (!map.set(draft, at === 0 ? key : prefix + String(at).padStart(2, '0'), part).ok) return false

@@ -11,6 +11,7 @@ import {
   memberByRaftId,
   memberGrant,
   members,
+  neededVersion,
   requestOf,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -139,9 +140,9 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (generationOf(this.#tree) !== undefined) this.#requireCurrent(peer.toString(), 'the cell was recovered')
     if (this.#members().some(({ peerId }) => isQuarantined(this.#tree, peerId)))
       this.#requireCurrent(peer.toString(), 'a member is in quarantine')
-    // The divider's value is the command version that the rows of the keys need.
-    const keys = get(this.#tree, DIVIDER)
-    if (keys !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys', keys[0])
+    const version = neededVersion(this.#tree)
+    if (get(this.#tree, DIVIDER) !== undefined) this.#requireCurrent(peer.toString(), 'the cell stores keys', version)
+    if (version > 0) this.#requireCurrent(peer.toString(), 'the cell stores data in a newer form', version)
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
   }

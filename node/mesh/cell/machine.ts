@@ -11,6 +11,7 @@ import {
   applyEntries,
   configurationOf,
   initialState,
+  neededVersion,
   root,
   stateOf,
   type Batch,
@@ -30,7 +31,7 @@ import type { StateStore } from './state-store.ts'
 export type Changes = ReadonlyMap<string, Uint8Array | null>
 
 /** A long run of entries is applied in slices of this size, between which memory and the event loop are relieved. */
-const SLICE = { entries: 256, bytes: 131_072, ms: 20 }
+const SLICE = { entries: 256, bytes: 131_072, changes: 4096, ms: 20 }
 
 /** The cell's state machine. The state lives on disk, and its latest changes are written there lazily. */
 export class CellMachine implements StateMachine {
@@ -94,10 +95,11 @@ export class CellMachine implements StateMachine {
   ): Promise<readonly Applied[]> {
     const applied: Applied[] = []
     let began = performance.now()
-    for (const slice of slicesOf(committed)) {
+    while (applied.length < committed.length) {
       if (performance.now() - began > SLICE.ms) began = await nextTurn().then(() => performance.now())
+      const slice = sliceFrom(committed, applied.length)
       const start = { ...this.#state, tree: this.#store.held(this.#state.tree) }
-      const batch = applyEntries(start, slice, configured, this.#commands)
+      const batch = applyEntries(start, slice, configured, this.#commands, SLICE.changes)
       // A command may have caught the error of a failed read, and its result would then be wrong.
       this.#store.throwIfFailed()
       if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, slice[batch.applied.length]!)
@@ -150,17 +152,16 @@ export class CellMachine implements StateMachine {
     await this.#store.save(tree, index, { isSnapshot: true })
     const isSmall = hasSpare(tree)
     if (isSmall) await this.#blocks.copy(tree, index)
-    await this.#store.noteSpare(isSmall)
+    await this.#store.allowEarlierReleases(isSmall && neededVersion(tree) === 0)
     if (!isSmall) await this.#blocks.clear()
   }
 }
 
-function* slicesOf(entries: readonly CommittedEntry[]): Generator<CommittedEntry[]> {
-  for (let from = 0, to = 0; from < entries.length; from = to) {
-    const end = Math.min(entries.length, from + SLICE.entries)
-    for (let bytes = 0; to < end && bytes < SLICE.bytes; to++) bytes += entries[to]!.data.byteLength
-    yield entries.slice(from, to)
-  }
+function sliceFrom(entries: readonly CommittedEntry[], from: number): CommittedEntry[] {
+  const end = Math.min(entries.length, from + SLICE.entries)
+  let to = from
+  for (let bytes = 0; to < end && bytes < SLICE.bytes; to++) bytes += entries[to]!.data.byteLength
+  return entries.slice(from, to)
 }
 
 export interface MachineInit {

@@ -20,7 +20,7 @@ import { Intake, type IntakePorts } from './intake.ts'
 import { damagedState, NodeStore, type NodeStoreInit, type Part } from './node-store.ts'
 import { ViewHolds } from './view-holds.ts'
 
-/** The data version of a store without a spare copy. */
+/** The data version of a store that earlier releases must refuse. */
 const STATE_VERSION = 2
 /** The store has a cache of its own, so LevelDB's is small. */
 export const STATE_DATABASE: Partial<DatabaseOptions> = { newestVersion: STATE_VERSION, level: { cacheSize: 1 << 20 } }
@@ -137,11 +137,11 @@ export class StateStore {
   }
 
   /**
-   * An earlier release finds this store empty, and rebuilds its state from the spare copy and the log. Without a spare
-   * copy it must refuse the store.
+   * An earlier release finds this store empty, and rebuilds its state from the spare copy and the log. It must refuse
+   * the store if there is no spare copy, or if it would misread that copy.
    */
-  noteSpare(hasSpare: boolean): Promise<void> {
-    return setVersion(this.#init.database, hasSpare ? DATA_VERSION : STATE_VERSION)
+  allowEarlierReleases(areAllowed: boolean): Promise<void> {
+    return setVersion(this.#init.database, areAllowed ? DATA_VERSION : STATE_VERSION)
   }
 
   /** Makes the latest view the saved state, atomically and durably. Its stored nodes must be from this store. */

@@ -26,8 +26,8 @@ interface Mark {
 export class LeaseTimers {
   readonly #now: () => number
   #marks: Mark[] = []
-  /** On the leader, when to look at each lease that is due soon. */
-  readonly #soon = new Map<LeaseId, number>()
+  /** On the leader, when to look at each lease that is due soon, and when it ends. */
+  readonly #soon = new Map<LeaseId, { dueAt: number; endsAt: number }>()
   #scan: { began: number; after: LeaseId | undefined } | undefined
 
   constructor(now = (): number => performance.now()) {
@@ -53,28 +53,37 @@ export class LeaseTimers {
   }
 
   remainingMs(lease: LeaseRecord): number {
-    return Math.max(0, this.#startOf(lease) + (lease[4] ?? lease[0] * 1000) - this.#now())
+    return Math.max(0, this.#endOf(lease) - this.#now())
   }
 
-  /** The revocations and checkpoints that the leader must propose now. */
-  *due(view: KeyView): Generator<Request> {
+  /** The requests that the leader must propose now. Revocations come first, because checkpoints may be many and can wait. */
+  due(view: KeyView, most: number): Request[] {
     this.#scanPage(view)
     const now = this.#now()
-    for (const [id, time] of this.#soon) {
-      if (time > now) continue
-      const lease = view.lease(id)
-      if (lease === undefined || this.#dueAt(lease) > now) {
-        this.#schedule(id, lease)
-        continue
-      }
-      const [renewed, remainingMs] = [lease[2], Math.ceil(this.remainingMs(lease))]
-      if (remainingMs === 0) yield { type: 'revoke', id, renewed }
-      else {
-        // A half-upgraded cell refuses the checkpoint, and the lease must still expire in time.
-        this.#soon.set(id, now + Math.min(remainingMs, intervalOf(lease)))
-        if (remainingMs >= MIN_REMAINING_MS) yield { type: 'checkpoint', id, renewed, remainingMs }
-      }
+    const requests: Request[] = []
+    const running: LeaseId[] = []
+    for (const [id, { dueAt, endsAt }] of this.#soon) {
+      if (dueAt > now) continue
+      if (endsAt > now) running.push(id)
+      else if (this.#request(view, id, requests) >= most) return requests
     }
+    for (const id of running) if (this.#request(view, id, requests) >= most) break
+    return requests
+  }
+
+  /** Adds the request that a lease needs, if any. @returns the number of requests */
+  #request(view: KeyView, id: LeaseId, requests: Request[]): number {
+    const [now, lease] = [this.#now(), view.lease(id)]
+    if (lease === undefined || this.#dueAt(lease) > now) {
+      this.#schedule(id, lease)
+      return requests.length
+    }
+    const [renewed, remainingMs] = [lease[2], Math.ceil(this.remainingMs(lease))]
+    if (remainingMs === 0) return requests.push({ type: 'revoke', id, renewed })
+    // A half-upgraded cell refuses the checkpoint, and the lease must still expire in time.
+    this.#soon.set(id, { dueAt: now + Math.min(remainingMs, intervalOf(lease)), endsAt: now + remainingMs })
+    if (remainingMs >= MIN_REMAINING_MS) requests.push({ type: 'checkpoint', id, renewed, remainingMs })
+    return requests.length
   }
 
   #scanPage(view: KeyView): void {
@@ -88,13 +97,16 @@ export class LeaseTimers {
   }
 
   #schedule(id: LeaseId, lease: LeaseRecord | undefined): void {
-    const time = lease === undefined ? Infinity : this.#dueAt(lease)
-    if (time <= this.#now() + 2 * SCAN_MS) this.#soon.set(id, time)
-    else this.#soon.delete(id)
+    if (lease === undefined || this.#dueAt(lease) > this.#now() + 2 * SCAN_MS) this.#soon.delete(id)
+    else this.#soon.set(id, { dueAt: this.#dueAt(lease), endsAt: this.#endOf(lease) })
   }
 
   #dueAt(lease: LeaseRecord): number {
-    return this.#startOf(lease) + Math.min(lease[4] ?? lease[0] * 1000, intervalOf(lease))
+    return Math.min(this.#endOf(lease), this.#startOf(lease) + intervalOf(lease))
+  }
+
+  #endOf(lease: LeaseRecord): number {
+    return this.#startOf(lease) + (lease[4] ?? lease[0] * 1000)
   }
 
   #startOf([, , renewed]: LeaseRecord): number {

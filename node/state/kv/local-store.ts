@@ -90,7 +90,7 @@ export class LocalStore implements Store {
       if (this.#leadership !== `${term}/${leader}` || leader === 0) this.#timers.restart(this.#cell.applied)
       this.#leadership = `${term}/${leader}`
       if (!this.#cell.isLeader) return
-      const requests = this.#timers.due(this.view).take(EXPIRED_AT_ONCE).toArray()
+      const requests = this.#timers.due(this.view, EXPIRED_AT_ONCE)
       if (kv.needsSweep(this.view, this.#now())) requests.push({ type: 'sweep' })
       if (requests.length === 0) return
       await Promise.all(

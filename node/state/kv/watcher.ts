@@ -84,6 +84,7 @@ export class Watcher {
     this.#wake()
   }
 
+  /** No variable here may hold a view. A waiting watcher would keep that state in memory and on disk. */
   async *responses(): AsyncGenerator<WatchResponse> {
     const { revision, compacted } = this.#current().meta
     this.#isLive = this.#next > revision
@@ -91,14 +92,14 @@ export class Watcher {
     if (this.#next < compacted) return yield { revision, events: [], compactRevision: compacted }
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure.cause
-      const view = this.#current()
-      const quiet = { revision: view.meta.revision, events: [] }
+      const { meta } = this.#current()
+      const quiet = { revision: meta.revision, events: [] }
       if (this.#resumeRevision !== undefined)
         return yield { revision: this.#resumeRevision - 1, events: [], resumeRevision: this.#resumeRevision }
       if (this.#queue.length > 0) yield this.#dequeue()
       else if (!this.#isLive) {
-        if (this.#next < view.meta.kept) return yield { ...quiet, compactRevision: view.meta.compacted }
-        const response = await this.#readHistory(view, compacted)
+        if (this.#next < meta.kept) return yield { ...quiet, compactRevision: meta.compacted }
+        const response = await this.#readHistory(compacted)
         if (response.compactRevision !== undefined) return yield response
         if (response.events.length > 0) yield response
         else await nextTurn()
@@ -127,7 +128,8 @@ export class Watcher {
   }
 
   /** @param compacted - as in etcd, an event of this revision has no previous value, because that has been compacted */
-  async #readHistory(view: kv.KeyView, compacted: number): Promise<WatchResponse> {
+  async #readHistory(compacted: number): Promise<WatchResponse> {
+    const view = this.#current()
     const events: WatchEvent[] = []
     let [seen, bytes, revision] = [0, 0, 0]
     for (const change of view.changes(this.#next, this.span)) {

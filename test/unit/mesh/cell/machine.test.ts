@@ -6,12 +6,17 @@ import { ClassicLevel } from 'classic-level'
 import { CID } from 'multiformats/cid'
 import {
   commandCodec,
+  CORE_COMMANDS,
+  createCommandTable,
+  defineCommand,
   initialState,
+  limitRaise,
   load,
   members,
   size,
   type Command,
 } from '../../../../consensus/cell-state/index.ts'
+import { openDatabase } from '../../../../node/base/storage/database.ts'
 import { noteDivergence } from '../../../../node/mesh/cell/divergence.ts'
 import { CellMachine } from '../../../../node/mesh/cell/machine.ts'
 import { openCellStores, type CellStores } from '../../../../node/mesh/cell/open.ts'
@@ -21,10 +26,10 @@ import type { CodedError } from '../../../../protocols/shared/errors.ts'
 const PEER = '12D3KooWCfN1S8qqD4Mt99xvAGRRAsriBmGP8wBpRG5fiZWgSfTR'
 const owner = { meshId: 'bafyreihns6i73nb5oaykbbxdmsjl4a27b6egarha7i6ldctq3rguk7uzdu', peerId: PEER, cell: 'alpha' }
 
-function entry(index: number, request: object) {
+function entry(index: number, request: object, codec = commandCodec) {
   const session = { client: 'c', opened: 0, sequence: index }
   const command = { v: 1, id: `c.${index}`, session, time: index, ...request } as Command
-  return { index, term: 1, kind: 'normal' as const, data: commandCodec.encode(command), context: new Uint8Array() }
+  return { index, term: 1, kind: 'normal' as const, data: codec.encode(command), context: new Uint8Array() }
 }
 
 const join1 = { type: 'member-join', peerId: PEER, incarnation: new Uint8Array(16) }
@@ -69,6 +74,39 @@ describe('cell: the state machine on its disk', () => {
     expect([...members(second.tree)].map(({ peerId }) => peerId)).to.deep.equal([PEER])
     await second.apply([entry(4, label('east'))], new Map())
     expect(second.applied).to.equal(4)
+  })
+
+  it('applies short entries that change many keys a few at a time', async () => {
+    const fill = defineCommand({
+      type: 'fill',
+      since: 1,
+      schema: {},
+      grows: 0,
+      apply(draft) {
+        for (let at = 0; at < 3000; at++) draft.setBytes(`filled/${draft.index}/${at}`, new Uint8Array())
+        return { ok: true }
+      },
+    })
+    const commands = createCommandTable([...CORE_COMMANDS, fill])
+    const sizes: number[] = []
+    const filled = await CellMachine.open({ ...SILENT, ...stores, commands, onChanges: ({ size }) => sizes.push(size) })
+    const indexes = [1, 2, 3, 4, 5]
+    const entries = indexes.map((index) => entry(index, { type: 'fill' }, commands.codec))
+    const applied = await filled.apply(entries, new Map())
+    await filled.close()
+    expect(applied.map(({ index }) => index)).to.deep.equal(indexes)
+    expect(sizes.map((size) => Math.floor(size / 3000))).to.deep.equal([2, 2, 1])
+  })
+
+  it('is refused by an earlier release once its snapshot needs version 6', async () => {
+    const raised = await CellMachine.open({ ...SILENT, ...stores, commands: createCommandTable([limitRaise]) })
+    await raised.apply([entry(1, { type: limitRaise.type, v: 6 }, createCommandTable([limitRaise]).codec)], new Map())
+    await raised.snapshot()
+    await raised.close()
+    await stores.close()
+    const opened = openDatabase(join(cell(), 'state'), { onFatal: () => undefined }).then((one) => one.close())
+    expect(await opened.catch(({ code }) => code)).to.equal('E_DATA_VERSION')
+    await open()
   })
 
   it('a snapshot of it becomes the state of another, and is kept over a restart', async () => {

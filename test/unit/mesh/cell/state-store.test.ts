@@ -242,12 +242,12 @@ describe('the state store', () => {
     })
   })
 
-  it('is refused by an earlier release exactly while it has no spare copy', async () => {
+  it('is refused by an earlier release exactly while it says so', async () => {
     const openAsBefore = async () =>
       (await openDatabase(join(cell.path, 'state'), { onFatal: () => undefined })).close()
-    await cell.using(({ state }) => state.noteSpare(false))
+    await cell.using(({ state }) => state.allowEarlierReleases(false))
     expect((await refused(openAsBefore())).code).to.equal('E_DATA_VERSION')
-    await cell.using(({ state }) => state.noteSpare(true))
+    await cell.using(({ state }) => state.allowEarlierReleases(true))
     await openAsBefore()
   })
 })

@@ -1,4 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import { setImmediate as turn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect } from 'chai'
 import { entries, get, nextGeneration, pathTo, root, set, size } from '../../../../consensus/cell-state/index.ts'
 import * as kv from '../../../../consensus/kv/index.ts'
@@ -10,6 +13,8 @@ import { KEY } from '../../../../consensus/cell-state/records.ts'
 import { encode } from '../../../../protocols/shared/dag-cbor.ts'
 import { KvCell } from '../../../helpers/kv-cell.ts'
 
+setFlagsFromString('--expose-gc')
+const gc = runInNewContext('gc') as () => void
 const b = (text) => Buffer.from(text)
 const LEASE = '00000000000000aa'
 const PEER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
@@ -164,6 +169,16 @@ describe('the store of keys', () => {
     expect([cell.applied - applied, cell.store.status().keys]).to.deep.equal([2, 0])
   })
 
+  it('leaves the rest of a batch to the next command when it has compared or copied much', async () => {
+    await put('long', 'x'.repeat(1_048_576))
+    const compare = [{ key: b('long'), target: 'value', result: 'notEqual', value: b('') }]
+    for (const request of [putting('long', '', { ignoreValue: true }), { ...txn([putting('a')]), compare }]) {
+      const { applied } = cell
+      await Promise.all(Array.from({ length: 20 }, () => call(request)))
+      expect(cell.applied - applied).to.equal(2)
+    }
+  })
+
   it('keeps the earlier limits in a half-upgraded cell, and names the member to upgrade', async () => {
     cell.version = 5
     await Promise.all([put('a', 'x'.repeat(1_048_576)), put('b')])
@@ -311,6 +326,18 @@ describe('the store of keys', () => {
     expect(cell.store.status().leases).to.equal(0)
   })
 
+  it('expires a short lease without waiting for the checkpoints of long ones', async () => {
+    await cell.maintain()
+    const ids = Array.from({ length: 600 }, (_, n) => `${n + 1000}`.padStart(16, '0'))
+    await Promise.all(ids.map((id) => call({ type: 'grant', id, ttl: 60 })))
+    await call({ type: 'grant', id: LEASE, ttl: 2 })
+    cell.time += 6000
+    const stopping = new AbortController()
+    cell.subscribe(() => stopping.abort())
+    await cell.store.maintain(stopping.signal)
+    expect(cell.store.status().leases).to.equal(600)
+  })
+
   it('keeps a subject from the leases of others', async () => {
     await call({ type: 'grant', id: LEASE, ttl: 10 }, 'shop')
     const uses = ['renew', 'revoke', 'timeToLive'].map((type) => ({ type, id: LEASE }))
@@ -328,6 +355,23 @@ describe('the store of keys', () => {
     for (let n = 0; n < 6; n++) await put('a', 'x'.repeat(1_000_000))
     expect(await next()).to.include({ resumeRevision: 3 })
     expect((await (await watch({ startRevision: 3 }))()).events[0].kv.modRevision).to.equal(3)
+  })
+
+  it('holds no old state for a watcher that waits, or whose reader has stalled', async () => {
+    const { revision } = await put('a')
+    const [waiting, stalled] = [
+      await watch({ key: b('b'), rangeEnd: undefined }),
+      await watch({ startRevision: revision }),
+    ]
+    const woken = waiting()
+    expect((await stalled()).events).to.have.length(1)
+    const old = new WeakRef(cell.tree)
+    await put('a', 'again')
+    await turn()
+    gc()
+    expect(old.deref() === undefined).to.equal(true)
+    await put('b')
+    expect((await woken).events).to.have.length(1)
   })
 
   it('gives a watcher the changes that came with a snapshot', async () => {
