@@ -368,6 +368,8 @@ export interface RecoveryInit {
   local: Pick<LocalPins, 'get'>
   tracker: Pick<Tracker, 'recover' | 'statusOf'>
   reconciler: Pick<Reconciler, 'follow' | 'retryParked'>
+  /** The number of failed pins that wait in the backlog, unknown to the tracker. */
+  countParked: () => Promise<number>
 }
 
 /** Tries failed copies again at once, here and at the other nodes that are to hold them. */
@@ -393,10 +395,14 @@ export class Recovery {
   }
 
   async #here(cid: string | undefined): Promise<number> {
-    const { tracker, local, reconciler } = this.#init
-    if (cid === undefined) reconciler.retryParked()
+    const { tracker, local, reconciler, countParked } = this.#init
+    if (cid === undefined) {
+      const parked = await countParked()
+      reconciler.retryParked()
+      return parked + tracker.recover(undefined)
+    }
     const recovered = tracker.recover(cid)
-    if (cid === undefined || tracker.statusOf(cid) !== undefined) return recovered
+    if (tracker.statusOf(cid) !== undefined) return recovered
     const held = await local.get(CID.parse(cid))
     if (held?.state === 'pinned') return 0
     await reconciler.follow(cid)

@@ -128,7 +128,8 @@ export class NodePins implements PinOperations, Service {
     })
     this.#pages = new StatusPages({ mesh, agreed, applied, observer: this.#observer })
     const [tracker, reconciler] = [this.#tracker, this.#reconciler]
-    this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler })
+    const countParked = (): Promise<number> => this.#countWaiting().then(() => this.#waiting.failed)
+    this.#recovery = new Recovery({ cell, mesh, agreed, applied, local, tracker, reconciler, countParked })
     const onMoved = (reason: string): void => init.onEvent?.({ change: 'moved', reason })
     this.#repairer = new Repairer({ ...init, observer: this.#observer, onMoved, now: system })
     this.#tasks = [

@@ -6,6 +6,7 @@ import { PRECOMPUTED } from '../../../node/files/pins/audit/constants.ts'
 import { AuditCell, guess, hashed, lie, pinned, type AuditNode } from '../../helpers/audit-cell.ts'
 import { until } from '../../helpers/libp2p-pair.ts'
 import { nameOf, NEVER, type Block } from '../../helpers/pin-fixtures.ts'
+import { cidOf } from '../../unit/consensus/cell-state/pins.ts'
 
 const PERIOD_MS = 1_500
 
@@ -156,6 +157,21 @@ describe('audit of a cell', () => {
     cell.run({ type: 'pin-unset', cid })
     await one.audit.stop()
     expect(one.rows.size).to.equal(0)
+  })
+
+  it('finds its verdicts again after the start in a cell with many pins', async () => {
+    await lie(liar, guess)
+    await one.audit.start()
+    await until(() => badAt(one).length > 0)
+    await one.audit.stop()
+    for (let from = 0; from < 1024; from += 32) {
+      const pins = Array.from({ length: 32 }, (_, n) => ({ cid: cidOf(from + n), owner: two.peerId, min: 1, max: 1 }))
+      cell.run({ type: 'pin-set', pins })
+    }
+    one.audit = cell.again(one, { periodMs: 3_600_000 })
+    await one.audit.start()
+    await until(() => badAt(one).length > 0)
+    expect(badAt(one)).to.deep.equal([liar.peerId])
   })
 
   describe('of a single copy', () => {

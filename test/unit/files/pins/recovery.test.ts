@@ -37,7 +37,8 @@ function nodeA({ failed = ['A', 'B', 'C'], refusal }: { failed?: string[]; refus
       recover: (one) => (done.push(`A ${one ?? 'all'}`), failed.includes('A') ? 1 : 0),
       statusOf: () => ({ status: 'pin_error', reason: null, attempts: 1, since: 0, progress: null }),
     },
-    reconciler: { follow: never },
+    reconciler: { follow: never, retryParked: () => undefined },
+    countParked: async () => 0,
   })
   return { recovery, done, states }
 }

@@ -206,7 +206,7 @@ describe('the pins of a full node across restarts', () => {
     })
     for (const { cid, bytes } of BLOCKS) await member.store.put(cid, bytes)
     const { recovered } = await member.pins.recover(undefined, { local: true }, NEVER)
-    expect(recovered).to.be.within(1, 16)
+    expect(recovered).to.be.within(17, BLOCKS.length)
     await member.rest()
     await member.stop()
   })
