@@ -38,7 +38,7 @@ export async function raiseAlert(
     await wait(SHOWN_S)
     do await push().then(() => wait(1))
     while ((await firing()) !== undefined)
-    tell(`alert resolved: readings of ${SIGNAL} arrive again (see kairos alerts history)`)
+    tell(`alert resolved: readings of ${SIGNAL} arrive again (see kairos alert history)`)
     await kairos(path, ['signal', 'rm', SIGNAL], signal)
   } catch (error) {
     if (!signal.aborted) say(`the example of an alert failed: ${messageOf(error)}`)

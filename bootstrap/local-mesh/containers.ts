@@ -60,7 +60,7 @@ export async function prepareGuestVolumes(nodes: PlacedNode[], options: PrepareO
   for (const guest of guests) {
     await prepareGuests([issuer, guest], options).catch((error: unknown) => {
       say(`${guest.name} stays out: ${messageOf(error)}`)
-      say(`  kairos members rm ${guest.name} on ${issuer.name}, if it was a member; then start the mesh again`)
+      say(`  kairos member rm ${guest.name} on ${issuer.name}, if it was a member; then start the mesh again`)
     })
   }
 }

@@ -34,7 +34,7 @@ export const REFUSALS = {
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(
     'the certificate chain is longer than 4',
-    'run `kairos members grant NODE issue` for the inviting node, or ask a node nearer to a founder for a ticket',
+    'run `kairos member grant NODE issue` for the inviting node, or ask a node nearer to a founder for a ticket',
     'invite the peer from a node nearer to a founder',
   ),
   E_CERT_CROSSES_CELLS: refusal(

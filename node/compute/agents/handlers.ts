@@ -98,7 +98,7 @@ async function move(context: Context, { name, node }: ParamsOf<typeof route.move
       ? placement.require(settingsOf(agent), agent.owner)
       : members.find((peerId) => peerId === node || nameOfMember(context, peerId) === node)
   if (owner === undefined)
-    throw new CodedError('E_MEMBER_UNKNOWN', `${node} is not a member of the cell`, { hint: 'see `kairos members ls`' })
+    throw new CodedError('E_MEMBER_UNKNOWN', `${node} is not a member of the cell`, { hint: 'see `kairos member ls`' })
   const runsAgents = await context.router.call(owner, { op: 'ping' }, signal)
   const obstacle = runsAgents ? placement.obstacle(owner, settingsOf(agent)) : 'has agents turned off'
   if (obstacle !== undefined) throw new CodedError('E_AGENT_NO_NODE', `${nameOfMember(context, owner)} ${obstacle}`)

@@ -59,7 +59,7 @@ export class Placement {
       ({ peerId }) => `${certifiedName(this.#tree, peerId) || peerId} ${this.obstacle(peerId, wishes) ?? 'has it now'}`,
     )
     throw new CodedError('E_AGENT_NO_NODE', `no node can take the agent: ${reasons.join('; ')}`, {
-      hint: '`kairos members ls` shows the members and their labels',
+      hint: '`kairos member ls` shows the members and their labels',
     })
   }
 

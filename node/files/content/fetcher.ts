@@ -171,7 +171,7 @@ export class Fetcher {
   #notFound(cid: CID, operation: Operation): FetchError {
     const message = `nobody sent ${cid} within ${this.#timeoutMs / 1000} s`
     const problem = operation.problemOf(cid) ?? operation.problem(cid, 'no_providers', message)
-    const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peers connect\``
+    const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peer connect\``
     return new FetchError(message, problem, hint)
   }
 

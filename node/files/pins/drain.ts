@@ -45,7 +45,7 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
     await drain.leave()
     hasLeft = true
   } finally {
-    // This fails without a quorum. The first error is what matters, and `members undrain` can do it later.
+    // This fails without a quorum. The first error is what matters, and `member undrain` can do it later.
     if (!hasLeft && !wasDraining)
       await cell.submit({ type: 'member-drain', peerId: mesh.self, on: false }).catch(() => undefined)
   }

@@ -81,7 +81,7 @@ function learners(members: CellMemberRow[], now: number): Finding {
   return bad(
     'cell learners',
     `${who.join(', ')} joined over a minute ago and has no vote yet`,
-    'start it and check its log, because it must reach the leader; if it is gone, run kairos members rm NAME',
+    'start it and check its log, because it must reach the leader; if it is gone, run kairos member rm NAME',
   )
 }
 
@@ -90,7 +90,7 @@ function silent(members: CellMemberRow[]): Finding {
   const quiet = members.filter(({ isActive, counts }) => isActive === false && counts === 'voter')
   if (quiet.length === 0) return good('cell answers', 'no voter is known to be unresponsive')
   const names = quiet.map(({ name }) => name).join(', ')
-  return warning('cell answers', `${names} does not answer the leader`, 'start it, or kairos members rm NAME')
+  return warning('cell answers', `${names} does not answer the leader`, 'start it, or kairos member rm NAME')
 }
 
 function lag({ status: { commitIndex, appliedIndex } }: CellService): Finding {

@@ -55,6 +55,6 @@ function diverged(directory: string, message: string): CodedError {
     hint:
       `move ${directory} away (keep it for a report) and start again: the node joins its cell under a new id and gets its ` +
       `state. If most members stopped like this, the leader was wrong: stop it, remove ${join(directory, FILE)} on the ` +
-      'others, start them, and take it out with kairos members rm',
+      'others, start them, and take it out with kairos member rm',
   })
 }

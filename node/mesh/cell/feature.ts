@@ -11,7 +11,7 @@ export const cell = defineFeature({
   },
   otherNames: {
     'member list': 'members',
-    'member remove': 'members rm PEER',
+    'member remove': 'member rm PEER',
     'member promote': 'members',
     'move-leader': 'cell transfer PEER',
     snapshot: 'cell snapshot',

@@ -60,7 +60,7 @@ async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<type
     if (stolen === true) for (const feature of allFeatures()) await feature.onStolen?.(node, removal.peerId)
   } catch (error) {
     const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
-    throw new CodedError(codeOf(error), message, { hint: `run \`kairos members rm ${removal.peerId} --stolen\`` })
+    throw new CodedError(codeOf(error), message, { hint: `run \`kairos member rm ${removal.peerId} --stolen\`` })
   }
   return removal
 }

@@ -74,7 +74,7 @@ function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (operators >= OPERATORS_FOR_ONE_FAULT)
     return good('record operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
-  const remedy = 'four operators of equal weight tolerate one; add operators with kairos validators move operator'
+  const remedy = 'four operators of equal weight tolerate one; add operators with kairos validator move operator'
   return warning('record operators', `${count}: none of them may be Byzantine`, remedy)
 }
 

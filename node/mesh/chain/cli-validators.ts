@@ -61,7 +61,7 @@ function registerVote(validators: Command, io: Io): void {
 
 function motionArgument(text: string): string {
   if (/^[0-9a-f]{1,64}$/.test(text)) return text
-  throw new InvalidArgumentError('Give hexadecimal digits, as `kairos validators motions` shows them.')
+  throw new InvalidArgumentError('Give hexadecimal digits, as `kairos validator motions` shows them.')
 }
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'

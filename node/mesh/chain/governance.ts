@@ -117,13 +117,13 @@ function find({ motions }: MeshState, id: Uint8Array): Motion | undefined {
 function refusedMotion(code: string): CodedError {
   const why = ERRORS[code]?.meaning ?? 'the rules of the chain do not allow that'
   return new CodedError('E_MOTION_REFUSED', `${why} (${code})`, {
-    hint: '`kairos validators` shows the set, `kairos validators motions` what is being voted on',
+    hint: '`kairos validators` shows the set, `kairos validator motions` what is being voted on',
   })
 }
 
 function unknownMotion(id: string): CodedError {
   return new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${id}`, {
-    hint: '`kairos validators motions` lists them',
+    hint: '`kairos validator motions` lists them',
   })
 }
 

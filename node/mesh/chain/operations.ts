@@ -83,7 +83,7 @@ async function find(mesh: MeshService, text: string): Promise<string> {
     })
   if (id === undefined)
     throw new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${text}`, {
-      hint: '`kairos validators motions` lists them; a motion that has passed or expired accepts no votes',
+      hint: '`kairos validator motions` lists them; a motion that has passed or expired accepts no votes',
     })
   return id
 }

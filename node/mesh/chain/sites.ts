@@ -27,7 +27,7 @@ import type { Naming } from './documents.ts'
 import { keyOfMember } from './operations.ts'
 import type { MeshServiceInit } from './types.ts'
 
-const SWITCH = 'kairos validators move policy arithmetic=sites'
+const SWITCH = 'kairos validator move policy arithmetic=sites'
 /** A finding names this many silent sites, and counts the rest. */
 const MAX_NAMED = 10
 
@@ -105,7 +105,7 @@ export function checkSites({ mesh: { state }, membership, pool, cellState }: Par
     .filter((site) => !pool.isSiteReporting(site))
     .map((site) => membership.recall(site)?.name ?? site)
   if (silent.length === 0) return [good('record sites', `all signal sites of the cell ${cell} report`)]
-  const remedy = `check their signals; for a site that is gone for good, run \`kairos validators remove-site ${shellWord(silent[0]!)}\``
+  const remedy = `check their signals; for a site that is gone for good, run \`kairos validator remove-site ${shellWord(silent[0]!)}\``
   const more = silent.length > MAX_NAMED ? ` and ${silent.length - MAX_NAMED} more` : ''
   const names = `${silent.slice(0, MAX_NAMED).join(', ')}${more}`
   return [warning('record sites', `these signal sites are silent and count as zero: ${names}`, remedy)]

@@ -9,9 +9,9 @@ export const network = defineFeature({
   otherNames: {
     swarm: 'peers',
     'swarm peers': 'peers',
-    'swarm connect': 'peers connect ADDRESS',
+    'swarm connect': 'peer connect ADDRESS',
     'swarm addrs': 'id',
-    ping: 'peers ping PEER',
+    ping: 'peer ping PEER',
     bootstrap: 'config get network.bootstrap',
     'bootstrap list': 'config get network.bootstrap',
     'bootstrap add': 'config set network.bootstrap ADDRESS',

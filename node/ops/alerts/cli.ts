@@ -118,5 +118,5 @@ function paragraphOf([since, id, state, what, action]: string[], width: number):
 }
 
 function toText(to: readonly string[]): string {
-  return to.length === 0 ? 'Alerts are sent nowhere; see `kairos alerts to --help`.' : `Alerts go to ${to.join(', ')}.`
+  return to.length === 0 ? 'Alerts are sent nowhere; see `kairos alert to --help`.' : `Alerts go to ${to.join(', ')}.`
 }

@@ -58,7 +58,7 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
       const active = new Set(watcher.silences().map(([other]) => other))
       if (active.size >= MAX_SILENCES && !active.has(id))
         throw new CodedError('E_INVALID_INPUT', `there are already ${MAX_SILENCES} silences`, {
-          hint: 'end some with `kairos alerts unsilence ID`, or silence a whole kind',
+          hint: 'end some with `kairos alert unsilence ID`, or silence a whole kind',
         })
       for (const old of settings.silences.all().keys()) if (!active.has(old)) await settings.silences.set(old, null)
       const untilMs = Math.round(node.clock.now() + 1000 * forSeconds)

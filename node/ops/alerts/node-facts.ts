@@ -102,7 +102,7 @@ export function nodeFacts(node: NodeContext, config: WatchConfig, absent: Readon
   const facts = [...absent.values()].map((name): Condition => ({
     id: `member-down/${slug(name)}`,
     text: `the member ${name} is not connected`,
-    action: `start it, or remove it with \`kairos members rm ${name}\``,
+    action: `start it, or remove it with \`kairos member rm ${name}\``,
     severity: 'critical',
     scope: 'cell',
     causes: [NO_QUORUM],

@@ -83,7 +83,7 @@ async function checkRouting(node: NodeContext, { settings }: Watcher): Promise<F
     warning(
       'alerts',
       `go to channels that do not exist: ${missing.join(', ')}`,
-      'add them with `kairos channel add`, or name others with `kairos alerts to CHANNEL`',
+      'add them with `kairos channel add`, or name others with `kairos alert to CHANNEL`',
     ),
   ]
 }

@@ -72,7 +72,7 @@ function quarantineText(node: NodeContext, warden: Warden, peerId: string): stri
 }
 
 function quarantineFinding(node: NodeContext, warden: Warden, peerId: string): Finding {
-  const remedy = `check its network, power and log; \`kairos members release ${nameOf(node, peerId)}\` ends the quarantine`
+  const remedy = `check its network, power and log; \`kairos member release ${nameOf(node, peerId)}\` ends the quarantine`
   return warning('quarantine', quarantineText(node, warden, peerId), remedy)
 }
 

@@ -52,7 +52,7 @@ async function connected(parts: Parts): Promise<Finding> {
       : alone
         ? 'a mesh of one'
         : `no peer is connected${refusal}`,
-    'check that a member is running and that network.bootstrap has its address; kairos peers connect ADDR shows why a connection fails',
+    'check that a member is running and that network.bootstrap has its address; kairos peer connect ADDR shows why a connection fails',
   )
 }
 

@@ -17,6 +17,6 @@ export function create({ scheduler, metrics }: Pick<EarlyContext, 'scheduler' | 
 
 function overdueFinding({ name, last }: TaskState): Finding {
   const why = last?.error === undefined ? 'its run has not ended' : `its last run failed: ${last.error}`
-  const remedy = `remove the cause, and try it with \`kairos tasks run "${name}"\``
+  const remedy = `remove the cause, and try it with \`kairos task run "${name}"\``
   return warning('tasks', `the task "${name}" is overdue; ${why}`, remedy)
 }

@@ -280,7 +280,7 @@ export class RecoveryOperations {
     const entry = entryOf(this.#cell, cell.tree, state, [])
     if (entry === undefined) return null
     const members = entry.members.map(peerIdOf).join(' ')
-    const motion = `kairos validators move generation ${this.#cell} ${entry.generation} --member ${members}`
+    const motion = `kairos validator move generation ${this.#cell} ${entry.generation} --member ${members}`
     return { number: entry.generation, motion }
   }
 
@@ -302,7 +302,7 @@ export class RecoveryOperations {
     if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged && !isRewind)
       throw refusal(
         'the chain is not halted: validators with more than two thirds of the power are connected',
-        'a running chain removes an operator by a motion: `kairos validators move remove-operator CELL`',
+        'a running chain removes an operator by a motion: `kairos validator move remove-operator CELL`',
       )
     const absent = problems.absentCells(state, naming)
     if (without.length === 0 && absent.length > 0)

@@ -22,11 +22,11 @@ export function wayOut(state: MeshState, naming: Naming): string {
   const absent = absentCells(state, naming)
   if (state.operators.length === 1) {
     const lost = state.validators.find(({ key }) => !naming.isConnected(key))
-    const remove = `kairos members rm ${lost === undefined ? 'NAME' : naming.named(lost.key).name}`
+    const remove = `kairos member rm ${lost === undefined ? 'NAME' : naming.named(lost.key).name}`
     return `if a validator is gone for good, \`${remove}\` in its cell lets the chain continue (as \`kairos chain recover\` does for several operators)`
   }
   if (absent.length > 0) return `if they are gone for good, each remaining operator runs \`${recoverCommand(absent)}\``
-  return 'if they are gone for good, their cell removes them with `kairos members rm`, and each operator runs `kairos chain recover`'
+  return 'if they are gone for good, their cell removes them with `kairos member rm`, and each operator runs `kairos chain recover`'
 }
 
 export function halted(state: MeshState, naming: Naming, silenceMs: number): CodedError {
@@ -73,13 +73,13 @@ export function obstacleText(obstacle: Obstacle, own: string, without: readonly 
       return `cell ${cell} names members or validators that the chain cannot have`
     case 'floor': {
       const leaveOut =
-        cell === own ? 'remove it with `kairos members rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
+        cell === own ? 'remove it with `kairos member rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
       return `${named(obstacle.key).name} of cell ${cell} asks for a recovery at epoch ${obstacle.floor}, but the elapsed time explains at most ${obstacle.limit}: check the clocks of the signers; if they are right and this lasts, ${leaveOut}`
     }
     case 'absent':
-      return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos members rm\``
+      return `${named(obstacle.key).name} of cell ${cell} does not take part: start it, upgrade it, or remove it with \`kairos member rm\``
     case 'elsewhere':
-      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts, its cell can remove it with \`kairos members rm\``
+      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts, its cell can remove it with \`kairos member rm\``
     case 'unsigned':
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {

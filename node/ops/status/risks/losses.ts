@@ -6,7 +6,7 @@ export function invitations(mayInvite: boolean, others: readonly string[], hasOt
   const check = 'right to invite'
   if (others.length > 0) return good(check, `${others.join(', ')} can still invite`)
   const remedy = hasOtherMembers
-    ? 'Let another member invite too: `kairos members grant NAME issue`.'
+    ? 'Let another member invite too: `kairos member grant NAME issue`.'
     : 'Invite the next full node with that right: `kairos invite --role full --rights issue`.'
   const who = mayInvite ? 'only this node may invite' : 'no member of the cell is known to have the right to invite'
   return warning(check, `${who}, so nobody could join until the cell grants the right`, remedy)
