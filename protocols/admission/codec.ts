@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { defineCodec, type Codec } from '../shared/codec.ts'
 import {
   MAX_ADDRESS_CHARS,
+  MAX_ALLOW_BYTES,
   MAX_CERTIFICATE_BYTES,
   MAX_DECODED_CHAIN,
   MAX_FOUNDERS_PER_OPERATOR,
@@ -29,6 +30,9 @@ const peerIdSchema = z.string().min(40).max(64)
 const meshIdSchema = z.string().min(50).max(72)
 const timeSchema = z.int().min(0)
 
+/** A later release may add actions. One that this release does not know allows nothing. */
+const allowSchema = z.array(z.string().min(1).max(MAX_ALLOW_BYTES)).min(1).max(MAX_ALLOW_BYTES)
+
 const certificateSchema = z.strictObject({
   mesh: meshIdSchema,
   subject: peerIdSchema,
@@ -36,6 +40,7 @@ const certificateSchema = z.strictObject({
   cell: cellSchema,
   role: roleSchema,
   rights: rightsSchema,
+  allow: allowSchema.exactOptional(),
   issuer: peerIdSchema,
   issued: timeSchema,
   expires: timeSchema.exactOptional(),
@@ -50,6 +55,7 @@ const ticketSchema = z.strictObject({
   cell: cellSchema,
   role: roleSchema,
   rights: rightsSchema,
+  allow: allowSchema.exactOptional(),
   expires: timeSchema,
   uses: z.int().min(1).max(MAX_TICKET_USES),
   nonce: exactly(TICKET_NONCE_BYTES),

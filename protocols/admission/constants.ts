@@ -41,6 +41,8 @@ export const MAX_CHAIN_DEPTH = 4
 /** Chains up to this length are decoded, so that one that is too deep is refused for its depth, not as malformed. */
 export const MAX_DECODED_CHAIN = 8
 export const MAX_CERTIFICATE_BYTES = 1024
+/** The rights of a limited member, which must fit its certificate. Each takes two bytes besides its text. */
+export const MAX_ALLOW_BYTES = 480
 export const MAX_TICKET_BYTES = 5120
 export const MAX_TICKET_ADDRESSES = 8
 export const MAX_ADDRESS_CHARS = 192

@@ -11,7 +11,7 @@ export {
   toleratedFaults,
   type GenesisOptions,
 } from './genesis.ts'
-export { brokenBy, granteeIn, type Grant } from './grant.ts'
+export { brokenBy, granteeIn, optionalLimit, type Grant } from './grant.ts'
 export { checkVersion, joinHost, optionalExpiry, type Joined, type JoinHostInit } from './join-host.ts'
 export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'

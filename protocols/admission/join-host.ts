@@ -84,9 +84,9 @@ function checkWelcome(
   return { admission: { member, ...optionalExpiry(chain) }, mine: { genesis, chain: hello.welcome.certificate } }
 }
 
-function isGrantOf({ cell, role, rights }: Ticket, given: Member): boolean {
+function isGrantOf({ cell, role, rights, allow }: Ticket, given: Member): boolean {
   const isAll = rights.length === given.rights.length && rights.every((right) => given.rights.includes(right))
-  return isAll && given.cell === cell && given.role === role
+  return isAll && given.cell === cell && given.role === role && JSON.stringify(given.allow) === JSON.stringify(allow)
 }
 
 /** A ticket is redeemed by its issuer or by any full node of the issuer's cell, since they agree on who has used it. */

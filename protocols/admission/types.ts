@@ -13,6 +13,8 @@ export interface Member {
   cell: string
   role: Role
   rights: Right[]
+  /** Only on a limited light node: all that it may do, as `ACTION` or `ACTION:PREFIX`. */
+  allow?: string[]
 }
 
 /** The public entry that a founder hands to whoever writes the genesis. */
@@ -59,6 +61,7 @@ export interface Certificate {
   cell: string
   role: Role
   rights: Right[]
+  allow?: string[]
   issuer: string
   issued: number
   expires?: number
@@ -72,6 +75,7 @@ export interface Ticket {
   cell: string
   role: Role
   rights: Right[]
+  allow?: string[]
   expires: number
   uses: number
   nonce: Uint8Array

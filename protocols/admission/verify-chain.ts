@@ -2,7 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { isSigned } from './certificate.ts'
 import { MAX_CHAIN_DEPTH } from './constants.ts'
 import { founderOf, meshIdOf } from './genesis.ts'
-import { brokenBy, granteeIn } from './grant.ts'
+import { brokenBy, granteeIn, optionalLimit } from './grant.ts'
 import { strictKeyFrom, strictKeyOf } from './keys.ts'
 import { refuse } from './refusals.ts'
 import type { Certificate, Genesis, Member } from './types.ts'
@@ -58,5 +58,5 @@ function checkLink(genesis: Genesis, issuer: Member, certificate: Certificate, n
   const broken = brokenBy(genesis, issuer, certificate)
   if (broken !== undefined) throw refuse(broken)
   const { subject, name, cell, role, rights } = certificate
-  return { peerId: subject, name, cell, role, rights }
+  return { peerId: subject, name, cell, role, rights, ...optionalLimit(certificate) }
 }

@@ -23,6 +23,8 @@ export interface BlocksHandlerInit {
   sink: PushSink
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
   mayPush(peer: PeerId): boolean
+  /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
+  authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
   /** A new lease for the blocks of one push. */
   lease(): Lease
   /** The rate limit on answers to each peer; BYTES_PER_SECOND_PER_PEER by default. */
@@ -114,6 +116,7 @@ class Handler implements BlocksHandler {
   }
 
   async #serve(first: Request, peer: PeerId, served: Served): Promise<void> {
+    this.#init.authorize?.(peer, first.type === 'want' ? 'fetch' : 'store')
     if (first.type === 'want') {
       const sent = (blocks: number, bytes: number): void => this.#init.served?.(blocks, bytes)
       const service = { source: this.#init.source, budget: this.#budget, pace: this.#pace, sent }

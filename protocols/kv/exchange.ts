@@ -50,7 +50,7 @@ export async function* askKeys(
 interface ServeInit {
   libp2p: Libp2p
   isOfCell(peer: PeerId): boolean
-  answer(request: KvRequest, isOfCell: boolean, signal: AbortSignal): AsyncIterable<Uint8Array>
+  answer(request: KvRequest, isOfCell: boolean, signal: AbortSignal, peer: PeerId): AsyncIterable<Uint8Array>
   /** Ends the answers that are under way. */
   signal: AbortSignal
 }
@@ -63,18 +63,25 @@ export async function serveKeys(init: ServeInit): Promise<void> {
     stopped: init.signal,
     async respond(stream, peer, signal) {
       const isOfCell = init.isOfCell(peer)
-      const done = await (isOfCell ? own : foreign).run(peer.toString(), () => respond(init, stream, isOfCell, signal))
+      const done = await (isOfCell ? own : foreign).run(peer.toString(), () =>
+        respond(init, stream, { peer, isOfCell }, signal),
+      )
       if (done === undefined) await refuse(stream, new CodedError('E_CELL_BUSY', 'too many requests at once'), signal)
     },
   })
 }
 
-async function respond(init: ServeInit, stream: Stream, isOfCell: boolean, ended: AbortSignal): Promise<void> {
+async function respond(
+  init: ServeInit,
+  stream: Stream,
+  { peer, isOfCell }: { peer: PeerId; isOfCell: boolean },
+  ended: AbortSignal,
+): Promise<void> {
   const signal = isOfCell ? ended : AbortSignal.any([ended, AbortSignal.timeout(SILENCE_MS)])
   const codec = isOfCell ? requestCodec : { ...requestCodec, maxBytes: MAX_FOREIGN_REQUEST_BYTES }
   const asked = await readRequest(stream, codec, { timeoutMs: REQUEST_TIMEOUT_MS, faultCode: 'E_KV_BROKEN', signal })
   try {
-    for await (const message of init.answer(asked, isOfCell, signal))
+    for await (const message of init.answer(asked, isOfCell, signal, peer))
       for (const one of partsOf(message)) await writeFrame(stream, answerCodec.encode(one), signal)
   } catch (error) {
     signal.throwIfAborted()

@@ -24,7 +24,7 @@ export interface PinsHandlerInit {
   /** Whether the peer is a light or full member of this node's cell. */
   isGuest(peer: PeerId): boolean
   /** Checks the arguments and gives a JSON document. */
-  serve(op: PinOp, args: readonly unknown[], signal: AbortSignal): Promise<unknown>
+  serve(op: PinOp, args: readonly unknown[], signal: AbortSignal, peer: PeerId): Promise<unknown>
   judge(peer: PeerId, verdict: Verdict): void
   log: Logger
 }
@@ -34,7 +34,7 @@ export function createPinsHandler(init: PinsHandlerInit): Handler {
   const requests = new WorkCount(MAX_REQUESTS_PER_PEER, MAX_REQUESTS)
   async function answer(peer: PeerId, { op, args }: PinsRequest, signal: AbortSignal): Promise<PinsAnswer> {
     if (!init.isGuest(peer)) throw new CodedError('E_PINS_STRANGER', 'this node is of another cell')
-    const served = await requests.run(peer.toString(), () => init.serve(op, args, signal))
+    const served = await requests.run(peer.toString(), () => init.serve(op, args, signal, peer))
     if (served === undefined) throw busy()
     return { type: 'done', document: served.result } as PinsAnswer
   }

@@ -6,7 +6,7 @@ import { readBlocks } from '../../node/state/tokens/blocks.ts'
 import { limitedCaller } from '../../node/state/tokens/caller.ts'
 import { parseRules, validateRules } from '../../node/state/tokens/policy-rules.ts'
 import { Policy } from '../../node/state/tokens/policy.ts'
-import { checkGrant, covers, parseRights, rightText } from '../../node/state/tokens/rights.ts'
+import { checkGrant, covers, parseRights, rightText } from '../../node/base/http/right-list.ts'
 import { mintToken, narrowToken, readToken } from '../../node/state/tokens/token.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 

@@ -1,5 +1,6 @@
 import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content } from '../../files/content/index.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { isOfCell } from '../../mesh/membership/of-cell.ts'
 import { names } from '../../files/names/feature.ts'
@@ -30,6 +31,8 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
+        authorize: (peer, wish) =>
+          requireRight(membership.limitOf(peer), [wish === 'fetch' ? 'content.read' : 'content.add']),
         judge: services.judge,
         refused: (_peer, code) => pinCounts.refused('blocks', code),
         transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),

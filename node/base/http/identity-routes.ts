@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from './route.ts'
-import { nothing } from './shapes.ts'
+import { memberLimit, nothing } from './shapes.ts'
 
 const protocolVersion = z.number().int()
 
@@ -13,6 +13,7 @@ export const nodeDocument = z
     role: roleSchema,
     cell: z.string(),
     rights: z.array(rightSchema),
+    allow: memberLimit,
     meshId: z.string(),
     addresses: z.array(z.string()),
     protocolVersion,

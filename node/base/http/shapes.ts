@@ -44,3 +44,8 @@ export const stale = z
 export const staleMark = z.literal(true).exactOptional().describe('Present if the answer was read without a quorum')
 
 export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')
+
+export const memberLimit = z
+  .array(z.string())
+  .exactOptional()
+  .describe('Only for a limited light node: all of its rights')

@@ -3,6 +3,7 @@ import { MODELS_PROTOCOL, serveModels } from '../../../protocols/models/index.ts
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Handler } from '../../base/http/serve.ts'
 import type { ModelsConfig } from './config.ts'
@@ -62,7 +63,9 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
       await disk.clean()
       async function* answer(bytes: Uint8Array, peer: PeerId, signal: AbortSignal): AsyncIterable<Uint8Array> {
         const call = readCall(bytes, node.membership.member(peer)?.role)
-        for await (const message of answerPeer(member, router, call, signal)) yield Buffer.from(JSON.stringify(message))
+        const limit = node.membership.limitOf(peer)
+        for await (const message of answerPeer(member, router, { call, limit }, signal))
+          yield Buffer.from(JSON.stringify(message))
       }
       await serveModels({ libp2p, isOfCell: (peer) => isOfCell(node, peer), answer, signal: stopped.signal })
     },
@@ -73,7 +76,9 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
     handlers: [...handlersOf(node, router), ...readingHandlers(node, parts), ...writingHandlers(parts, unloadRemoved)],
     answers: {
       async *models(_, { peer }) {
-        if (peer === undefined || isOfCell(node, peer)) yield* member.pool.list()
+        const mayRead =
+          peer === undefined || (isOfCell(node, peer) && holds(node.membership.limitOf(peer), ['model.read']))
+        if (mayRead) yield* member.pool.list()
       },
     },
     tasks: [
@@ -120,15 +125,18 @@ function handlersOf({ metrics }: NodeContext, inference: Inference): Handler[] {
 async function* answerPeer(
   member: Member,
   router: Router,
-  call: PeerCall,
+  { call, limit }: { call: PeerCall; limit: Limit },
   signal: AbortSignal,
 ): AsyncIterable<Message> {
+  if ('name' in call) requireRight(limit, ['model.use'], call.name)
+  else if (call.type !== 'list') requireRight(limit, ['model.read'])
   if (call.type === 'run') return yield* member.run(call.name, call.cid, call.job, signal)
   if (call.type === 'route') {
     const { origin, messages } = await router.run(call.name, call.job, signal)
     yield origin
     return yield* messages
   }
-  if (call.type === 'list') return yield { models: await router.list(signal) }
+  const isShown = ({ name }: { name: string }): boolean => holds(limit, ['model.read', 'model.use'], name)
+  if (call.type === 'list') return yield { models: (await router.list(signal)).filter(isShown) }
   yield call.type === 'ps' ? await router.ps(signal) : await member.state()
 }

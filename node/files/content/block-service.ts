@@ -17,6 +17,8 @@ import { matches, type BlockStore } from './blocks/index.ts'
 export interface MemberPorts {
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
   mayPush(peer: PeerId): boolean
+  /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
+  authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
   /** Keeps pushed blocks from gc. */
   lease(): Lease
   /** A peer's fault, for the score. */
@@ -73,6 +75,7 @@ export function createBlockService(init: {
       },
     },
     mayPush: (peer) => members.mayPush(peer),
+    authorize: (peer, wish) => members.authorize?.(peer, wish),
     lease: () => members.lease(),
     served: (blocks, bytes) => members.transferred?.('served', blocks, bytes),
     refused: (peer, code) => members.refused?.(peer, code),

@@ -33,7 +33,7 @@ const recovered = z.object({ recovered: z.int().min(0) })
 
 export interface PinsInit {
   libp2p: Libp2p
-  membership: Pick<Membership, 'self' | 'member' | 'members'>
+  membership: Pick<Membership, 'self' | 'member' | 'members' | 'limitOf'>
   /** Undefined on a node that is in no cell. */
   cell: { readonly state: CellState; readonly pinsetIndex: PinsetIndex } | undefined
   content: Content
@@ -122,7 +122,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
   const handler = createPinsHandler({
     libp2p,
     isGuest: (peer) => isOfCell(membership, peer, ['light', 'full']),
-    serve: (op, args, signal) => serveGuest(pins, op, args, signal),
+    serve: (op, args, signal, peer) => serveGuest(pins, op, args, signal, membership.limitOf(peer)),
     judge: init.judge,
     log,
   })

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { callerWithin, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { pinFilter, pinPage } from './routes.ts'
@@ -61,9 +62,17 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
 }
 
 /** What a guest of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */
-export async function serveGuest(pins: PinOperations, op: PinOp, args: readonly unknown[], signal: AbortSignal) {
+export async function serveGuest(
+  pins: PinOperations,
+  op: PinOp,
+  args: readonly unknown[],
+  signal: AbortSignal,
+  limit?: Limit,
+) {
+  requireRight(limit, [op === 'stale' || op in READS ? 'pin.read' : 'pin.write'])
+  const caller = limit === undefined ? GUEST : callerWithin(limit, GUEST.name)
   try {
-    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), GUEST))
+    return await SERVE[op](args, pins, withCaller(AbortSignal.any([signal]), caller))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))

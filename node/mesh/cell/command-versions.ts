@@ -92,12 +92,27 @@ export class CommandVersions {
    */
   async require(version: number, type: string): Promise<void> {
     if (version <= UNANNOUNCED) return
+    const lacks = await this.#lacks(version)
+    if (lacks.length > 0) throw this.#outdated(lacks, type, version)
+  }
+
+  /** Returns the names of the members that are not known to have this version. */
+  async below(version: number): Promise<string[]> {
+    return this.#namesOf(await this.#lacks(version))
+  }
+
+  async #lacks(version: number): Promise<Lack[]> {
     const lacks: Lack[] = []
     for (const { peerId } of this.#others()) {
       const known = await this.of(peerId)
       if (known === undefined || known < version) lacks.push({ peerId, known })
     }
-    if (lacks.length > 0) throw this.#outdated(lacks, type, version)
+    return lacks
+  }
+
+  #namesOf(lacks: readonly Lack[]): string[] {
+    const { tree, nameOf } = this.#init
+    return lacks.map(({ peerId }) => nameOf?.(peerId) || certifiedName(tree(), peerId) || peerId)
   }
 
   #others(): { id: number; peerId: string }[] {
@@ -119,8 +134,7 @@ export class CommandVersions {
   }
 
   #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
-    const { tree, nameOf } = this.#init
-    const names = lacks.map(({ peerId }) => nameOf?.(peerId) || certifiedName(tree(), peerId) || peerId)
+    const names = this.#namesOf(lacks)
     const { known } = lacks[0]!
     const why =
       known === undefined

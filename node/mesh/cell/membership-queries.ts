@@ -25,7 +25,7 @@ import {
   type Right,
   type Ticket,
 } from '../../../protocols/admission/index.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellRecord } from '../membership/index.ts'
 import type { Commands } from './commands.ts'
 import type { CellState } from './types.ts'
@@ -34,6 +34,8 @@ import type { CellState } from './types.ts'
 const REDEEM_TIMEOUT_MS = 6_000
 /** The nonce of a ticket ends with this many bytes of the id of its series. */
 const TICKET_MARK_BYTES = 6
+/** Releases with this version of the cell's commands know limited members. */
+const LIMITS_SINCE = 6
 /** Refusals of the state machine that admission knows. */
 const TICKET_CODES = new Set([
   'E_TICKET_USED',
@@ -54,6 +56,7 @@ export function cellRecord(
   state: Pick<CellState, 'tree' | 'applied' | 'read'>,
   commands: Commands,
   issuer: string,
+  membersBelow: (version: number) => Promise<string[]>,
 ): CellRecord {
   const tree = (): Tree => state.tree
   const markOfTickets = (): Uint8Array => ticketSeries(tree())?.slice(-TICKET_MARK_BYTES) ?? new Uint8Array()
@@ -70,6 +73,17 @@ export function cellRecord(
     },
     isGranted: (peerId) => isGranted(tree(), peerId),
     grantSelf: async () => void (await commands.submit(requestOf(memberGrant, { peerId: issuer, by: issuer }))),
+    async requireLimits() {
+      const names = (await membersBelow(LIMITS_SINCE)).join(', ')
+      if (names === '') return
+      throw new CodedError(
+        'E_MEMBER_OUTDATED',
+        `${names} may run a release that cannot enforce the limits of a member`,
+        {
+          hint: `start ${names} with this release and try again; \`kairos members rm NAME\` removes a member that is gone for good`,
+        },
+      )
+    },
     async ticketMark() {
       // A member that has just joined does not know its generation before the first snapshot.
       if (state.applied === 0) await state.read().catch(() => undefined)

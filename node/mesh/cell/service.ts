@@ -294,7 +294,7 @@ export class NodeCell implements CellService {
     // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
     if (isRestored) cell.snapshot().catch(() => undefined)
     this.#problem = undefined
-    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId))
+    this.#init.onRecord(cellRecord(this.state, this.#commands, peerId, (version) => this.#versions.below(version)))
     // Admission could not see the cell's revocations until now, so check the peers that are already connected.
     for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
   }

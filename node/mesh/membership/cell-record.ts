@@ -11,6 +11,8 @@ export interface CellRecord {
   isGranted(peerId: string): boolean
   /** Asks the cell to grant this node the right `issue`. @throws {CodedError} E_NO_QUORUM, E_MEMBER_OUTDATED */
   grantSelf(): Promise<void>
+  /** @throws {CodedError} E_MEMBER_OUTDATED, naming the members that cannot serve a limited light node */
+  requireLimits(): Promise<void>
   /** The bytes that the nonce of a new ticket must end with, so that a recovery makes earlier tickets void. */
   ticketMark(): Promise<Uint8Array>
   /**

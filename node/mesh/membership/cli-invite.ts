@@ -5,11 +5,13 @@ import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
 import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { countArgument, durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { printable } from '../../base/cli/text.ts'
 
 interface Flags {
   role: Role
   cell?: string
   rights?: Right[]
+  allow?: string[]
   expires?: number
   uses?: number
 }
@@ -25,16 +27,23 @@ export const register: Register = (program, io) => {
     )
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
+    .option('--allow <rights...>', 'limit a light node to these rights, each as ACTION or ACTION:PREFIX')
     .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
     .action(async ({ expires, ...flags }: Flags) => {
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
       const document = await createClient(io).ask(inviteMember, request)
-      const { ticket, role, cell, uses } = document
-      io.note(`${role} of cell ${cell}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
+      const { ticket, role, cell, uses, allow } = document
+      const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
+      io.note(`${role} of cell ${cell}${limit}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
       await io.document(document, () => ticket)
       if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
     })
   lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
-  examples(command, 'kairos invite --role light', 'kairos invite --role full --for 2h --uses 3')
+  examples(
+    command,
+    'kairos invite --role light',
+    'kairos invite --role light --allow signal.write kv.read:config/',
+    'kairos invite --role full --for 2h --uses 3',
+  )
 }

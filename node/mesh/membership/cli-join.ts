@@ -48,7 +48,7 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
   const { readPeerAddress } = await import('../network/index.ts')
   const ticket = ticketIn(pasted)
   const parsed = parseTicket(ticket)
-  const { mesh, role, cell } = parsed
+  const { mesh, role, cell, allow } = parsed
   const at = (flags.at ?? []).map(readPeerAddress)
   await atWorkplace(io, async (place) => {
     await setup.requireFree(place, (files) => meshIdOf(files.genesis) === mesh)
@@ -72,11 +72,11 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
     // Write the configuration first, because the membership files mark the join as complete.
     await writeConfig(place, { ...changes, 'network.bootstrap': bootstrap.join(',') })
     await writeMembership(place.paths, { genesis, chain })
-    const document = { peerId, name, role, cell, meshId: mesh, meshName: genesis.name }
+    const document = { peerId, name, role, cell, ...(allow && { allow }), meshId: mesh, meshName: genesis.name }
     await io.document(document, () =>
       list([
         ['mesh', `${genesis.name} ${mesh}`],
-        ['node', `${name}, ${role} of cell ${cell}`],
+        ['node', `${name}, ${role} of cell ${cell}${allow === undefined ? '' : `, limited to ${allow.join(' ')}`}`],
         ['peer', peerId],
       ]),
     )

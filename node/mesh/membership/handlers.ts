@@ -4,11 +4,13 @@ import { serve } from '../../base/http/serve.ts'
 import { Guests } from './guests.ts'
 import { checkAddresses } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
+import { explainLimit } from './limits.ts'
 import { inviteMember } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
   const guests = role === 'full' || role === 'relay' ? new Guests(node) : undefined
+  if (node.membership.self.allow !== undefined) node.api.authorize(explainLimit(node.membership.self))
   return {
     async start() {
       node.membership.useNetwork(issuerNetwork(node))

@@ -1,13 +1,23 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { grantees } from '../../../consensus/cell-state/index.ts'
-import { brokenBy, routesOf, type Grant, type Member, type Right } from '../../../protocols/admission/index.ts'
+import {
+  brokenBy,
+  CHAIN_VERSION,
+  routesOf,
+  type Grant,
+  type Member,
+  type Right,
+} from '../../../protocols/admission/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { isRelayed, withoutPeer } from '../network/index.ts'
 import { addressAdvice, findingOf } from './address-advice.ts'
+import { parseLimit } from './limits.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { chooseRoutes, type Helper, type RouteChoice } from './ticket-routes.ts'
+
+const MAX_NAMED = 8
 
 type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState'>
 
@@ -15,13 +25,29 @@ type Inviter = Pick<Parts, 'membership' | 'network' | 'config' | 'cellState'>
 export async function invite(node: Inviter, request: InviteRequest): Promise<InviteDocument> {
   const { self } = node.membership
   const { role, cell = self.cell, rights = [] } = request
+  const limit = request.allow && { allow: parseLimit(role, request.allow) }
   const { addresses, scope } = await currentRoutes(node, { role, cell, rights })
-  const document = await node.membership.invite({ ...request, addresses })
-  const advice = addressAdvice(scope, node.config.network, true)
+  const document = await node.membership.invite({ ...request, ...limit, addresses })
+  const advice = (limit && outdatedAdvice(node)) ?? addressAdvice(scope, node.config.network, true)
   return {
     ...document,
     addresses: routesOf({ issuer: self.peerId, addresses }),
     ...(advice === undefined ? {} : { warning: advice }),
+  }
+}
+
+/** An earlier release refuses the certificate of a limited member. Only the inviter's own full nodes are indispensable. */
+function outdatedAdvice({ membership }: Inviter): InviteDocument['warning'] {
+  const outdated = membership.members().filter(({ peerId }) => membership.isOutdated(peerId, CHAIN_VERSION))
+  if (outdated.length === 0) return undefined
+  const names =
+    outdated
+      .slice(0, MAX_NAMED)
+      .map(({ name }) => name)
+      .join(', ') + (outdated.length > MAX_NAMED ? ' and others' : '')
+  return {
+    message: `${names} cannot enforce limits, and will refuse to connect to the new node`,
+    remedy: `upgrade ${names}`,
   }
 }
 

@@ -23,6 +23,7 @@ import {
   MAX_TICKET_USES,
   meshIdOf,
   optionalExpiry,
+  optionalLimit,
   parseGenesis,
   passEntry,
   refuse,
@@ -169,6 +170,12 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return known === undefined || this.isRevoked(known.peerId, known.cell) ? undefined : known
   }
 
+  /** All that a connected peer may do; undefined if it is not limited. A peer that is not remembered may do nothing. */
+  limitOf(peerId: PeerId | string): readonly string[] | undefined {
+    const known = this.#known.get(peerId.toString(), 0)
+    return known === undefined ? [] : known.allow
+  }
+
   /** Like `member`, but also verifies the certificate that this node's cell has committed for a peer not met yet. */
   recall(peerId: string): Member | undefined {
     const known = this.member(peerId)
@@ -212,7 +219,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     const seconds = request.expiresInSeconds ?? DEFAULT_EXPIRY_SECONDS
     requireWhole('uses', uses, MAX_TICKET_USES)
     requireWhole('the expiry in seconds', seconds, MAX_TICKET_SECONDS)
-    const grant = { cell, role, rights }
+    const grant = { cell, role, rights, ...optionalLimit(request) }
     const mark = await this.#prepareToGive(grant)
     const terms = { mesh: this.meshId, issuer: this.self.peerId, expires: this.#now() + seconds * 1000 }
     const needsPass = addresses.some((address) => address.includes('/p2p-circuit'))
@@ -239,6 +246,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     if (isGrantable && this.#chain.length >= MAX_CHAIN_DEPTH && record?.isGranted(this.self.peerId) === false)
       await record.grantSelf()
     this.#requireToGive(grant)
+    if (grant.allow !== undefined) await record?.requireLimits()
     return mark
   }
 
@@ -352,8 +360,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   async #redeem(ticket: Ticket, remote: PeerId, name: string): Promise<Certificate> {
     const record = this.#cell && (await this.#recordSoon(this.#cell))
     this.#requireIssuer(ticket)
-    const { cell, role, rights } = ticket
-    this.#requireToGive({ cell, role, rights })
+    const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
+    this.#requireToGive(grant)
     const subject = remote.toString()
     const now = this.#now()
     if (ticket.expires > now + MAX_AHEAD_MS) throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
@@ -362,9 +370,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
         mesh: this.meshId,
         subject,
         name,
-        cell,
-        role,
-        rights,
+        ...grant,
         issuer: this.self.peerId,
         issued: now,
       })

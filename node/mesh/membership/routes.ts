@@ -2,12 +2,17 @@ import { z } from 'zod'
 import { MAX_TICKET_SECONDS, MAX_TICKET_USES } from '../../../protocols/admission/constants.ts'
 import { cellSchema, rightSchema, roleSchema } from '../../../protocols/admission/names.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { isoTime } from '../../base/http/shapes.ts'
+import { isoTime, memberLimit } from '../../base/http/shapes.ts'
 
 const inviteRequest = z.strictObject({
   role: roleSchema,
   cell: cellSchema.exactOptional(),
   rights: z.array(rightSchema).max(2).exactOptional(),
+  allow: z
+    .array(z.string())
+    .min(1)
+    .exactOptional()
+    .describe('Limits a light node to these rights, as ACTION or ACTION:PREFIX'),
   expiresInSeconds: z.number().int().min(1).max(MAX_TICKET_SECONDS, 'is over 30 days').exactOptional(),
   uses: z.number().int().min(1).max(MAX_TICKET_USES).exactOptional(),
 })
@@ -20,13 +25,16 @@ const inviteDocument = z
     cell: z.string(),
     role: roleSchema,
     rights: z.array(rightSchema),
+    allow: memberLimit,
     expires: isoTime,
     uses: z.number().int(),
     addresses: z.array(z.string()).exactOptional().describe('Where the ticket can be redeemed'),
     warning: z
       .object({ message: z.string(), remedy: z.string() })
       .exactOptional()
-      .describe('Present if only this machine or this LAN can use the addresses'),
+      .describe(
+        'Present if only this machine or this LAN can use the addresses, or if some nodes will refuse the new one',
+      ),
   })
   .meta({ id: 'InviteDocument' })
 export type InviteDocument = z.output<typeof inviteDocument>

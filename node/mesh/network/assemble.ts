@@ -12,6 +12,7 @@ import { dhtService } from './dht.ts'
 import { encrypterOf } from './encrypter.ts'
 import { gossipService } from './gossip.ts'
 import { baseServices, libp2pOptions } from './libp2p-options.ts'
+import { gateDht, gateGossip, streamGate } from './limit-gates.ts'
 import type { OwnAddresses } from './reach/own-addresses.ts'
 import { relayServer, relayTransport } from './relay.ts'
 import type { SocketHooks } from './tcp.ts'
@@ -54,6 +55,7 @@ export async function assembleLibp2p(
     transports: [...base.transports, await relayTransport()],
     peerDiscovery: config.mdns ? [await mdnsDiscovery(membership.meshId)] : [],
     services: {
+      limits: streamGate(membership),
       ...baseServices(init.started),
       pubsub: gossipService({ topics: init.topics, trusted: parts.trusted, score: parts.score, isLowPower }),
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces, isLowPower }),
@@ -61,6 +63,8 @@ export async function assembleLibp2p(
     },
   }
   const libp2p = (await createLibp2p(options as unknown as Libp2pOptions)) as unknown as MeshLibp2p
+  gateGossip(libp2p.services.pubsub, membership)
+  gateDht(libp2p.services.dht, membership)
   parts.own.attach(libp2p)
   libp2p.getPeers = () => connectedPeers(libp2p)
   return { libp2p, datastore, addressBook: cacheAddressBook(libp2p.peerStore) }

@@ -61,7 +61,10 @@ const HEADER = ['PEER', 'NAME', 'ROLE', 'CELL', 'VERSION', 'LINK', 'RTT ms', 'SC
 const NARROW = { ids: ['PEER'], drop: ['VERSION', 'SCORE', 'REPORT', 'PEER', 'RTT ms', 'REACH'] }
 
 function peersText(peers: PeerRow[], width: number | undefined): string {
-  return narrowTable(HEADER, peers.map(columns), width, NARROW)
+  const limits = peers.flatMap(({ name, allow }) =>
+    allow ? printable(`${name} is limited to ${allow.join(' ')}`) : [],
+  )
+  return [narrowTable(HEADER, peers.map(columns), width, NARROW), ...limits].join('\n')
 }
 
 function columns(peer: PeerRow): string[] {

@@ -54,7 +54,7 @@ interface Known {
   stored: Peer | undefined
 }
 
-function row({ peerId, name, role, cell }: ListedMember, known: Known): NetworkPeer {
+function row({ peerId, name, role, cell, allow }: ListedMember, known: Known): NetworkPeer {
   const { status, link, score, connections, stored } = known
   // A direct connection says more than a relayed one.
   const best = connections.find(({ direct }) => direct) ?? connections[0]
@@ -63,6 +63,7 @@ function row({ peerId, name, role, cell }: ListedMember, known: Known): NetworkP
     name,
     role,
     cell,
+    ...(allow && { allow }),
     version: status?.version ?? null,
     connected: best !== undefined,
     direction: best?.direction ?? null,

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { roleSchema } from '../../../protocols/admission/names.ts'
-import { count, errorDocument } from '../../base/http/shapes.ts'
+import { count, errorDocument, memberLimit } from '../../base/http/shapes.ts'
 
 export const reachability = z
   .enum(['public', 'hidden', 'local', 'unknown'])
@@ -24,6 +24,7 @@ export const peerRow = z
     name: z.string(),
     role: roleSchema.nullable(),
     cell: z.string().nullable(),
+    allow: memberLimit,
     version: z.string().nullable(),
     connected: z.boolean(),
     direction: z.enum(['inbound', 'outbound']).nullable(),

@@ -40,11 +40,12 @@ export interface RelayConfig {
 }
 
 /** What the network needs to know about the members of the mesh. `Membership` provides it. */
-interface NetworkMembers {
+export interface NetworkMembers {
   readonly meshId: string
   readonly self: Member
   readonly host: AdmissionHost
   member(peerId: PeerId | string): Member | undefined
+  limitOf(peerId: PeerId | string): readonly string[] | undefined
   members(): Member[]
   isRevoked(peerId: string, cell: string | undefined): boolean
 }
@@ -103,7 +104,7 @@ export type PortMappingState =
   | { state: 'mapped'; address: string }
   | { state: 'failed'; reason: string }
 
-export type ListedMember = Pick<Member, 'peerId' | 'name' | 'role' | 'cell'>
+export type ListedMember = Pick<Member, 'peerId' | 'name' | 'role' | 'cell' | 'allow'>
 
 export interface NetworkEvents {
   connected: [peer: { peerId: string }]

@@ -1,17 +1,22 @@
 import { createQueryHandler } from '../../../protocols/query/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
+import { QUERY_RULES } from '../../mesh/network/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { queryMesh, type QueryTarget } from './routes.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 
 /** Sends the queries of local callers to other members, and answers those members' queries. */
-export function create(node: Pick<NodeContext, 'network' | 'operations' | 'log'>): RunningFeature {
+export function create(node: Pick<NodeContext, 'membership' | 'network' | 'operations' | 'log'>): RunningFeature {
   const { operations } = node
   const protocol = createQueryHandler({
     libp2p: node.network.libp2p,
     topics: Object.keys(declaredTable('queries')),
-    serve: (what, params, signal, peer) => operations.answersOf(what, params, { peer, signal }),
+    serve(what, params, signal, peer) {
+      requireRight(node.membership.limitOf(peer), QUERY_RULES[what] ?? NOBODY)
+      return operations.answersOf(what, params, { peer, signal })
+    },
     log: node.log.forComponent('kairos:query'),
   })
   return {

@@ -22,6 +22,7 @@ function describe(node: NodeDocument): string {
     ['role', node.role],
     ['cell', node.cell],
     ['rights', node.rights.join(', ') || 'none'],
+    ...(node.allow ?? []).map((right, at): [string, string] => [at === 0 ? 'limited to' : '', right]),
     ['mesh', node.meshId],
     ['addresses', node.addresses[0] ?? 'none'],
     ...node.addresses.slice(1).map((address): [string, string] => ['', address]),

@@ -15,7 +15,7 @@ const OPERATORS_FOR_ONE_FAULT = 4
 type Features = readonly RunningFeature<unknown>[]
 
 export function identityOf({ membership, network }: Parts): NodeDocument {
-  const { peerId, name, role, cell } = membership.self
+  const { peerId, name, role, cell, allow } = membership.self
   const rights = membership.rights
   return {
     peerId,
@@ -23,6 +23,7 @@ export function identityOf({ membership, network }: Parts): NodeDocument {
     role,
     cell,
     rights,
+    ...(allow && { allow }),
     meshId: membership.meshId,
     addresses: network.libp2p.getMultiaddrs().map(String),
     protocolVersion: PROTOCOL_VERSION,

@@ -104,6 +104,7 @@ export class RemoteStore implements Store {
         asked.peer = peer.toString()
         return await openKeyStream(this.#node, peer, signal)
       } catch (error) {
+        if (codeOf(error) === 'E_FORBIDDEN') throw error
         this.#failed = asked.peer
         why = messageOf(error)
       }

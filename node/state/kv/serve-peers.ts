@@ -6,10 +6,17 @@ import { serveKeys, type KvRequest } from '../../../protocols/kv/index.ts'
 import { decodeBounded } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
+import { holds, requireRight, type Limit } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { names } from '../../files/names/index.ts'
+import { isOperation } from './check.ts'
 import type { LocalStore } from './local-store.ts'
+import { needsOf, READ, resourceOf, WRITE } from './rights.ts'
 import { prove } from './shared-keys.ts'
+import type { Call } from './types.ts'
+
+const MAX_SUBJECT_CHARS = 256
 
 const key = bytes(0, MAX_KEY_BYTES + 1)
 const flag = z.boolean().optional()
@@ -39,20 +46,39 @@ export function usesKeys({ membership }: Pick<NodeContext, 'membership'>, peer: 
   return member?.cell === membership.self.cell && (member.role === 'light' || member.role === 'full')
 }
 
+/** A limited member needs the same rights for a call as a token does (guard.ts). */
+function authorize(limit: Limit, call: Call | z.output<typeof otherCall>): void {
+  if (call.type === 'watch' || call.type === 'prove') return requireRight(limit, [READ], resourceOf(call))
+  if (call.type === 'compact') return requireRight(limit, [WRITE], ALL_RESOURCES)
+  if (call.type === 'status' || call.type === 'leases' || call.type === 'timeToLive') return requireRight(limit, [READ])
+  if (!isOperation(call)) return requireRight(limit, [WRITE])
+  for (const { action, resource } of needsOf(call)) requireRight(limit, [action], resource)
+}
+
 /** Serves the light nodes of the cell, and proves shared keys to everybody. */
 export function servePeers(node: NodeContext, store: LocalStore, signal: AbortSignal): Promise<void> {
   async function* answer(
     { body, subject }: KvRequest,
     isOfCell: boolean,
     ended: AbortSignal,
+    peer: PeerId,
   ): AsyncGenerator<Uint8Array> {
     const decoded = decodeBounded('kv call', body)
     const call = otherCall.safeParse(decoded).data ?? parseRequest(decoded).data
     if (call === undefined || call.type === 'sweep' || call.type === 'checkpoint')
       throw new CodedError('E_INVALID_INPUT', 'the request is not valid')
+    const limit = node.membership.limitOf(peer)
+    if (limit !== undefined) authorize(limit, call)
     if (call.type === 'prove') return yield dagCbor.encode(await prove(store.view, call, node.use(names).proveEntry))
     if (!isOfCell) throw new CodedError('E_FORBIDDEN', 'only the nodes of a cell may use its keys')
-    if (call.type !== 'watch') return yield dagCbor.encode(await store.call(call, subject))
+    // A call without a subject may use every lease, and so delete any key that has one.
+    const owner = limit === undefined ? subject : `node:${peer}/${subject ?? ''}`.slice(0, MAX_SUBJECT_CHARS)
+    if (call.type === 'timeToLive') {
+      const lease = await store.call(call, owner)
+      const keys = lease.keys.filter((key) => holds(limit, [READ], resourceOf({ key })))
+      return yield dagCbor.encode({ ...lease, keys })
+    }
+    if (call.type !== 'watch') return yield dagCbor.encode(await store.call(call, owner))
     for await (const response of store.watch(call, ended).responses) yield dagCbor.encode(response)
   }
   return serveKeys({ libp2p: node.network.libp2p, isOfCell: (peer) => usesKeys(node, peer), answer, signal })

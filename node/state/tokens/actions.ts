@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import type { Route } from '../../base/http/route.ts'
-import type { Right } from './rights.ts'
+import type { Right } from '../../base/http/right-list.ts'
 
 /** All actions in sorted order. The value says whether a right for the action can have a prefix, or names the only one. */
 export type Actions = ReadonlyMap<string, boolean | string>

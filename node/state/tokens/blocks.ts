@@ -1,5 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { ACTION_PATTERN, intersect, MAX_RIGHTS, type Right } from './rights.ts'
+import { ACTION_PATTERN, intersect, MAX_RIGHTS, type Right } from '../../base/http/right-list.ts'
 
 /*
  * The node runs no Datalog, because a time limit cannot interrupt a rule. It reads the blocks of a token in the closed

@@ -2,7 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Resource } from '../../base/http/rights.ts'
 import type { Policy } from './policy.ts'
-import { covers, describeRights, type Right } from './rights.ts'
+import { covers, describeRights, type Right } from '../../base/http/right-list.ts'
 
 interface CallerInit {
   name: string

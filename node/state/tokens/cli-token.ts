@@ -9,7 +9,7 @@ import { spelled } from '../../base/cli/typed-words.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { withCertificate } from './cli-certificate.ts'
-import { covers, describeRights, parseRights, rightText } from './rights.ts'
+import { covers, describeRights, parseRights, rightText } from '../../base/http/right-list.ts'
 import { createToken, listActions, listTokens, refreshToken, revokeToken, type IssuedToken } from './routes.ts'
 import { narrowToken, readToken } from './token.ts'
 

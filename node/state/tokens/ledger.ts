@@ -16,7 +16,7 @@ import {
   tokenRevoke,
   tokenStolen,
 } from './commands.ts'
-import { rightText, type Right } from './rights.ts'
+import { rightText, type Right } from '../../base/http/right-list.ts'
 import type { IssuedToken, TokenRow } from './routes.ts'
 import { keyHash, recordName } from './standing.ts'
 import { mintToken } from './token.ts'

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Caller } from '../../base/http/caller.ts'
-import type { Right } from './rights.ts'
+import type { Right } from '../../base/http/right-list.ts'
 
 /** A caller that holds rights without a token, such as an agent that the node runs. */
 interface Holder {

@@ -15,6 +15,7 @@ export const deTokens = {
   'The token is shown only once. It is valid until {0}.': 'Das Token wird nur einmal angezeigt. Es gilt bis {0}.',
   'Name of the program': 'Name des Programms',
   'Rights, one on each line': 'Rechte, eines pro Zeile',
+  'Limited to': 'Beschränkt auf',
   'All rights': 'Alle Rechte',
   'A right with [:…] can be limited to the names that begin with a prefix.':
     'Ein Recht mit [:…] lässt sich auf Namen mit einem Präfix beschränken.',

@@ -43,6 +43,8 @@ class NodeDialog extends Dialog {
       [t('Signal |T|²'), node.t === null ? t('no signal') : decimal(node.magnitudeSquared, 3)],
       [t('Peer id'), html`<code>${node.peerId}</code>`],
     ]
+    if (node.allow !== undefined)
+      rows.splice(1, 0, [t('Limited to'), node.allow.map((right) => html`<code>${right}</code> `)])
     if (member !== undefined)
       rows.push([t('Copies of pins'), `${count(member.copies)}${member.draining ? t(', draining') : ''}`])
     if (member?.quarantinedUntil !== undefined)

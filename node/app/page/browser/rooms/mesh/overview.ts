@@ -26,6 +26,8 @@ export interface MeshNode {
   peerId: string
   name: string
   role: string
+  /** The rights of a limited light node. */
+  allow?: readonly string[] | undefined
   cell: string
   version: string | null
   isSelf: boolean
@@ -48,15 +50,16 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
     const { t = null, magnitudeSquared = 0, collapsed = false, dissents = false } = report ?? {}
     return { t, magnitudeSquared, collapsed, dissents }
   }
-  const { peerId, name, role, cell, version } = status
+  const { peerId, name, role, allow, cell, version } = status
   const here = { version, isSelf: true, isConnected: true, link: null, roundTripMs: null }
-  const self = { peerId, name, role, cell, reachability: status.network.reachability, ...here, ...heard(peerId) }
+  const self = { peerId, name, role, allow, cell, reachability: status.network.reachability, ...here, ...heard(peerId) }
   const others = peers
     .filter((peer) => peer.role !== null && peer.peerId !== peerId)
-    .map(({ peerId, name, role, cell, version, connected, link, reachability, roundTripMs }) => ({
+    .map(({ peerId, name, role, allow, cell, version, connected, link, reachability, roundTripMs }) => ({
       peerId,
       name,
       role: role!,
+      allow,
       cell: cell ?? '',
       version,
       roundTripMs,

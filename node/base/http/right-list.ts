@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Caller } from '../../base/http/caller.ts'
-import { demand, type Resource } from '../../base/http/rights.ts'
+import type { Caller } from './caller.ts'
+import { demand, type Resource } from './rights.ts'
 
 /** The right to perform an action on all resources that begin with a prefix. The empty prefix covers all. */
 export interface Right {
@@ -20,14 +20,19 @@ export function parseRights(texts: readonly string[]): Right[] {
   return withoutCovered(texts.map(parseRight))
 }
 
-function parseRight(text: string): Right {
+/** Reads a right that has been checked before. */
+export function splitRight(text: string): Right {
   const colon = text.indexOf(':')
-  const [action, prefix] = colon < 0 ? [text, ''] : [text.slice(0, colon), text.slice(colon + 1)]
+  return colon < 0 ? { action: text, prefix: '' } : { action: text.slice(0, colon), prefix: text.slice(colon + 1) }
+}
+
+function parseRight(text: string): Right {
+  const { action, prefix } = splitRight(text)
   const shown = JSON.stringify(text.slice(0, 80))
   if (!ACTION.test(action) || !prefix.isWellFormed())
     throw invalid(`${shown} is not a right`, 'write ACTION or ACTION:PREFIX, such as pin.read or name.set:site-')
   // An unset shell variable must not turn a narrow right into one for everything.
-  if (colon >= 0 && prefix === '')
+  if (text !== action && prefix === '')
     throw invalid(`${shown} has an empty prefix`, `write ${action} without the colon to allow it everywhere`)
   if (Buffer.byteLength(prefix) > MAX_PREFIX_BYTES)
     throw invalid(`the prefix of ${action} is longer than the limit of ${MAX_PREFIX_BYTES} bytes`, 'shorten it')

@@ -1,0 +1,91 @@
+import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { requireRight, SIGNAL_WRITERS } from '../../base/host/member-limit.ts'
+import type { Authorizer } from '../../base/http/dispatcher.ts'
+import { parseRights, rightText } from '../../base/http/right-list.ts'
+import { ALL_RESOURCES, type OtherNeed, type Resource } from '../../base/http/rights.ts'
+
+interface LimitAction {
+  /** Peers can check a prefix only if each request or message names what it is about. */
+  takesPrefix?: true
+  /** The action also covers what the node knows by itself, so only its peers refuse it. */
+  isAlsoLocal?: true
+  /** The actions that allow a call of the node's own API, if the action is not the only one. */
+  allowedBy?: readonly string[]
+}
+
+/** The actions that a ticket can allow. `node/mesh/network/limit-rules.ts` says what each of them opens. */
+export const LIMIT_ACTIONS: ReadonlyMap<string, LimitAction> = new Map<string, LimitAction>([
+  ['agent.read', { isAlsoLocal: true }],
+  ['alert.read', { isAlsoLocal: true }],
+  ['chain.read', { isAlsoLocal: true }],
+  ['coherence.read', { isAlsoLocal: true }],
+  ['content.add', {}],
+  ['content.read', {}],
+  ['job.read', { isAlsoLocal: true }],
+  ['journal.read', { isAlsoLocal: true }],
+  ['kv.read', { takesPrefix: true }],
+  ['kv.write', { takesPrefix: true }],
+  ['learn.read', { isAlsoLocal: true }],
+  ['model.read', {}],
+  ['model.use', { takesPrefix: true }],
+  ['name.read', {}],
+  ['pin.read', {}],
+  ['pin.write', {}],
+  ['reg.read', { allowedBy: ['reg.read', 'reg.write'] }],
+  ['reg.write', {}],
+  ['signal.push', { takesPrefix: true, allowedBy: SIGNAL_WRITERS.toReversed() }],
+  ['signal.read', { allowedBy: ['signal.read', ...SIGNAL_WRITERS] }],
+  ['signal.write', { takesPrefix: true, allowedBy: SIGNAL_WRITERS }],
+  ['status.read', { isAlsoLocal: true }],
+  ['tally.add', {}],
+  ['topic.pub', { takesPrefix: true }],
+  ['topic.sub', {}],
+])
+
+/** Checks the rights of `kairos invite --allow`. @throws {CodedError} E_INVALID_INPUT */
+export function parseLimit(role: Role, texts: readonly string[]): string[] {
+  if (role !== 'light') throw invalid(`only a light node can be limited, not a ${role} node`, 'add --role light')
+  const rights = parseRights(texts)
+  for (const { action, prefix } of rights) {
+    const known = LIMIT_ACTIONS.get(action)
+    if (known === undefined)
+      throw invalid(`a ticket cannot allow ${action}`, `the actions are ${[...LIMIT_ACTIONS.keys()].join(', ')}`)
+    if (prefix !== '' && known.takesPrefix !== true)
+      throw invalid(`other nodes cannot enforce a prefix for ${action}`, `write ${action} alone to allow it everywhere`)
+  }
+  const allow = rights.map(rightText)
+  if (allow.some((text) => /\p{Cc}/u.test(text))) throw invalid('a prefix has a control character', 'remove it')
+  if (allow.reduce((sum, text) => sum + Buffer.byteLength(text) + 2, 0) > MAX_ALLOW_BYTES)
+    throw invalid(
+      `the rights take more than the ${MAX_ALLOW_BYTES} bytes that a certificate has for them`,
+      'use fewer rights or shorter prefixes',
+    )
+  return allow
+}
+
+/** Refuses at once, and with the name of the right, the calls that this node's peers would refuse or ignore. */
+export function explainLimit(self: Member): Authorizer {
+  return ({ action, resources }, { params }) => {
+    if (action === undefined) return
+    const given = resources?.(params) ?? [ALL_RESOURCES]
+    const check = (one: string, resource?: Resource): void => {
+      const known = LIMIT_ACTIONS.get(one)
+      if (known !== undefined && known.isAlsoLocal !== true)
+        requireRight(self.allow, known.allowedBy ?? [one], resource)
+    }
+    if (!given.some(isOtherNeed)) check(action)
+    for (const need of given) {
+      if (isOtherNeed(need)) check(need.action, need.resource)
+      else check(action, need)
+    }
+  }
+}
+
+function isOtherNeed(need: Resource | OtherNeed): need is OtherNeed {
+  return typeof need === 'object' && 'action' in need
+}
+
+function invalid(message: string, hint: string): CodedError {
+  return new CodedError('E_INVALID_INPUT', message, { hint })
+}

@@ -1,0 +1,118 @@
+// Every node, whatever its role and cell, applies limit-rules.ts here to the limited members that are connected to it.
+import type { GossipSub } from '@libp2p/gossipsub'
+import type { PeerId, StreamMiddleware } from '@libp2p/interface'
+import type { KadDHT } from '@libp2p/kad-dht'
+import { peerIdFromMultihash } from '@libp2p/peer-id'
+import { decode as decodeDigest } from 'multiformats/hashes/digest'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { holds, NOBODY, requireRight, type Limit } from '../../base/host/member-limit.ts'
+import { DHT_RULES, streamRule, topicRule } from './limit-rules.ts'
+import type { NetworkMembers } from './types.ts'
+
+type Members = Pick<NetworkMembers, 'meshId' | 'self' | 'member' | 'limitOf'>
+
+/** libp2p takes middleware only by protocol, which would leave a new protocol open. */
+interface Registrar {
+  getMiddleware(protocol: string): StreamMiddleware[]
+}
+
+/** A service of libp2p that checks every stream, in both directions, before anything is read or written. */
+export function streamGate(members: Members): (components: { registrar: Registrar }) => object {
+  const gate: StreamMiddleware = (stream, connection, next) => {
+    const [own, theirs] = [members.self.allow, members.limitOf(connection.remotePeer)]
+    if (own !== undefined || theirs !== undefined) {
+      const { from = NOBODY, to = NOBODY } = streamRule(stream.protocol, members.meshId) ?? {}
+      const isOutbound = stream.direction === 'outbound'
+      // The peer would only reset the stream, so this node names the missing right itself.
+      if (isOutbound) requireRight(own, from)
+      if (!holds(theirs, isOutbound ? to : from))
+        throw new CodedError('E_FORBIDDEN', `the limits of ${connection.remotePeer} do not allow ${stream.protocol}`)
+    }
+    next(stream, connection)
+  }
+  return ({ registrar }) => {
+    const others = registrar.getMiddleware.bind(registrar)
+    registrar.getMiddleware = (protocol) => [gate, ...others(protocol)]
+    return {}
+  }
+}
+
+/** The internals of kad-dht, which its types do not expose. */
+interface DhtInternals {
+  rpc: { handleMessage(peer: PeerId, message: { type: string }): Promise<unknown> }
+}
+
+export function gateDht(dht: KadDHT, members: Members): void {
+  const { rpc } = dht as unknown as DhtInternals
+  const handle = rpc.handleMessage.bind(rpc)
+  rpc.handleMessage = async (peer, message) => {
+    requireRight(members.limitOf(peer), DHT_RULES[message.type] ?? NOBODY)
+    return handle(peer, message)
+  }
+}
+
+interface WireMessage {
+  topic: string
+  from?: Uint8Array
+  data?: Uint8Array
+}
+
+interface Rpc {
+  subscriptions: { topic?: string; subscribe?: boolean }[]
+  messages: WireMessage[]
+  control?: { ihave: unknown[]; iwant: { messageIDs: Uint8Array[] }[]; graft: { topicID?: string }[] }
+}
+
+/** The internals of gossipsub, which its types do not expose. */
+interface GossipInternals {
+  mcache: { get(id: Uint8Array): WireMessage | undefined }
+  handleReceivedRpc(from: PeerId, rpc: Rpc): Promise<void>
+}
+
+/**
+ * Removes from the frames of a limited neighbour whatever it has no right to. A message is therefore stopped at its
+ * first hop, and never reaches a node that does not know its author.
+ */
+export function gateGossip(pubsub: GossipSub, members: Members): void {
+  const inner = pubsub as unknown as GossipInternals
+  const handle = inner.handleReceivedRpc.bind(inner)
+  inner.handleReceivedRpc = (from, rpc) => {
+    const limit = members.limitOf(from)
+    if (limit === undefined) return handle(from, rpc)
+    const may = (verb: 'hear' | 'publish', topic = ''): boolean =>
+      holds(limit, topicRule(topic, members.meshId)?.[verb] ?? NOBODY)
+    // A member that may only publish gets no messages, but its subscription still wakes a dormant topic.
+    const waking = rpc.subscriptions.filter(({ topic }) => !may('hear', topic) && may('publish', topic))
+    if (waking.length > 0)
+      pubsub.safeDispatchEvent('subscription-change', { detail: { peerId: from, subscriptions: waking } })
+    const control = rpc.control && {
+      ...rpc.control,
+      // gossipsub would penalise the neighbour for each offered message that is then removed here.
+      ihave: [],
+      iwant: rpc.control.iwant.map(({ messageIDs }) => ({
+        messageIDs: messageIDs.filter((id) => may('hear', inner.mcache.get(id)?.topic)),
+      })),
+      graft: rpc.control.graft.filter(({ topicID }) => may('hear', topicID)),
+    }
+    return handle(from, {
+      subscriptions: rpc.subscriptions.filter(({ topic }) => may('hear', topic)),
+      messages: rpc.messages.filter((message) => isAllowed(message, limit, members)),
+      ...(control && { control }),
+    })
+  }
+}
+
+/** A limited member may pass on the messages of known members only, because anybody can sign with a new key. */
+function isAllowed({ topic, from, data }: WireMessage, carrier: Limit, members: Members): boolean {
+  const rule = topicRule(topic, members.meshId)
+  if (rule === undefined || from === undefined || data === undefined) return false
+  if (!holds(carrier, rule.publish) && !holds(carrier, rule.hear)) return false
+  try {
+    const author = members.member(peerIdFromMultihash(decodeDigest(from)))
+    if (author?.allow === undefined) return author !== undefined
+    const { allow } = author
+    return holds(allow, rule.publish) && (rule.namesIn?.(data) ?? []).every((name) => holds(allow, rule.publish, name))
+  } catch {
+    return false
+  }
+}
