@@ -71,6 +71,8 @@ interface TopicRule {
 
 /** By the part of a topic's name that comes before the mesh id. */
 const TOPIC_RULES = new Map<string, TopicRule>([
+  // A node that misses heartbeats must be able to ask for an epoch.
+  ['/kairos/pace/1/', { hear: EVERYBODY, publish: EVERYBODY }],
   // Every member finds the reports and summaries in the chain anyway.
   ['/kairos/phase/1/', { hear: EVERYBODY, publish: SIGNAL_WRITERS }],
   ['/kairos/summary/1/', { hear: EVERYBODY, publish: NOBODY }],

@@ -49,6 +49,11 @@ for (const release of RELEASES) {
       }
     })
 
+    it('invite no limited member, and name the node to upgrade', async () => {
+      const { stderr } = await stage.kairos('new', ['invite', '--role', 'light', '--allow', 'signal.write'])
+      expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+    })
+
     if (!knowsVersion5)
       it('have no mesh clock while the validator is the old one, and say so', async () => {
         await eventually('the old node is named', async () => {

@@ -5,6 +5,7 @@ import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
+import { holds, SIGNAL_WRITERS } from '../../../base/host/member-limit.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { mayBeSite } from './exchange.ts'
 
@@ -17,6 +18,8 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const { mesh, membership, coherence } = node
   const { height, policy, operators } = mesh.state
   if (!hasSummaries(policy) || !coherence.isLive) return []
+  if (!holds(membership.self.allow, SIGNAL_WRITERS))
+    return [good(CHECK, 'this node is no signal site, because it lacks the right signal.write')]
   if (!mayBeSite(node)) return [good(CHECK, 'this node is no signal site, because of `power` or `phase.light_site`')]
   if (!operators.some(({ cell }) => cell === membership.self.cell))
     return [good(CHECK, `the cell ${membership.self.cell} has no weight in the chain, so its reports do not count`)]

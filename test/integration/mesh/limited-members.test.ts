@@ -1,0 +1,201 @@
+import { writeFile } from 'node:fs/promises'
+import * as dagCbor from '@ipld/dag-cbor'
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { expect } from 'chai'
+import { MemoryDatastore } from 'datastore-core'
+import { CID } from 'multiformats/cid'
+import { resolvePaths } from '../../../node/base/config/paths.ts'
+import { loadNodeKey } from '../../../node/base/storage/key-file.ts'
+import { createLog } from '../../../node/base/telemetry/log.ts'
+import { loadConfig } from '../../../node/configuration.ts'
+import { requireMembership } from '../../../node/mesh/membership/files.ts'
+import { createMembership } from '../../../node/mesh/membership/membership.ts'
+import { askForNeighbours } from '../../../node/mesh/network/dht.ts'
+import { streamRule } from '../../../node/mesh/network/limit-rules.ts'
+import { createNetwork } from '../../../node/mesh/network/network.ts'
+import { networkConfig } from '../../../node/mesh/network/settings.ts'
+import type { Network } from '../../../node/mesh/network/types.ts'
+import { BLOCKS_PROTOCOL, BlocksClient } from '../../../protocols/blocks/index.ts'
+import { askKeys, KV_PROTOCOL } from '../../../protocols/kv/index.ts'
+import { askPins } from '../../../protocols/pins/index.ts'
+import { query } from '../../../protocols/query/index.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import { openStream } from '../../../protocols/shared/open-stream.ts'
+import { MemorySublevel } from '../../helpers/memory-sublevel.ts'
+import { Operators } from '../../helpers/operators.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }
+const SENSOR = ['signal.write:hall', 'kv.read:hall/', 'kv.write:hall/']
+const WRITER = ['content.add', 'content.read', 'pin.read', 'pin.write', 'reg.write', 'name.read']
+const PROBE = ['content.add', 'pin.read', 'kv.read:hall/', 'kv.write:hall/']
+const { signal } = new AbortController()
+
+/** The network of a limited node that does not check its own limit, so that only its peers can refuse. */
+async function withoutOwnCheck(path: string): Promise<{ network: Network; meshId: string }> {
+  const paths = resolvePaths({ path, env: {} })
+  const { config } = await loadConfig({ path: paths.config, env: {} })
+  const [privateKey, store] = [await loadNodeKey(paths.key), new MemorySublevel()]
+  const membership = createMembership({ privateKey, ...(await requireMembership(paths)), name: config.name, store })
+  delete membership.self.allow
+  const logger = createLog({ level: 'silent', format: 'text' })
+  const parts = { privateKey, membership, store, logger, datastore: new MemoryDatastore(), topics: [] }
+  const network = await createNetwork({
+    ...parts,
+    role: 'light',
+    config: networkConfig(config),
+    userAgent: 'test',
+    version: '0.0.0',
+  })
+  await network.start()
+  return { network, meshId: membership.meshId }
+}
+
+const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => 'it was allowed', messageOf)
+
+describe('limited members in a mesh of two cells', () => {
+  let mesh: Operators
+  let probe: Network
+  let meshId: string
+  let alpha: PeerId
+  let beta: PeerId
+  const did = async (node: string, ...args: string[]) => (await mesh.stage.did(node, args)).trim()
+  const refused = async (node: string, ...args: string[]) => {
+    const { code, stderr } = await mesh.stage.kairos(node, args)
+    expect(code, args.join(' ')).not.to.equal(0)
+    return stderr
+  }
+  const added = async (node: string, text: string, ...flags: string[]) => {
+    await writeFile(mesh.stage.path('file'), text)
+    return did(node, 'add', mesh.stage.path('file'), '-q', ...flags)
+  }
+  const connect = async (node: string) =>
+    peerIdFromString(await probe.connect((await mesh.stage.json(node, ['id'])).addresses[0], signal))
+
+  before(async () => {
+    mesh = await Operators.open()
+    await mesh.found(['alpha', 'beta'], 300)
+    for (const name of ['alpha', 'beta']) await mesh.run(name, SILENT)
+    await mesh.join('sensor', 'alpha', 'light', '--allow', ...SENSOR)
+    await mesh.join('writer', 'alpha', 'light', ...WRITER.flatMap((right) => ['--allow', right]))
+    await mesh.join('probe', 'alpha', 'light', '--allow', ...PROBE)
+    await mesh.run('sensor')
+    await mesh.run('writer', SILENT)
+    await mesh.reach(2, ['alpha', 'beta', 'sensor', 'writer'])
+    ;({ network: probe, meshId } = await withoutOwnCheck(mesh.stage.path('probe')))
+    alpha = await connect('alpha')
+    beta = await connect('beta')
+  })
+  after(async () => {
+    await probe?.stop()
+    await mesh.close()
+  })
+
+  it('shows the limit on the node, in its cell and in other cells', async () => {
+    expect(await did('sensor', 'id')).to.include(`limited to ${SENSOR.join(' ')}`)
+    for (const node of ['alpha', 'beta'])
+      await eventually('the limit', async () =>
+        (await did(node, 'peers')).includes(`sensor is limited to ${SENSOR.join(' ')}`),
+      )
+  })
+
+  it('lets a sensor report, send its signals and use its keys', async () => {
+    await did('sensor', 'signal', 'add', 'hall-heat', '--push', '--level', '--slot', '1s')
+    await eventually('the signal', async () => (await did('beta', 'signal', 'ls')).includes('hall-heat'))
+    await eventually('the report', async () => (await did('beta', 'coherence')).includes('sensor'))
+    await did('sensor', 'kv', 'put', 'hall/mode', 'on', '--ttl', '1h')
+    expect(await did('sensor', 'kv', 'ls', 'hall/')).to.equal('hall/mode = on')
+  })
+
+  it('lets a node add, pin, fetch and write registers if its ticket allows that', async () => {
+    expect(await did('beta', 'cat', await added('writer', 'from the writer', '--pin'))).to.equal('from the writer')
+    await did('alpha', 'name', 'set', 'news', await added('beta', 'from beta'))
+    await eventually(
+      'the name',
+      async () => (await mesh.stage.kairos('writer', ['cat', '@news'])).stdout === 'from beta',
+    )
+    await did('writer', 'space', 'create', 'crew', '--writers', 'alpha')
+    await did('writer', 'reg', 'set', 'crew/plan', 'north')
+    await eventually('the register', async () =>
+      (await mesh.stage.kairos('alpha', ['reg', 'get', 'crew/plan'])).stdout.includes('north'),
+    )
+  })
+
+  it('names the missing right in the commands of the limited node', async () => {
+    const cid = await added('alpha', 'private')
+    const commands = {
+      'content.read': ['cat', cid],
+      'pin.write': ['pin', 'rm', cid],
+      'kv.write:door': ['kv', 'put', 'door', 'open'],
+      'topic.pub': ['topic', 'pub', 'door', 'open'],
+      'signal.write:roof': ['signal', 'add', 'roof', '--push', '--level', '--slot', '1s'],
+    }
+    for (const [right, args] of Object.entries(commands))
+      expect(await refused('sensor', ...args)).to.include(`lacks the right ${right};`)
+  })
+
+  it('gives a limited node no more by an invitation or a token', async () => {
+    expect(await refused('sensor', 'invite', '--role', 'light')).to.include('E_TICKET_RIGHTS')
+    const token = await did('alpha', 'token', 'create', 'app', '--allow', 'kv.write', '-q')
+    await did('sensor', '--token', token, 'kv', 'put', 'hall/app', 'on')
+    expect(await refused('sensor', '--token', token, 'kv', 'put', 'door', 'open')).to.include('lacks the right')
+  })
+
+  it('has full nodes refuse keys and leases outside the limit', async () => {
+    const ask = (call: object) =>
+      Array.fromAsync(
+        askKeys(
+          () => openStream(probe.libp2p, alpha, KV_PROTOCOL),
+          { body: dagCbor.encode(call) },
+          { signal, maxBytes: 65_536 },
+        ),
+      )
+    const [key, value] = [Buffer.from('door'), Buffer.from('open')]
+    expect(await ask({ type: 'put', key: Buffer.from('hall/probe'), value })).to.have.length(1)
+    expect(await failureOf(ask({ type: 'put', key, value }))).to.include('kv.write:door')
+    for (const type of ['range', 'watch']) expect(await failureOf(ask({ type, key }))).to.include('kv.read:door')
+    expect(await failureOf(ask({ type: 'compact', revision: 1 }))).to.include('lacks the right kv.write')
+    const id = await did('alpha', 'kv', 'lease', 'grant', '1h', '-q')
+    expect(await ask({ type: 'revoke', id }).catch(({ code }) => code)).to.equal('E_KV_LEASE_FOREIGN')
+  })
+
+  it('has the full nodes of both cells refuse blocks, queries and changes of pins', async () => {
+    const open = (peer: PeerId) => openStream(probe.libp2p, peer, BLOCKS_PROTOCOL)
+    const blocks = new BlocksClient({ openStream: open, matches: async () => true, judge: () => undefined })
+    for (const [name, peer] of Object.entries({ alpha, beta })) {
+      const cid = CID.parse(await added(name, `kept by ${name}`))
+      expect(await failureOf(blocks.want(peer, cid, { take: async () => undefined, signal }))).to.include(
+        'content.read',
+      )
+      const rows = query(probe.libp2p, peer, { what: 'peers', params: {} }, { signal })
+      expect(await failureOf(Array.fromAsync(rows))).to.include('status.read')
+    }
+    const removal = askPins(
+      probe.libp2p,
+      alpha,
+      { op: 'remove', args: [await added('alpha', 'pinned', '--pin')] },
+      signal,
+    )
+    expect(await failureOf(removal)).to.include('pin.write')
+  })
+
+  it('has the DHT help a limited node to find peers, but not content', async () => {
+    const { dht } = (probe.libp2p as any).services
+    await askForNeighbours(dht, probe.libp2p.peerId, beta, signal)
+    const question = { type: 'GET_PROVIDERS', key: CID.parse(await added('beta', 'listed')).multihash.bytes }
+    const events = await Array.fromAsync<{ name: string }>(dht.network.sendRequest(beta, question, { signal }))
+    expect(events.at(-1)!.name).to.equal('QUERY_ERROR')
+  })
+
+  it('has a rule for every protocol that a full node registers, and resets the streams without a right', async () => {
+    const { protocols } = await (probe.libp2p as any).services.identify.identify(probe.libp2p.getConnections(alpha)[0])
+    expect(protocols.filter((protocol: string) => streamRule(protocol, meshId) === undefined)).to.deep.equal([])
+    for (const protocol of ['/ipfs/bitswap/1.2.0', '/kairos/journal/1.0.0', '/kairos/raft/1.0.0']) {
+      expect(protocols).to.include(protocol)
+      const stream = await openStream(probe.libp2p, alpha, protocol)
+      await failureOf(Array.fromAsync(stream))
+      expect(stream.status, protocol).to.equal('reset')
+    }
+  })
+})
