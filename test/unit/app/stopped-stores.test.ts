@@ -39,6 +39,17 @@ describe('doctor on the stores of a stopped node', () => {
       expect(finding.remedy).to.match(remedy)
     })
 
+  it('fails if the state of the cell and its spare copy are both damaged', async () => {
+    for (const name of ['cell/state', 'cell/blocks']) {
+      const directory = await written(name)
+      const log = (await readdir(directory)).find((file) => file.endsWith('.log'))
+      await truncate(join(directory, log), 10)
+    }
+    const findings = await checkStores(paths)
+    expect(findings.map(({ ok }) => ok)).to.deep.equal([false])
+    expect(findings[0].remedy).to.include('kairos restore')
+  })
+
   it('changes nothing, not even what a start would mend', async () => {
     await rm(join(await written('db'), 'CURRENT'))
     const before = await readdir(root, { recursive: true })

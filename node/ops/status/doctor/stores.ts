@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { corruptLog, refuseSuperseded } from '../../../mesh/cell/index.ts'
+import { corruptLog, LOST_HINT, refuseSuperseded } from '../../../mesh/cell/index.ts'
 import { damagedChain, readMemory, damagedWal } from '../../../mesh/chain/index.ts'
 import type { Paths } from '../../../base/config/paths.ts'
 import { INDEX_DIRECTORY } from '../../../files/content/index.ts'
@@ -12,6 +12,8 @@ import { journalRemedy, mainDatabaseRemedy, storageError } from '../../../base/s
 /** Of each database, the newest tables up to this size are compared with their checksums. */
 const CHECKED_BYTES = 64 * 1_048_576
 const REBUILT = 'start the node; it rebuilds this store when it meets the damage'
+const REBUILT_IF_SMALL =
+  'start the node; it rebuilds a state of up to 131 072 entries from its spare copy, and otherwise says what to do'
 
 /** Turns what is damaged into the error with which the node refuses to start. */
 type Refusal = (what: string) => CodedError
@@ -23,8 +25,6 @@ export async function checkStores({ data, blocks, memory }: Paths): Promise<Find
     [data, corrupt(mainDatabaseRemedy(data))],
     [memory, corrupt(journalRemedy(memory))],
     [join(cell, 'log'), corruptLog],
-    [join(cell, 'state')],
-    [join(cell, 'blocks')],
     [join(mesh, 'chain'), damagedChain],
     [join(mesh, 'wal'), damagedWal],
     [join(blocks, INDEX_DIRECTORY)],
@@ -32,12 +32,23 @@ export async function checkStores({ data, blocks, memory }: Paths): Promise<Find
   const present = databases.filter(([directory]) => existsSync(directory))
   const looks = [
     ...present.map(([directory, refusal]) => checkDatabase(directory, refusal)),
+    checkCellState(cell),
     readMemory(mesh).then(() => undefined),
     refuseSuperseded(cell).then(() => undefined),
   ]
   const findings = (await Promise.all(looks.map((look) => look.catch(refused)))).filter((one) => one !== undefined)
   if (findings.length > 0) return findings
   return [good('stores', present.length === 0 ? 'there are none yet' : 'no damage was found in their files')]
+}
+
+/** The node can rebuild the agreed state from its spare copy, or the copy from the state, but not both. */
+async function checkCellState(cell: string): Promise<Finding | undefined> {
+  const check = (directory: string) => (existsSync(directory) ? checkDatabase(directory, undefined) : undefined)
+  const [state, spare] = await Promise.all([check(join(cell, 'state')), check(join(cell, 'blocks'))])
+  if (state === undefined) return spare
+  if (spare === undefined) return warning('stores', state.message, REBUILT_IF_SMALL)
+  const message = `the state of the cell and its spare copy are both damaged: ${state.message}; ${spare.message}`
+  throw new CodedError('E_CELL_STATE_CORRUPT', message, { hint: LOST_HINT })
 }
 
 /** @param refusal - undefined for a database that the node rebuilds */
