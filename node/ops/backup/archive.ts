@@ -4,11 +4,11 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import { damaged, decodeFrames, SIGNATURE_DOMAIN, type Frame, type Row } from './frames.ts'
 
-export const FORMAT = 1
+const FORMAT = 2
 const count = z.int().min(0)
 
 const headerSchema = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal([1, FORMAT]),
   created: z.iso.datetime(),
   release: z.string(),
   meshId: z.string(),
@@ -19,6 +19,8 @@ const headerSchema = z.object({
   index: count,
   root: z.string(),
   pins: count,
+  /** Absent in the backups of earlier releases. */
+  keys: count.optional(),
   /** The chain has at least this height. */
   height: count,
   stale: z.boolean(),

@@ -1,12 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { entries, pinCount, root, type Tree } from '../../../consensus/cell-state/index.ts'
+import { entries, neededVersion, pinCount, root, type Tree } from '../../../consensus/cell-state/index.ts'
+import { KeyView } from '../../../consensus/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { genesisText } from '../../mesh/membership/index.ts'
 import { openedAt } from '../../base/storage/database.ts'
-import { fileRow, FORMAT, jsonFrame, type Header, type Summary } from './archive.ts'
+import { fileRow, jsonFrame, type Header, type Summary } from './archive.ts'
 import { withoutSecrets } from './config-file.ts'
 import { encodeFrames, framesOf, RECORDED, type Frame, type Row } from './frames.ts'
 import { pinnedBlocks } from './pinned-blocks.ts'
@@ -71,7 +72,8 @@ function headerOf(
 ): Omit<Header, 'index'> {
   const { cell, name, peerId } = membership.self
   return {
-    format: FORMAT,
+    // Earlier releases refuse format 2. They would restore deleted keys, or misread other parts of this state.
+    format: neededVersion(tree) === 0 ? 1 : 2,
     created: new Date(clock.now()).toISOString(),
     release: version().version,
     meshId: membership.meshId,
@@ -80,6 +82,7 @@ function headerOf(
     peerId,
     root: root(tree).toString(),
     pins: pinCount(tree),
+    keys: new KeyView(tree).meta.keys,
     height: mesh.state.height,
     stale,
     content,

@@ -8,13 +8,14 @@ export function backupDocument({ header, summary, files, digest }: Contents) {
 }
 
 export function backupText({ header, summary, files }: Contents): string {
-  const { pins, index, stale } = header
+  const { pins, keys = 0, index, stale } = header
+  const held = `${pins} ${pins === 1 ? 'pin' : 'pins'}${keys === 0 ? '' : `, ${keys} ${keys === 1 ? 'key' : 'keys'}`}`
   const blocks = `${summary.blocks} ${summary.blocks === 1 ? 'block' : 'blocks'}`
   return list([
     ['made', header.created],
     ['node', printable(`${header.name} of cell ${header.cell}, ${header.peerId}`)],
     ['mesh', printable(header.meshId)],
-    ['state', `log entry ${index}, ${pins} ${pins === 1 ? 'pin' : 'pins'}${stale ? ', read without a quorum' : ''}`],
+    ['state', `log entry ${index}, ${held}${stale ? ', read without a quorum' : ''}`],
     ['chain', `epoch ${header.height}`],
     ['secrets', files.key === undefined ? 'not included' : 'included: anyone who reads the file can act as this node'],
     ['content', header.content ? `${blocks}, ${humanSize(summary.blockBytes)}` : 'not included'],
