@@ -20,6 +20,7 @@ import { frameCodec, type BftFrame } from '../../protocols/bft/codec.ts'
 import { MAX_FRAME_BYTES } from '../../protocols/bft/constants.ts'
 import { BFT_PROTOCOL } from '../../protocols/bft/index.ts'
 import { phaseTopic } from '../../protocols/phase/index.ts'
+import { summaryTopics } from '../../protocols/summary/index.ts'
 import { readFrames, writeFrame } from '../../protocols/shared/frames.ts'
 import { openStream } from '../../protocols/shared/open-stream.ts'
 import { ACCEPT } from '../../protocols/shared/verdict.ts'
@@ -95,14 +96,12 @@ export class MeshMember {
       store: new MemorySublevel(),
       role: membership.self.role,
       config: { ...networkConfig(config), listen: [listen], bootstrap: [...bootstrap] },
-      topics: [
-        {
-          topic,
-          budget: ANY,
-          validate: () => ACCEPT,
-          deliver: ({ data }) => void record.application.reports.put(data),
-        },
-      ],
+      topics: [topic, summaryTopics(meshId, membership.self.cell).summaries].map((name) => ({
+        topic: name,
+        budget: ANY,
+        validate: () => ACCEPT,
+        deliver: ({ data }) => void record.application.reports.put(data),
+      })),
       logger: log,
       userAgent: 'kairos/test',
       version: '0.0.0',
