@@ -133,12 +133,15 @@ export async function isPipeOrDevice(target: string): Promise<boolean> {
   return found !== undefined && (found.isFIFO() || found.isCharacterDevice())
 }
 
-export async function refuseExisting(target: string): Promise<void> {
+export async function refuseExisting(
+  target: string,
+  hint = 'choose another place with -o, or remove it',
+): Promise<void> {
   try {
     await lstat(target)
   } catch (error) {
     if (isMissing(error)) return
     throw error
   }
-  throw new CodedError('E_EXISTS', `${target} exists`, { hint: 'choose another place with -o, or remove it' })
+  throw new CodedError('E_EXISTS', `${target} exists`, { hint })
 }

@@ -127,8 +127,8 @@ export function pairArgument(text: string, before: Record<string, string> = {}):
 }
 
 /** For verbs that print a table: what a terminal is too narrow for. */
-export function longFlag(command: Command, io: Io): Command {
-  return command.option('-l, --long', 'show full ids and all columns').on('option:long', () => (io.isLong = true))
+export function longFlag(command: Command, io: Io, help = 'show full ids and all columns'): Command {
+  return command.option('-l, --long', help).on('option:long', () => (io.isLong = true))
 }
 
 /** Adds the examples that `help` shows; they work as printed. */

@@ -12,6 +12,14 @@ export function printableLines(text: string): string {
   return text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, printable)
 }
 
+const MAX_SHOWN = 1000
+
+/** Cuts a value that would flood a terminal, and gives its size. Without a width, as in a pipe, the value stays whole. */
+export function shortened(text: string, width: number | undefined, bytes = Buffer.byteLength(text)): string {
+  if (width === undefined || text.length <= MAX_SHOWN) return text
+  return `${text.slice(0, width).toWellFormed()}… (${humanSize(bytes)}; -l shows all)`
+}
+
 /** @returns for example `1 key`, `2 keys` */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`

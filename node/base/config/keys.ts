@@ -94,14 +94,16 @@ export function unknownKey(keys: Keys, key: string, place = ''): CodedError {
   })
 }
 
-/** @returns the known key that is fewest edits away; on a tie one of the same section */
+const UNIT = /_(s|ms|seconds|bytes|mib|hz)$/
+
+/** @returns the known key that is fewest edits away, with or without its unit; on a tie one of the same section */
 export function nearestKey(keys: Keys, key: string): string {
   const [section, name] = split(key.replace(/\[\d+\]/g, '[]'))
   const spelled = snakeCase(name)
   const distance = (known: string) => {
     const [knownSection, knownName] = split(known)
     return (
-      editDistance(spelled, knownName) +
+      Math.min(editDistance(spelled, knownName), 0.25 + editDistance(spelled, knownName.replace(UNIT, ''))) +
       (knownSection === section ? 0 : 0.5 + editDistance(section, knownSection) / 100)
     )
   }

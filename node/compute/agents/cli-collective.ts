@@ -135,13 +135,13 @@ function registerAsk(parent: Command, io: Io): void {
     .description('ask all members, and gather their answers until --timeout (30s)')
     .argument('<name>', 'the collective')
     .argument('<method>', 'a method of its script')
-    .argument('[json]', 'the argument')
+    .argument('[json]', 'the argument; - reads it from stdin')
     .addOption(new Option('--vote <reducer>', 'how the answers become one').choices(route.VOTES).default('all'))
     .option('--each <file>', 'deal out the items of a JSON array, or of JSON lines; - is stdin')
     .option('--id <id>', 'a question with the same id counts once within five minutes')
     .action(async (name: string, method: string, json: string | undefined, { vote, each, id }: Flags) => {
       const items = each === undefined ? {} : { each: await itemsOf(io, each) }
-      const params = { name, vote, ...items, ...parts.messageFrom(method, json, id), ...parts.waitOf(io) }
+      const params = { name, vote, ...items, ...(await parts.messageFrom(io, method, json, id)), ...parts.waitOf(io) }
       const verdict = await createClient(io).ask(route.askCollective, params)
       if (!verdict.isDecided) io.exitCode = EXIT.unhealthy
       await io.document(verdict, () => verdictText(verdict))

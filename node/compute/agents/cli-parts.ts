@@ -4,6 +4,7 @@ import { Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { durationArgument, listArgument, pairArgument, repeatedArgument } from '../../base/cli/program.ts'
+import { readText } from '../../base/cli/read-text.ts'
 import { printable } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import type { ProgramParams } from './routes.ts'
@@ -91,9 +92,13 @@ export function parseJson(what: string, text: string): unknown {
   }
 }
 
+/** Formatted JSON may be much longer than the message that it becomes. */
+const MAX_ARGUMENT_BYTES = 1_048_576
+
 /** Every message of the command line has an id, so that the node can repeat it when the agent moves. */
-export function messageFrom(method: string, json: string | undefined, id: string = randomUUID()) {
-  return { method, id, ...(json !== undefined && { arg: parseJson('the argument', json) }) }
+export async function messageFrom(io: Io, method: string, json: string | undefined, id: string = randomUUID()) {
+  const text = json === '-' ? await readText(io, json, MAX_ARGUMENT_BYTES) : json
+  return { method, id, ...(text !== undefined && { arg: parseJson('the argument', text) }) }
 }
 
 /** The node must answer before `--timeout` ends the command. */

@@ -4,7 +4,7 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { counted, list, printable, table } from '../../base/cli/text.ts'
+import { counted, list, printable, shortened, table } from '../../base/cli/text.ts'
 import { registerNew, registerTest } from './cli-local.ts'
 import * as parts from './cli-parts.ts'
 import * as route from './routes.ts'
@@ -63,19 +63,22 @@ function registerMessages(parent: Command, io: Io): void {
       .description(description)
       .argument('<name>', 'the agent')
       .argument('<method>', 'a method of its script')
-      .argument('[json]', 'the argument')
+      .argument('[json]', 'the argument; - reads it from stdin')
       .option('--id <id>', ID_HELP)
   type Given = [name: string, method: string, json: string | undefined, flags: { id?: string }]
   const ask = verb('ask', 'call a method and print its reply').action(
     async (...[name, method, json, { id }]: Given) => {
-      const params = { name, ...parts.messageFrom(method, json, id), ...parts.waitOf(io) }
+      const params = { name, ...(await parts.messageFrom(io, method, json, id)), ...parts.waitOf(io) }
       const answer = await createClient(io).ask(route.askAgent, params)
       await io.document(answer, () => parts.shown(answer.reply))
     },
   )
   examples(ask, 'kairos agent ask counter total', `kairos agent ask greeter greet '"Ada"'`)
   const send = verb('send', 'store a message in the mailbox').action(async (...[name, method, json, { id }]: Given) => {
-    const sent = await createClient(io).ask(route.sendToAgent, { name, ...parts.messageFrom(method, json, id) })
+    const sent = await createClient(io).ask(route.sendToAgent, {
+      name,
+      ...(await parts.messageFrom(io, method, json, id)),
+    })
     await io.document(sent, () => (sent.isRepeated ? `${name} already has this message` : `sent to ${name}`))
     if (sent.suspension !== undefined) io.note(`the message waits: ${name} is ${sent.suspension}`)
   })
@@ -99,12 +102,13 @@ function registerViews(parent: Command, io: Io): void {
     description: 'show the settings, state and timers of an agent',
     arguments: ['name'],
     examples: ['kairos agent show counter'],
-    text: ({ agent, state, timers }) =>
+    isTable: true,
+    text: ({ agent, state, timers }, width) =>
       list([
         ['node', printable(`${agent.node}, ${agent.state}${agent.reason === null ? '' : `: ${agent.reason}`}`)],
         ['script', agent.code],
         ...Object.entries(agent.settings).map(([key, value]): [string, string] => [key, parts.shown(value)]),
-        ['state', parts.shown(state)],
+        ['state', shortened(parts.shown(state), width)],
         ...timers.map(({ name, at }): [string, string] => ['timer', printable(`${name} at ${at}`)]),
       ]),
   })

@@ -6,6 +6,7 @@ export const agents = defineFeature({
   name: 'agents',
   roles: ['full'],
   verbs: { agent: () => import('./cli.ts'), collective: () => import('./cli-collective.ts') },
+  otherNames: { 'agent delete': 'agent rm NAME', 'agent suspend': 'agent pause NAME' },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),

@@ -10,8 +10,6 @@ export const pins = defineFeature({
     recover: 'pin recover',
     pinset: 'pin ls',
     allocations: 'pin ls',
-    'snapshot save': 'state export -o FILE',
-    'snapshot restore': 'state import FILE',
   },
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),

@@ -88,7 +88,7 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     }
     if (to !== undefined && isQuarantined(this.#tree, to))
       throw new CodedError('E_MEMBER_QUARANTINED', `${this.#nameOf(to) || to} is in quarantine, so it must not lead`, {
-        hint: 'name another voter, or end the quarantine with `kairos members release`',
+        hint: 'name another voter, or end the quarantine with `kairos member release`',
       })
     if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
     cell.transfer(member?.id)

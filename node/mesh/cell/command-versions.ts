@@ -141,7 +141,7 @@ export class CommandVersions {
         ? `may not know the command ${type}: it has not told this node which version of the cell's commands it knows`
         : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
     return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
-      hint: `start ${names.join(', ')} with this release and try again; \`kairos members rm NAME\` removes a member that is gone for good`,
+      hint: `start ${names.join(', ')} with this release and try again; \`kairos member rm NAME\` removes a member that is gone for good`,
     })
   }
 }

@@ -2,9 +2,10 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './leave.ts'
+import { certifiedName } from './membership-queries.ts'
 import { isOutdated } from './outdated.ts'
 import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
-import type { CellOperations, CellService } from './types.ts'
+import type { CellOperations, CellService, CellState } from './types.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
 type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
@@ -93,8 +94,18 @@ export function cellReasons({ cell }: Pick<Parts, 'cell'>): string[] {
 }
 
 /** @returns a function that gives a peer's name, or its peer id if the name is unknown */
-export function namesOf({ membership }: Pick<Parts, 'membership'>): Names {
-  return (peerId) => membership.member(peerId)?.name ?? peerId
+export function namesOf(parts: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'cellState'>>): Names {
+  return (peerId) => parts.membership.member(peerId)?.name ?? (agreedName(parts.cellState, peerId) || peerId)
+}
+
+/** Names a member that has not connected since this node started. */
+function agreedName(state: CellState | undefined, peerId: string): string {
+  try {
+    return state === undefined ? '' : certifiedName(state.tree, peerId)
+  } catch {
+    // The status must still be shown when the state is damaged, because it reports the damage.
+    return ''
+  }
 }
 
 function documentOf(status: CellStatusDocument, nameOf: Names): CellDocument {

@@ -449,7 +449,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
 function mayNotInvite(name: string): CodedError {
   return new CodedError('E_TICKET_RIGHTS', 'this node may not invite, because it does not have the right `issue`', {
-    hint: `have the cell grant it with \`kairos members grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
+    hint: `have the cell grant it with \`kairos member grant ${shellWord(name)} issue\`, or invite from a node that has the right`,
   })
 }
 

@@ -6,6 +6,11 @@ export const backup = defineFeature({
   name: 'backup',
   roles: ['full'],
   verbs: { backup: () => import('./cli-backup.ts'), restore: () => import('./cli-restore.ts') },
+  otherNames: {
+    'snapshot save': 'backup -o FILE',
+    'snapshot status': 'backup verify FILE',
+    'snapshot restore': 'restore FILE',
+  },
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),

@@ -2,13 +2,13 @@ import * as kv from '../../../consensus/kv/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
-import { ERRORS } from './errors.ts'
+import { ERRORS, HINTS } from './errors.ts'
 
 /** Nesting multiplies the operations that etcd's rule allows, so their total has a limit too. */
 const MAX_TOTAL_OPERATIONS = 4096
 
 /** An error whose message is the meaning of its code, unless a more exact one is given. */
-export function kvError(code: string, message = ERRORS[code]!.meaning, hint?: string): CodedError {
+export function kvError(code: string, message = ERRORS[code]!.meaning, hint = HINTS[code]): CodedError {
   return new CodedError(code, message, { hint })
 }
 

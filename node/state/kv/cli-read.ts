@@ -3,9 +3,9 @@ import { Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { countArgument, examples } from '../../base/cli/program.ts'
+import { countArgument, examples, longFlag } from '../../base/cli/program.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
-import { printable } from '../../base/cli/text.ts'
+import { printable, shortened } from '../../base/cli/text.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { listKeys, watchKeys } from './routes.ts'
 import type { WatchRow } from './schemas.ts'
@@ -13,19 +13,21 @@ import type { WatchRow } from './schemas.ts'
 /** A page of the largest values stays within the limit of an answer. */
 const PAGE = 200
 const PAGE_OF_KEYS = 10_000
+const WHOLE_VALUES = 'show long values whole on a terminal'
 
-type Shown = Pick<WatchRow, 'key' | 'value' | 'encoding'>
+export type Shown = Pick<WatchRow, 'key' | 'value' | 'encoding'>
 
 export function bytesIn(entry: Shown, field: 'key' | 'value'): Buffer {
   return Buffer.from(entry[field] ?? '', entry.encoding ?? 'utf8')
 }
 
-function shown(entry: Shown, field: 'key' | 'value'): string {
-  return printable(bytesIn(entry, field).toString().replaceAll('\n', '\\n'))
+function shown(entry: Shown, field: 'key' | 'value', width?: number): string {
+  const bytes = bytesIn(entry, field)
+  return shortened(printable(bytes.toString().replaceAll('\n', '\\n')), width, bytes.length)
 }
 
-export function lineOf(entry: Shown): string {
-  return `${shown(entry, 'key')} = ${shown(entry, 'value')}`
+export function lineOf(entry: Shown, width?: number): string {
+  return `${shown(entry, 'key')} = ${shown(entry, 'value', width)}`
 }
 
 export function registerReading(kv: Command, io: Io): void {
@@ -41,14 +43,15 @@ export function registerReading(kv: Command, io: Io): void {
     .action(async (prefix = '', { from, exact, changes, previous }: Flags) => {
       const params = { ...(exact ? { key: prefix } : { prefix }), from, previous, present: !changes }
       for await (const row of createClient(io).rows(watchKeys, params))
-        if (row.type !== 'progress') await io.row(row, () => changeText(row))
+        if (row.type !== 'progress') await io.row(row, (width) => changeText(row, width))
     })
+  longFlag(command, io, WHOLE_VALUES)
   examples(command, 'kairos kv watch app/', 'kairos kv watch app/ --from 1200 --json')
 }
 
-function changeText(row: WatchRow): string {
-  const before = row.previous === undefined ? '' : ` (was ${shown(row.previous, 'value')})`
-  return `${row.revision} ${row.type} ${row.type === 'delete' ? shown(row, 'key') : lineOf(row)}${before}`
+function changeText(row: WatchRow, width: number | undefined): string {
+  const before = row.previous === undefined ? '' : ` (was ${shown(row.previous, 'value', width)})`
+  return `${row.revision} ${row.type} ${row.type === 'delete' ? shown(row, 'key') : lineOf(row, width)}${before}`
 }
 
 type LsFlags = Pick<GivenParams<typeof listKeys>, 'limit' | 'revision' | 'sortBy' | 'descending' | 'keysOnly'> & {
@@ -70,6 +73,7 @@ function registerLs(kv: Command, io: Io): void {
       const document = await client.ask(listKeys, { prefix, revision, countOnly: true })
       await io.document({ revision: document.revision, count: document.count }, () => `${document.count}`)
     })
+  longFlag(command, io, WHOLE_VALUES)
   examples(command, 'kairos kv ls app/', 'kairos kv ls --sort-by mod --descending --limit 10')
 }
 
@@ -83,7 +87,7 @@ async function listAll(client: Client, io: Io, prefix: string, flags: LsFlags): 
   while (left > 0) {
     const page = await client.ask(listKeys, { ...base, after, revision, limit: Math.min(left, size) })
     for (const entry of page.entries)
-      await io.row(asText(entry), () => (flags.keysOnly ? shown(entry, 'key') : lineOf(entry)))
+      await io.row(asText(entry), (width) => (flags.keysOnly ? shown(entry, 'key') : lineOf(entry, width)))
     left -= page.entries.length
     if (!page.more) return
     if (isSorted && left > 0)

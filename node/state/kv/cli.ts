@@ -11,7 +11,7 @@ import { staleFlag } from '../../base/cli/stale.ts'
 import { counted, humanSize, list, printable, printableLines } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { registerLeases } from './cli-lease.ts'
-import { bytesIn, lineOf, registerReading } from './cli-read.ts'
+import { bytesIn, lineOf, registerReading, type Shown } from './cli-read.ts'
 import { registerTransfer } from './cli-transfer.ts'
 import { compactKeys, deleteKeys, getKey, putKey, runTransaction, showKeyStatus } from './routes.ts'
 
@@ -144,7 +144,7 @@ function registerTxn(kv: Command, io: Io): void {
 function linesOf({ succeeded, revision, results }: Record<string, any>): string[] {
   const lines = (results as (typeof results)[]).flatMap((result): string[] => {
     if (result.txn) return linesOf(result.txn).map((line) => `  ${line}`)
-    if (result.get) return result.get.entries.map(lineOf)
+    if (result.get) return result.get.entries.map((entry: Shown) => lineOf(entry))
     return [result.put ? 'put' : `deleted ${result.delete.deleted}`]
   })
   return [`${succeeded ? 'success' : 'failure'}, revision ${revision}`, ...lines]

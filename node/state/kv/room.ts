@@ -1,5 +1,6 @@
 import { humanSize } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { MAKE_ROOM } from './errors.ts'
 import type { StoreStatus } from './types.ts'
 
 const NEARLY_FULL = 0.8
@@ -7,8 +8,7 @@ const NEARLY_FULL = 0.8
 /** Compares the store with its limits. */
 export function checkRoom({ keys, bytes, maxKeys, quotaBytes, isFull }: Required<StoreStatus>): Finding {
   const use = `${keys} of ${maxKeys} keys, ${humanSize(bytes)} of ${humanSize(quotaBytes)}`
-  const remedy = 'delete keys that are no longer needed with `kairos kv rm PREFIX --prefix`, or raise kv.quota_bytes'
-  if (isFull) return bad('keys', `the store is full: ${use}`, remedy)
+  if (isFull) return bad('keys', `the store is full: ${use}`, MAKE_ROOM)
   const isNearlyFull = keys > NEARLY_FULL * maxKeys || bytes > NEARLY_FULL * quotaBytes
-  return isNearlyFull ? warning('keys', `the store is nearly full: ${use}`, remedy) : good('keys', use)
+  return isNearlyFull ? warning('keys', `the store is nearly full: ${use}`, MAKE_ROOM) : good('keys', use)
 }

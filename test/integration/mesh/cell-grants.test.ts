@@ -15,7 +15,7 @@ describe('a cell whose founder is lost', () => {
     await rm(cell.stage.path('a'), { recursive: true })
     await cell.leader()
     await cell.stage.did('b', ['members', 'rm', 'a'])
-    expect((await cell.stage.kairos('b', ['invite'])).stderr).to.include('members grant b issue')
+    expect((await cell.stage.kairos('b', ['invite'])).stderr).to.include('member grant b issue')
     expect((await cell.stage.kairos('c', ['members', 'grant', 'b', 'found'])).code).to.equal(128)
     await cell.stage.did('c', ['members', 'grant', 'b', 'issue'])
     const rows = await cell.members('b')

@@ -138,7 +138,9 @@ describe('the cell on the command line, with real nodes', () => {
       remedy:
         'start the other voters that kairos members --stale lists: the cell needs a majority of them; if they are lost for good, stop this node and run kairos cell recover',
     })
-    for (const name of ['two', 'three']) await start(name)
+    await start('two')
+    expect(Object.values((await cellOf('two'))!.names), 'a member that is away has its name').to.include('three')
+    await start('three')
     await voting(...FULL)
     expect(await membersOf('one')).to.have.length(3)
   })

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import { humanDuration, humanSize, printable, table } from '../../../../node/base/cli/text.ts'
+import { humanDuration, humanSize, printable, shortened, table } from '../../../../node/base/cli/text.ts'
 
 describe('text for terminals', () => {
   it('aligns columns, numbers to the right', () => {
@@ -10,6 +10,13 @@ describe('text for terminals', () => {
     ]
     expect(table(['NAME', 'N', 'OK'], rows)).to.equal('NAME        N  OK\nalpha-1     3  yes\nb        12.5\n')
     expect(table(['NAME'], [])).to.equal('NAME\n')
+  })
+
+  it('cuts a long value and gives its size, but only on a terminal', () => {
+    const long = 'x'.repeat(2048)
+    expect(shortened(long, 10)).to.equal('xxxxxxxxxx… (2.0 KiB; -l shows all)')
+    expect(shortened(long, undefined)).to.equal(long)
+    expect(shortened(long.slice(0, 1000), 10)).to.have.length(1000)
   })
 
   it('lets no control character of a peer through', () => {

@@ -27,12 +27,28 @@ describe('what a person typed', () => {
     expect(await refusal('learn propose - --with a,b', 'name: *other')).to.match(/E_INVALID_INPUT: .*alias/)
   })
 
+  it('is read from stdin if the argument of a message is a dash', async () => {
+    for (const verb of ['agent ask', 'agent send', 'collective ask']) {
+      const { stderr } = await kairosHere([...verb.split(' '), 'a', 'add', '-'], { input: '{"cut' })
+      expect(stderr, verb).to.include('the argument is not JSON: {"cut')
+    }
+  })
+
+  it('is refused with advice on --certificate if that names a file', async () => {
+    const line = ['token', 'create', 'a', '--allow', 'kv.read', '--certificate', import.meta.filename]
+    expect((await kairosHere(line)).stderr).to.match(/is not a directory\n +give --certificate a new/)
+  })
+
   it('may be a verb of another program: ours is named', async () => {
     const hint = async (line: string) => (await kairosHere(line.split(' '))).stderr.split('\n')[1]?.trim()
     expect(await hint('swarm peers')).to.equal('Run `kairos peers`.')
     expect(await hint('help swarm peers')).to.equal('Run `kairos peers`.')
     expect(await hint('daemon --init')).to.equal('Run `kairos run`.')
     expect(await hint(`status ${CID}`)).to.equal('Run `kairos pin status CID`.')
+    expect(await hint('snapshot save keys.db')).to.equal('Run `kairos backup -o FILE`.')
+    expect(await hint('compaction 5')).to.equal('Run `kairos kv compact REVISION`.')
+    expect(await hint('kv del a')).to.equal('Run `kairos kv rm KEY`.')
+    expect(await hint('agent suspend a')).to.equal('Run `kairos agent pause NAME`.')
     expect(await hint('status --bogus')).to.equal('Run `kairos help status`.')
   })
 

@@ -51,6 +51,8 @@ describe('config document', () => {
   it('finds the nearest key across sections, spellings and list entries', () => {
     const hint = (text: string) => caught(() => parseConfigFile(text, 'f').validate()).hint
     expect(hint('maxConnections: 3')).to.equal('did you mean network.max_connections?')
+    expect(hint('kv: { quota: 1GiB }')).to.equal('did you mean kv.quota_bytes?')
+    expect(hint('journal: { keep: 1d }')).to.equal('did you mean journal.keep_s?')
     expect(hint('apy: {}')).to.equal('did you mean api?')
     expect(hint('sync: { mesh: { peers: [{ hots: a, port: 1 }] } }')).to.equal('did you mean sync.mesh.peers[].host?')
   })

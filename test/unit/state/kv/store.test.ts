@@ -250,6 +250,7 @@ describe('the store of keys', () => {
     expect(checkRoom(cell.store.status()).message).to.include('nearly full')
     const { revision } = await put('b', 'x'.repeat(98))
     expect([await codeOf(put('c')), cell.store.status().isFull]).to.deep.equal(['E_KV_FULL', true])
+    expect((await put('c').catch((error) => error)).hint).to.include('raise kv.quota_bytes')
     await call({ type: 'compact', revision })
     await call({ type: 'revoke', id: LEASE })
     await call({ type: 'deleteRange', key: b('b') })
