@@ -85,6 +85,7 @@ async function featuresOf(
       observe: {},
       recovery: RECOVERY,
       onFinal: () => () => undefined,
+      pace: { wakeWhile: () => () => undefined },
       ...NAMED.mesh,
     },
     network: {
@@ -111,7 +112,7 @@ async function featuresOf(
       member: () => undefined,
     },
     coherence: { isLive: false, engine: SILENT, document: () => SILENT.document() },
-    pool: { global: () => global, rows: () => [] },
+    pool: { global: () => global, rows: () => [], freshReports: 0 },
     paths: { data: join(directory, 'data'), memory: join(directory, 'memory') },
     privateKey: KEY,
     clock: await NodeClock.open(new MemorySublevel(), Infinity),
