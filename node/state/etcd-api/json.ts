@@ -1,6 +1,10 @@
 /** Converts etcd's messages from and to protobuf's JSON form, with the field names of etcd's gateway. */
-import { idOf, MAX_DEPTH, type Kind, type Message, type Values } from './protobuf.ts'
+import { idOf, MAX_DEPTH, MAX_ELEMENTS, type Kind, type Message, type Values } from './protobuf.ts'
 import { etcdError, GrpcError } from './status.ts'
+
+/** A body has room for as many messages as the protobuf decoder takes, with a list and several fields for each. */
+const MAX_BRACKETS = 2 * MAX_ELEMENTS
+const MAX_COMMAS = 8 * MAX_ELEMENTS
 
 const CAPITALS: Readonly<Record<string, string>> = { id: 'ID', ttl: 'TTL', grantedTtl: 'grantedTTL' }
 
@@ -33,16 +37,23 @@ export function fromJson(message: Message<object>, json: unknown, depth = 0): Va
   return values
 }
 
-/** Parses JSON objects that follow each other. Large integers become strings, so that no digit of a lease's id is lost. */
+/**
+ * Parses JSON objects that follow each other. Large integers become strings, so that no digit of a lease's id is lost.
+ * The values are counted before they are parsed, because a million empty objects would block the node for seconds.
+ */
 export function parseObjects(text: string): unknown[] {
   const objects: unknown[] = []
-  let [start, depth, isInString] = [0, 0, false]
+  let [start, depth, brackets, commas, isInString] = [0, 0, 0, 0, false]
   for (let at = 0; at < text.length; at++) {
     const char = text[at]
     if (char === '"') isInString = !isInString
     else if (isInString) at += Number(char === '\\')
-    else if (char === '{' || char === '[') depth++
-    else if ((char === '}' || char === ']') && --depth === 0) objects.push(parse(text.slice(start, (start = at + 1))))
+    else if (char === ',') commas++
+    else if (char === '{' || char === '[') {
+      depth++
+      brackets++
+    } else if ((char === '}' || char === ']') && --depth === 0) objects.push(parse(text.slice(start, (start = at + 1))))
+    if (brackets > MAX_BRACKETS || commas > MAX_COMMAS) throw etcdError('E_KV_TOO_MANY_OPERATIONS')
   }
   return text.slice(start).trim() === '' ? objects : [...objects, parse(text.slice(start))]
 }

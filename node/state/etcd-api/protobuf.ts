@@ -16,7 +16,7 @@ type Part = Uint8Array | number
 
 /** Only transactions nest and repeat. These limits are above those of the store, and stop the decoder early. */
 export const MAX_DEPTH = 20
-const MAX_ELEMENTS = 16_384
+export const MAX_ELEMENTS = 16_384
 
 /** The codec of one protobuf message. Fields that are not on the wire are absent, except for repeated ones. */
 export class Message<T extends object> {

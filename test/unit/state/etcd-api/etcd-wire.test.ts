@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { FrameReader } from '../../../../node/state/etcd-api/frames.ts'
 import { withValidAuthority } from '../../../../node/state/etcd-api/hpack.ts'
+import { parseObjects } from '../../../../node/state/etcd-api/json.ts'
 import { METHODS } from '../../../../node/state/etcd-api/messages.ts'
 import { GrpcError } from '../../../../node/state/etcd-api/status.ts'
 
@@ -30,6 +31,13 @@ describe('the wire format of etcd', () => {
         }
       }
     }
+  })
+
+  it('refuses a JSON body with too many values, but counts none within a string', () => {
+    const many = (item) => Array(200_000).fill(item).join(',')
+    for (const body of [`{"success":[${many('{}')}]}`, `{"a":[${many('0')}]}`, '{}'.repeat(40_000), '['.repeat(40_000)])
+      expect(() => parseObjects(body)).to.throw('too many operations')
+    expect(parseObjects(`{"a":"${many('{')}"} {}`)).to.have.length(2)
   })
 
   it('replaces the slashes of an authority, and nothing else', () => {
