@@ -40,9 +40,14 @@ export function clientCertificateOf(socket: Socket): X509Certificate | undefined
   return certificates.get(socket)
 }
 
-function proofIn({ headers: { authorization, origin }, socket }: Credentials): string | X509Certificate | undefined {
-  // A browser presents its certificate for the pages of every site, so it does not count in their requests.
-  if (authorization === undefined) return origin === undefined ? socket && clientCertificateOf(socket) : undefined
+/** A browser presents its certificate for the pages of every site. It sends no `Origin` for their images and links. */
+function isFromWebPage({ origin, 'sec-fetch-site': site = 'none' }: Credentials['headers']): boolean {
+  return origin !== undefined || (site !== 'none' && site !== 'same-origin')
+}
+
+function proofIn({ headers, socket }: Credentials): string | X509Certificate | undefined {
+  const { authorization } = headers
+  if (authorization === undefined) return isFromWebPage(headers) ? undefined : socket && clientCertificateOf(socket)
   if (authorization.length < MIN_TOKEN_CHARS) return undefined
   const token = bearerOf(authorization)
   return token === undefined || token.length < MIN_TOKEN_CHARS ? undefined : token

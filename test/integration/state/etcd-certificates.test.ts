@@ -75,6 +75,10 @@ describe('client certificates', () => {
     expect(await outcome(connect(urls.b, { ca }, { token: shop.token }).call('Range', KEY))).to.equal('ok')
     const fromPage = { ...shop.tls, body: JSON_KEY, headers: { origin: 'https://example.org' } }
     expect((await requestJson(`${urls.b}/v3/kv/range`, fromPage)).body.message).to.include('user name is empty')
+    const own = `${(await apiOf('b')).replace('http:', 'https:')}/api/v1/kv/status`
+    const statusFrom = async (site) =>
+      (await requestJson(own, { ...shop.tls, headers: { 'sec-fetch-site': site } })).status
+    expect(await Promise.all(['none', 'same-site', 'cross-site'].map(statusFrom))).to.deep.equal([200, 401, 401])
   })
 
   it('are refused if another authority has made them for the same token', async () => {
