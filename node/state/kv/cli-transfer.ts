@@ -6,7 +6,7 @@ import type { Flags } from './transfer/run.ts'
 function withFlags(command: Command): Command {
   return command
     .option('--prefix <prefix>', 'copy only the keys that begin with this')
-    .option('--overwrite', 'replace keys that have another value in the target')
+    .option('--overwrite', 'replace keys that have another value in the target, or the file of an export')
     .option('--cacert <file>', 'verify etcd’s certificate with this CA')
     .option('--cert <file>', 'present this client certificate to etcd')
     .option('--key <file>', 'the private key of the client certificate')

@@ -210,6 +210,8 @@ describe('keys in a mesh of two cells and a light node', () => {
     await did('alpha', 'kv', 'set', 'move/b', '2', '--for', '1h')
     expect(await did('lamp', 'kv', 'export', file, '--prefix', 'move/')).to.include('2 keys and 1 lease')
     const text = await readFile(file, 'utf8')
+    expect(await refused('beta', 'kv', 'export', file)).to.include('--overwrite')
+    expect(await did('alpha', 'kv', 'export', '/dev/stdout', '--prefix', 'move/')).to.include('"MQ=="')
     for (const broken of ['', 'keys', text.slice(0, -9), text.replace('"MQ=="', '"Mw=="'), text + text]) {
       await writeFile(damaged, broken)
       expect(await refused('beta', 'kv', 'import', damaged)).to.include('E_KV_FILE')

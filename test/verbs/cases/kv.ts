@@ -7,7 +7,7 @@ async function stored(s) {
 }
 
 async function exported(s) {
-  const file = await s.file('')
+  const file = await s.file()
   await s.did('kv', 'export', file, '--prefix', ...(await stored(s)))
   return [file]
 }
@@ -29,7 +29,7 @@ export const CASES: Cases = {
     has: 'compactRevision',
   },
   'kv export': {
-    args: async (s) => ['--prefix', ...(await stored(s)), await s.file('')],
+    args: async (s) => ['--prefix', ...(await stored(s)), await s.file()],
     says: /exported 1 key/,
     has: 'keys',
   },

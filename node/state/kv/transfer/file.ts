@@ -21,10 +21,10 @@ const line = z.union([
 ])
 
 /** The last line has the hash of all others, so it is missing if the source fails. */
-export async function* linesOf(revision: number, items: AsyncIterable<Item>): AsyncGenerator<string> {
+export async function* linesOf(revision: number, items: AsyncIterable<Item>): AsyncGenerator<Buffer> {
   const hash = createHash('sha256')
-  const hashed = (value: object): string => {
-    const text = `${JSON.stringify(value)}\n`
+  const hashed = (value: object): Buffer => {
+    const text = Buffer.from(`${JSON.stringify(value)}\n`)
     hash.update(text)
     return text
   }
@@ -33,7 +33,7 @@ export async function* linesOf(revision: number, items: AsyncIterable<Item>): As
     yield hashed(
       isLease(item) ? item : { ...item, key: item.key.toString('base64'), value: item.value.toString('base64') },
     )
-  yield `${JSON.stringify({ sha256: hash.digest('hex') })}\n`
+  yield Buffer.from(`${JSON.stringify({ sha256: hash.digest('hex') })}\n`)
 }
 
 /** Reads the whole file once to check it. @throws {CodedError} E_KV_FILE */

@@ -1,12 +1,11 @@
-import { createWriteStream } from 'node:fs'
-import { mkdtemp, rename, rm, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
-import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
+import { createTemporary, isStdout, STDOUT, writeNew, writeOutput } from '../../../base/cli/output.ts'
 import { readBytes } from '../../../base/cli/read-text.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { cellStore } from './cell-store.ts'
@@ -40,15 +39,17 @@ export async function exportKeys(io: Io, file: string | undefined, flags: Flags)
     if (file !== undefined) throw usage('give either a file or --to-etcd')
     return report(io, 'exported', await withEtcd(io, flags.toEtcd, flags, (etcd) => between(io, cell, etcd, flags)))
   }
+  const target = file ?? STDOUT
+  const replaces = flags.overwrite === true
+  if (!replaces && !isStdout(target) && (await stat(target).catch(() => undefined))?.isFile())
+    throw new CodedError('E_EXISTS', `${target} exists`, { hint: 'add --overwrite to replace it' })
   const source = await storeSource(cell, prefixOf(flags))
   const result = { ...emptyTally(), revision: source.revision }
   const lines = linesOf(source.revision, living(source, prefixOf(flags), result))
-  if (file !== undefined && file !== '-') {
-    await save(file, lines)
-    return report(io, 'exported', result)
-  }
-  for await (const line of lines) await io.write(line)
-  io.note(summary('exported', result))
+  // Only its owner may read the file, because keys often hold secrets.
+  const isFree = await writeOutput(io, target, lines, { mode: 0o600, isText: true, isDurable: true, replaces })
+  if (isFree) await report(io, 'exported', result)
+  else io.note(summary('exported', result))
 }
 
 export async function importKeys(io: Io, file: string | undefined, flags: Flags): Promise<void> {
@@ -58,15 +59,15 @@ export async function importKeys(io: Io, file: string | undefined, flags: Flags)
     return report(io, 'imported', await withEtcd(io, flags.fromEtcd!, flags, (etcd) => between(io, etcd, cell, flags)))
   // The file is checked before anything is written, and a pipe can be read only once.
   const found = file === '-' ? undefined : await stat(file).catch(() => undefined)
-  const folder = file === '-' || found?.isFIFO() ? await mkdtemp(join(tmpdir(), 'kairos-import-')) : undefined
+  const folder = file === '-' || found?.isFIFO() ? createTemporary(tmpdir()) : undefined
   try {
-    const path = folder === undefined ? file : join(folder, 'keys')
-    if (folder !== undefined) await save(path, readSource(io, file))
+    const path = folder === undefined ? file : join(folder.path, 'keys')
+    if (folder !== undefined) await writeNew(path, readSource(io, file), 0o600)
     const source = await fileSource(file === '-' ? 'the input' : file, () => readSource(io, path))
     const tally = await copy(source, cell, prefixOf(flags), flags.overwrite === true)
     await report(io, 'imported', { ...tally, revision: source.revision })
   } finally {
-    if (folder !== undefined) await rm(folder, { recursive: true, force: true })
+    await folder?.remove()
   }
 }
 
@@ -76,25 +77,6 @@ async function between(io: Io, from: KeyStore, to: KeyStore, flags: Flags): Prom
   const now = await revisionOf(from, prefixOf(flags)).catch(() => 0)
   if (now > source.revision) io.note(`${from.name} is now at revision ${now}; its later changes were not copied`)
   return { ...tally, revision: source.revision }
-}
-
-/** A regular file appears only when it is whole. Only its owner may read it, because keys often hold secrets. */
-async function save(file: string, data: AsyncIterable<string | Uint8Array>): Promise<void> {
-  const isRegular = (await stat(file).catch(() => undefined))?.isFile() ?? true
-  const partial = isRegular ? `${file}.${process.pid}.partial` : file
-  try {
-    await pipeline(data, createWriteStream(partial, { mode: 0o600, flush: isRegular }))
-    if (isRegular) await rename(partial, file)
-  } catch (cause) {
-    if (isRegular) await rm(partial, { force: true })
-    if (
-      cause instanceof CodedError ||
-      (!Object.hasOwn(cause as object, 'path') && !/^E(NOSPC|DQUOT|IO)/.test(messageOf(cause)))
-    )
-      throw cause
-    const reason = messageOf(cause).split(',')[0]
-    throw new CodedError('E_INVALID_INPUT', `${file} cannot be written: ${reason}`, { hint: 'choose another place' })
-  }
 }
 
 async function withEtcd<T>(io: Io, given: string, flags: Flags, work: (etcd: KeyStore) => Promise<T>): Promise<T> {
