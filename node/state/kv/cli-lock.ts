@@ -7,6 +7,7 @@ import { lifetimeFlag } from '../../base/cli/lifetime.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { printable } from '../../base/cli/text.ts'
+import { startOrphanGuard } from '../../base/host/orphan-guard.ts'
 import { Lock } from './lock.ts'
 import { ProcessTree } from './process-tree.ts'
 
@@ -54,7 +55,7 @@ async function runHolding(io: Io, lock: Lock, held: { key: string; revision: num
   const child = spawn(words[0]!, words.slice(1), { stdio: 'inherit', env, detached: hasGroup })
   const exited = exitCodeOf(child, words[0]!)
   if (child.pid === undefined) return exited
-  const guard = startGuard(hasGroup ? -child.pid : child.pid)
+  const guard = startOrphanGuard(hasGroup ? -child.pid : child.pid)
   const tree = new ProcessTree(child.pid, hasGroup)
   const send = (signal: NodeJS.Signals): void => {
     if (tree.look().length === 0) child.kill(signal)
@@ -100,10 +101,4 @@ function exitCodeOf(child: ChildProcess, program: string): Promise<number> {
       reject(new CodedError('E_INVALID_INPUT', message, { hint: 'give a program and its arguments after --', cause }))
     })
   })
-}
-
-/** Kills the target if this process gets SIGKILL: `read` returns when this end of the pipe closes. */
-function startGuard(target: number): ChildProcess {
-  const args = ['-c', 'read _; kill -s KILL -- "$1"', 'sh', `${target}`]
-  return spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true }).on('error', () => undefined)
 }

@@ -5,6 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { startOrphanGuard } from '../../../base/host/orphan-guard.ts'
 import { temporaryParent } from '../../../base/storage/temporary.ts'
 import { readHeader } from '../formats/parse.ts'
 import { engineEnvironment, watchProcess, type Engine } from './engine.ts'
@@ -55,12 +56,7 @@ export function spawnLlama(
     stdio: ['ignore', 'ignore', 'pipe'],
   })
   if (child.pid === undefined) return child
-  // `read` returns when the node's end of the pipe closes.
-  const script = 'read _; kill -9 "$0"; [ -n "$1" ] && rm -f "$1" && rmdir "${1%/*}"'
-  const guard = spawn('/bin/sh', ['-c', script, String(child.pid), socketPath], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-  })
-  guard.on('error', () => undefined)
+  const guard = startOrphanGuard(child.pid, socketPath)
   child.once('exit', () => guard.kill('SIGKILL'))
   return child
 }
