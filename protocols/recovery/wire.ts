@@ -1,10 +1,11 @@
-import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
+import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { askOne } from '../shared/ask.ts'
 import type { Codec } from '../shared/codec.ts'
 import { codeOf } from '../shared/errors.ts'
 import { writeFrame } from '../shared/frames.ts'
 import { isUnsupported, openStream } from '../shared/open-stream.ts'
 import { readRequest } from '../shared/read-request.ts'
+import { serve } from '../shared/serve.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
 import { recoveryCodec, requestCodec, standingCodec, type WireStanding } from './codec.ts'
@@ -12,6 +13,7 @@ import { RECOVERY_PROTOCOL } from './constants.ts'
 
 const STANDING_TIMEOUT_MS = 5_000
 const RECOVERY_TIMEOUT_MS = 20_000
+const MAX_STREAMS = 32
 const MAX_ANSWERS_PER_PEER = 4
 const MAX_ANSWERS = 128
 const FAULT = /^E_(FRAME_.*|SYNC_PROTOCOL)$/
@@ -38,8 +40,20 @@ export class RecoveryWire {
   }
 
   async start(): Promise<void> {
-    const onStream = (stream: Stream, { remotePeer }: Connection) => this.#onStream(stream, remotePeer)
-    await this.#init.libp2p.handle(RECOVERY_PROTOCOL, onStream, { runOnLimitedConnection: true })
+    const init = this.#init
+    await serve(init.libp2p, RECOVERY_PROTOCOL, {
+      maxStreams: MAX_STREAMS,
+      timeoutMs: RECOVERY_TIMEOUT_MS,
+      stopped: this.#stopped.signal,
+      respond: async (stream, peer, signal) => {
+        const answer = () => this.#answer(stream, peer, signal)
+        const done = init.isMember(peer) ? await this.#answers.run(peer.toString(), answer) : undefined
+        if (done === undefined) throw new Error('the request is not answered')
+      },
+      onError(error, peer) {
+        if (FAULT.test(codeOf(error))) init.judge(peer, reject(codeOf(error)))
+      },
+    })
   }
 
   async stop(): Promise<void> {
@@ -71,21 +85,8 @@ export class RecoveryWire {
     return askOne(open, request, codec, { signal: this.#stopped.signal, timeoutMs, brokenCode: 'E_STREAM_CLOSED' })
   }
 
-  async #onStream(stream: Stream, peer: PeerId): Promise<void> {
-    try {
-      const isAllowed = this.#init.isMember(peer)
-      const done = isAllowed ? await this.#answers.run(peer.toString(), () => this.#answer(stream, peer)) : undefined
-      if (done === undefined) stream.abort(new Error('the request is not answered'))
-    } catch (error) {
-      const code = codeOf(error)
-      if (FAULT.test(code)) this.#init.judge(peer, reject(code))
-      stream.abort(new Error(code))
-    }
-  }
-
-  async #answer(stream: Stream, peer: PeerId): Promise<void> {
+  async #answer(stream: Stream, peer: PeerId, signal: AbortSignal): Promise<void> {
     const init = this.#init
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(RECOVERY_TIMEOUT_MS)])
     const patience = { timeoutMs: STANDING_TIMEOUT_MS, faultCode: 'E_SYNC_PROTOCOL', signal }
     const request = await readRequest(stream, requestCodec, patience)
     if (request.type === 'standing') init.onStanding(peer, request.standing)
@@ -94,6 +95,7 @@ export class RecoveryWire {
         ? standingCodec.encode({ type: 'standing', standing: init.standing() })
         : recoveryCodec.encode({ type: 'recovery', bytes: init.recovery(request.height) ?? null })
     await writeFrame(stream, answer, signal)
+    // The answer counts against the peer's limit until it has left.
     await stream.close({ signal })
   }
 }

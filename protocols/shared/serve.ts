@@ -14,14 +14,18 @@ export interface Serving {
   /** Is told why an exchange failed, before the stream is reset. */
   onError?(error: unknown, peer: PeerId): void
   /** Ends the stream of a failed exchange, in place of the reset. */
-  fail?(stream: Stream, peer: PeerId, error: unknown): Promise<void>
+  fail?(stream: Stream, peer: PeerId, error: unknown, isStopping: boolean): Promise<void>
 }
 
 /**
  * Registers a protocol that has one exchange on each stream. The stream is closed when `respond` returns, and reset
  * when it throws. The caller removes the protocol with `libp2p.unhandle`.
  */
-export async function serve(libp2p: Pick<Libp2p, 'handle'>, protocol: string, serving: Serving): Promise<void> {
+export async function serve(
+  libp2p: Pick<Libp2p, 'handle'>,
+  protocol: string | string[],
+  serving: Serving,
+): Promise<void> {
   const { maxStreams, timeoutMs, stopped } = serving
   async function onStream(stream: Stream, peer: PeerId): Promise<void> {
     const deadline = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
@@ -32,7 +36,7 @@ export async function serve(libp2p: Pick<Libp2p, 'handle'>, protocol: string, se
     } catch (error) {
       serving.onError?.(error, peer)
       if (serving.fail === undefined) stream.abort(asError(error))
-      else await serving.fail(stream, peer, error)
+      else await serving.fail(stream, peer, error, stopped?.aborted === true)
     }
   }
   await libp2p.handle(protocol, (stream, { remotePeer }) => onStream(stream, remotePeer), {
@@ -51,7 +55,7 @@ export interface Handler {
 /** Wraps `serve` in a service that can be stopped and started again. */
 export function createHandler(
   libp2p: Pick<Libp2p, 'handle' | 'unhandle'>,
-  protocol: string,
+  protocol: string | string[],
   serving: Omit<Serving, 'stopped'>,
 ): Handler {
   let stopped: AbortController | undefined

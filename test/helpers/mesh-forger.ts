@@ -16,7 +16,8 @@ import type { Validator } from '../../consensus/bft/index.ts'
 import { resolvePaths } from '../../node/base/config/paths.ts'
 import { requireMembership } from '../../node/mesh/membership/files.ts'
 import { loadNodeKey } from '../../node/base/storage/key-file.ts'
-import { createSyncHandler, type SyncHandler } from '../../protocols/sync/index.ts'
+import { createSyncHandler } from '../../protocols/sync/index.ts'
+import type { Handler } from '../../protocols/shared/serve.ts'
 import type { SyncEpoch } from '../../protocols/sync/types.ts'
 import { genesisCodec } from '../../protocols/admission/codec.ts'
 import { createLog } from '../../node/base/telemetry/log.ts'
@@ -39,7 +40,7 @@ export class Forger {
   readonly #member: MeshMember
   readonly #pens: readonly Pen[]
   readonly #genesis: Uint8Array
-  #handler: SyncHandler | undefined
+  #handler: Handler | undefined
   #last: SyncEpoch | undefined
 
   private constructor(member: MeshMember, pens: readonly Pen[], genesis: Uint8Array) {

@@ -9,10 +9,10 @@ import {
   SYNC_PROTOCOL,
   type SyncClient,
   type SyncEpoch,
-  type SyncHandler,
   type SyncHandlerInit,
   type SyncTimeouts,
 } from '../../protocols/sync/index.ts'
+import type { Handler } from '../../protocols/shared/serve.ts'
 import { collect } from './collect.ts'
 import type { FakeChain } from './fake-chain.ts'
 import { connect, startLibp2p, type TestLibp2p } from './libp2p-pair.ts'
@@ -20,7 +20,7 @@ import { connect, startLibp2p, type TestLibp2p } from './libp2p-pair.ts'
 /** One node that asks, and some that serve a made-up chain each. */
 export class SyncPeers {
   nodes: TestLibp2p[] = []
-  handlers: SyncHandler[] = []
+  handlers: Handler[] = []
   /** refusals and verdicts of those that serve, one line each */
   readonly events: string[] = []
   isMember = true

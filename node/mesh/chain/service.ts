@@ -5,7 +5,7 @@ import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.
 import type { BftTransport } from '../../../protocols/bft/index.ts'
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { SyncHandler } from '../../../protocols/sync/index.ts'
+import type { Handler } from '../../../protocols/shared/serve.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { ChainSummary } from './schemas.ts'
@@ -58,7 +58,7 @@ export class NodeMesh implements MeshService {
   #transport: BftTransport | undefined
   #validating: Validating | undefined
   #attester: Attester | undefined
-  #sync: SyncHandler | undefined
+  #sync: Handler | undefined
   #follow: ChainSync | undefined
   readonly #stopped = new AbortController()
   /** Ends the wait for a checkpoint or for other nodes, when the node stops or follows a recovery. */

@@ -4,7 +4,8 @@ import { createBftTransport, type BftPorts, type BftTransport, type BftPeer } fr
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import type { MeshState } from '../../../consensus/chain/index.ts'
-import { createSyncHandler, type SyncHandler } from '../../../protocols/sync/index.ts'
+import { createSyncHandler } from '../../../protocols/sync/index.ts'
+import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Attester } from './attester.ts'
 import type { EpochReader } from './epoch-reader.ts'
 import type { EpochRecord } from './epoch-record.ts'
@@ -114,7 +115,7 @@ interface ServingInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | 'j
 }
 
 /** `/kairos/sync`: serves final epochs to members of the mesh. */
-export function createServing({ libp2p, membership, judge, log, record, reader, tally }: ServingInit): SyncHandler {
+export function createServing({ libp2p, membership, judge, log, record, reader, tally }: ServingInit): Handler {
   const { chain } = record
   return createSyncHandler({
     libp2p,
