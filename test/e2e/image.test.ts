@@ -23,7 +23,7 @@ describe('the image', () => {
     const mounts = ['-w', '/kairos', '-v', `${join(ROOT, 'test')}:/kairos/test:ro`, '-v', packages]
     const mocha = ['/node_modules/mocha/bin/mocha.js', '--no-package', '--timeout', '240000', '--reporter', 'dot']
     const start = ['--rm', ...mounts, '-e', 'TEST_BIN=/usr/local/bin/kairos', '--entrypoint', 'node', TODAY]
-    expect(docker([...RUN, ...start, ...mocha, '/kairos/test/integration/verbs.test.ts'])).to.match(/\d{3} passing/)
+    expect(docker([...RUN, ...start, ...mocha, '/kairos/test/integration/app/verbs.test.ts'])).to.match(/\d{3} passing/)
   })
 
   describe('with a node in 512 MiB', () => {
