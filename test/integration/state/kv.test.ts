@@ -157,6 +157,7 @@ describe('keys in a mesh of two cells and a light node', () => {
       expect((await holder).stderr).to.include('E_LOCK_LOST')
       expect(await isRunning(Number(await readFile(file, 'utf8')))).to.equal(false)
     }
+    await mesh.run('beta', SILENT)
   })
 
   it('keeps the keys through a recovery and a restore, and counts earlier revisions as compacted', async () => {
