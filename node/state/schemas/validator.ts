@@ -10,6 +10,7 @@ const MAX_PATTERN_CHARS = 1024
 /** The limit for all patterns of a schema together, in instructions of RE2. */
 const MAX_INSTRUCTIONS = 20_000
 const MAX_PROBLEM_CHARS = 300
+const MAX_ALTERNATIVES = 3
 const OPTIONS = { strict: false, validateFormats: false, ownProperties: true, logger: false } as const
 
 export interface Validator {
@@ -67,7 +68,7 @@ export function compile(schema: Schema): Validator {
     weight += linked.includes('"uniqueItems":true') ? Infinity : linked.length
     const problem = (value: unknown): string | undefined => {
       try {
-        return validate(value) ? undefined : describe(validate.errors!.at(-1)!)
+        return validate(value) ? undefined : explain(validate.errors!)
       } finally {
         links.forget()
       }
@@ -82,7 +83,7 @@ export function compile(schema: Schema): Validator {
 class Links {
   readonly #ajv: Ajv2020
   readonly #validators = new Map<Definition, ValidateFunction | undefined>()
-  readonly #results = new Map<Definition, Map<unknown, ErrorObject | null>>()
+  readonly #results = new Map<Definition, Map<unknown, ErrorObject[]>>()
 
   constructor(ajv: Ajv2020) {
     this.#ajv = ajv.addKeyword({ keyword: 'linked', compile: (definition: Definition) => this.#keyword(definition) })
@@ -105,13 +106,13 @@ class Links {
   #keyword(definition: Definition) {
     if (!this.#validators.has(definition)) this.#validators.set(definition, undefined)
     const check = (value: unknown, place?: { instancePath: string }): boolean => {
-      const results = this.#results.get(definition) ?? new Map<unknown, ErrorObject | null>()
+      const results = this.#results.get(definition) ?? new Map<unknown, ErrorObject[]>()
       this.#results.set(definition, results)
       const validate = this.#validators.get(definition)!
-      if (!results.has(value)) results.set(value, validate(value) ? null : validate.errors!.at(-1)!)
-      const error = results.get(value)
-      if (error) check.errors = [{ ...error, instancePath: place!.instancePath + error.instancePath }]
-      return error === null
+      if (!results.has(value)) results.set(value, validate(value) ? [] : relevant(validate.errors!))
+      const errors = results.get(value)!
+      check.errors = errors.map((error) => ({ ...error, instancePath: place!.instancePath + error.instancePath }))
+      return errors.length === 0
     }
     check.errors = [] as ErrorObject[]
     return check
@@ -130,10 +131,29 @@ function compilePattern(pattern: string): RE2JS | RegExp {
   }
 }
 
+const matchesNoBranch = ({ keyword, params }: ErrorObject): boolean =>
+  keyword === 'anyOf' || (keyword === 'oneOf' && params['passingSchemas'] === null)
+
+/** Keeps the last error. If no branch of a union has matched, the errors of the branches that got furthest precede it. */
+function relevant(errors: readonly ErrorObject[]): ErrorObject[] {
+  const last = errors.at(-1)!
+  if (!matchesNoBranch(last)) return [last]
+  // An optional field is a union with null, and that branch explains nothing.
+  const reasons = errors.filter((error) => !matchesNoBranch(error) && error.params['type'] !== 'null')
+  reasons.sort((a, b) => b.instancePath.length - a.instancePath.length)
+  return [...reasons.slice(0, MAX_ALTERNATIVES), last]
+}
+
+function explain(errors: readonly ErrorObject[]): string {
+  const kept = relevant(errors)
+  const texts = new Set((kept.length === 1 ? kept : kept.slice(0, -1)).map(describe))
+  return [...texts].join(', or ').slice(0, MAX_PROBLEM_CHARS).toWellFormed()
+}
+
 function describe({ instancePath, message, params }: ErrorObject): string {
-  const detail: unknown = params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['allowedValues']
-  const text = `${instancePath || 'the value'} ${message}${detail === undefined ? '' : `: ${JSON.stringify(detail)}`}`
-  return text.slice(0, MAX_PROBLEM_CHARS).toWellFormed()
+  const detail: unknown =
+    params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['allowedValues'] ?? params['allowedValue']
+  return `${instancePath || 'the value'} ${message}${detail === undefined ? '' : `: ${JSON.stringify(detail)}`}`
 }
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

@@ -108,6 +108,17 @@ describe('schemas', () => {
     }
   })
 
+  it('say why the branches of a union do not match', () => {
+    const optional = (schema) => ({ anyOf: [schema, { type: 'null' }] })
+    const pet = { oneOf: [object({ name: text }, ['name']), object({ lives: { maximum: 9 } }, ['lives'])] }
+    const owner = object({ pet: optional(pet), friend: optional({ $ref: '#' }) })
+    expect(problem(optional(text), 5)).to.equal('the value must be string')
+    expect(problem(owner, { friend: { pet: { lives: 30 } } })).to.equal(
+      "/friend/pet/lives must be <= 9, or /friend/pet must have required property 'name'",
+    )
+    expect(problem(pet, { name: 'Rex', lives: 1 })).to.equal('the value must match exactly one schema in oneOf')
+  })
+
   it('check patterns and unique items in linear time', () => {
     expect(problem({ pattern: '^(a+)+$' }, `${'a'.repeat(5000)}!`)).to.match(/must match pattern/)
     const items = Array.from({ length: 50_000 }, (_, n) => ({ n, m: 0 }))
