@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { recordKeysOf } from '../content/index.ts'
+import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../base/host/query-topic.ts'
 import { startOf, type Origins } from './origins.ts'
@@ -42,16 +43,16 @@ export async function doubtAbout(
   const patience = AbortSignal.timeout(PATIENCE_MS)
   const params = { start: startOf(cid), ...keys }
   const released: string[] = []
-  const isBuilder = (member?: { cell: string; role: string }): boolean =>
-    member?.cell === membership.self.cell && /^(full|light)$/.test(member.role)
+  const isBuilder = (member?: { cell: string; role: string; allow?: string[] }): boolean =>
+    member?.cell === membership.self.cell && /^(full|light)$/.test(member.role) && holds(member.allow, ['content.add'])
   const builders = membership.members().filter(isBuilder)
   const silent = new Map(builders.map(({ peerId, name }) => [peerId, name]))
   let [witness, isInherited]: [string | undefined, boolean] = [undefined, false]
   try {
     for await (const row of operations.query('outside', { all: true }, AbortSignal.any([signal, patience]), params)) {
       const answer = answerSchema.safeParse(row.data).data
-      if (answer?.isFromOutside === true) witness ??= row.name
       const member = row.peerId === membership.self.peerId ? membership.self : membership.member(row.peerId)
+      if (answer?.isFromOutside === true && holds(member?.allow, ['content.add'])) witness ??= row.name
       // Another operator could vouch for a directory that links to this cell's private content.
       if (!isBuilder(member)) continue
       if (answer !== undefined || row.error?.code === 'E_QUERY_UNKNOWN') silent.delete(row.peerId)

@@ -34,7 +34,11 @@ function whenConfirmed({ clock, network, membership, mesh }: EarlyContext, confi
     if (clock.jumpMs === 0) return confirmations.forget()
     const member = membership.member(peerId)
     const operators = mesh.state.operators.map(({ cell }) => cell)
-    if (member !== undefined && confirmations.heard(member.cell, time - clock.system(), operators))
+    if (
+      member !== undefined &&
+      member.allow === undefined &&
+      confirmations.heard(member.cell, time - clock.system(), operators)
+    )
       confirmed(member.name || peerId)
   }
   network.events.on('status', ({ peerId, status }) => heard(peerId, status.time))

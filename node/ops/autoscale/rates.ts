@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { query } from '../../../protocols/query/index.ts'
+import { holds } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 
@@ -31,7 +32,9 @@ export class Rates {
   async measure(signal: AbortSignal): Promise<number | undefined> {
     const { network, membership } = this.#node
     const counts = new Map([[membership.self.peerId, { total: await ownRequests(this.#node), at: performance.now() }]])
-    const lights = network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['light']))
+    const lights = network.libp2p
+      .getPeers()
+      .filter((peer) => isOfCell(membership, peer, ['light']) && holds(membership.limitOf(peer), ['content.read']))
     // A node that does not answer, such as one of an earlier release, is left out.
     await Promise.allSettled(
       lights.map(async (peer) => {
