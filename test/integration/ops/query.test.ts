@@ -70,6 +70,7 @@ describe('/kairos/query/1.0.0', () => {
       what === 'pins' ? answer(params, asker) : fakeOperations().answersOf(what)
     const service = create({
       network: { libp2p: answerer },
+      membership: { limitOf: () => undefined },
       operations: { answersOf },
       log: answerer.logger,
     } as unknown as NodeContext)
