@@ -13,6 +13,7 @@ export interface GenesisLike {
   readonly created: number
   readonly collapseThreshold: number
   readonly epochMs: number
+  readonly idleEpochMs?: number
   readonly operators: readonly {
     readonly name: string
     readonly cell: string
@@ -55,10 +56,10 @@ export function genesisState(genesis: GenesisLike, mesh: Uint8Array): MeshState 
   }
 }
 
-function firstPolicy({ version = 1, epochMs, collapseThreshold }: GenesisLike): Policy {
+function firstPolicy({ version = 1, epochMs, idleEpochMs, collapseThreshold }: GenesisLike): Policy {
   return {
     epochMs,
-    idleEpochMs: epochMs * IDLE_FACTOR,
+    idleEpochMs: idleEpochMs ?? epochMs * IDLE_FACTOR,
     trustingMs: DEFAULT_TRUSTING_MS,
     collapseThreshold: Math.min(2 ** 30 - 1, Math.max(1, Math.round(collapseThreshold * 2 ** 30))),
     maxValidators: FOUNDING_VALIDATORS,

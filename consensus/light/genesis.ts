@@ -22,9 +22,11 @@ export interface LightGenesis {
 
 /** Reads what `genesisCodec` of protocols/admission writes. @throws {CodedError} E_LIGHT_FILE */
 export function readGenesis(bytes: Uint8Array): LightGenesis {
+  const genesis = decodeWithin('the genesis', bytes, GENESIS)
   const { name, created, operators } = fieldsOf(
     'the genesis',
-    decodeWithin('the genesis', bytes, GENESIS),
+    genesis,
+    ...(genesis instanceof Map && genesis.has('idleEpochMs') ? (['idleEpochMs'] as const) : []),
     ...(['version', 'name', 'created', 'open', 'omega', 'collapseThreshold', 'epochMs', 'operators'] as const),
   )
   return {

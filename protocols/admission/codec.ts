@@ -77,6 +77,7 @@ export const genesisSchema = z.strictObject({
   omega: z.number().positive(),
   collapseThreshold: z.number().gt(0).lt(1),
   epochMs: z.int().min(1).max(86_400_000),
+  idleEpochMs: z.int().min(1).max(864_000_000).exactOptional(),
   operators: z
     .array(
       z.strictObject({

@@ -18,6 +18,7 @@ const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
 /** With fewer operators, at least one holds a third of the weight or more. */
 const OPERATORS_TO_TOLERATE_ONE = 4
+const DEFAULT_IDLE_EPOCH_MS = 300_000
 
 export interface GenesisOptions {
   /** The default is 1. */
@@ -29,6 +30,8 @@ export interface GenesisOptions {
   omega?: number
   collapseThreshold?: number
   epochMs?: number
+  /** The default is five minutes in version 3, or ten times `epochMs` if that is longer. Earlier versions have none. */
+  idleEpochMs?: number
   /** Keyed by cell. An operator that is not listed is named after its cell and has weight 1. */
   operators?: Record<string, { name?: string; weight?: number }>
 }
@@ -44,14 +47,17 @@ export function createGenesis(entries: readonly Founder[], options: GenesisOptio
   const cells = [...new Set(founders.map(({ cell }) => cell))].sort()
   const stray = Object.keys(options.operators ?? {}).find((cell) => !cells.includes(cell))
   if (stray !== undefined) throw invalid(`operators names the cell ${stray}, which has no founder`)
+  const { version = 1, epochMs = DEFAULT_EPOCH_MS } = options
+  const idleEpochMs = options.idleEpochMs ?? (version < 3 ? undefined : Math.max(DEFAULT_IDLE_EPOCH_MS, 10 * epochMs))
   const genesis = parseGenesis({
-    version: options.version ?? 1,
+    version,
     name: options.name,
     created: options.created ?? Date.now(),
     open: options.open ?? false,
     omega: options.omega ?? DEFAULT_OMEGA,
     collapseThreshold: options.collapseThreshold ?? DEFAULT_COLLAPSE_THRESHOLD,
-    epochMs: options.epochMs ?? DEFAULT_EPOCH_MS,
+    epochMs,
+    ...(idleEpochMs !== undefined && { idleEpochMs }),
     operators: cells.map((cell) => ({
       name: options.operators?.[cell]?.name ?? cell,
       cell,
@@ -127,7 +133,10 @@ export function toleratedFaults({ operators }: { operators: readonly { weight: n
 }
 
 function checkGenesis(genesis: Genesis): void {
-  const { operators } = genesis
+  const { operators, version, epochMs, idleEpochMs } = genesis
+  if (idleEpochMs !== undefined && version < 3) throw invalid('only a genesis with summaries can set the idle epoch')
+  if (idleEpochMs !== undefined && idleEpochMs < epochMs)
+    throw invalid(`the idle epoch of ${idleEpochMs} ms is shorter than the epoch of ${epochMs} ms`)
   const founders = operators.flatMap((operator) => operator.founders)
   requireUnique(
     'operator name',

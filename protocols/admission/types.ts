@@ -50,6 +50,8 @@ export interface Genesis {
   collapseThreshold: number
   /** Pace of the epochs, milliseconds. */
   epochMs: number
+  /** The first policy's time between epochs while nothing changes, from version 3. Without it, ten times `epochMs`. */
+  idleEpochMs?: number
   operators: GenesisOperator[]
 }
 

@@ -71,13 +71,18 @@ export class Operators {
     return member
   }
 
-  /** A mesh of one. */
+  /** A mesh of one. Its chain is not quiet, so a tone keeps the epochs coming. */
   async init(name: string): Promise<void> {
-    await this.stage.did(name, ['init', '--name', name, '--cell', name, ...PROFILE])
+    await this.stage.did(name, ['init', '--name', name, '--cell', name, '--idle-epoch', '10s', ...PROFILE])
     this.#ports.set(name, await freePort())
   }
 
-  /** One founder of each operator, named alike. @param weights - `alpha=3`, where they are not 1 */
+  /**
+   * One founder of each operator, named alike. Unless there are flags, the chain is not quiet, so a tone keeps the epochs
+   * coming.
+   *
+   * @param weights - `alpha=3`, where they are not 1
+   */
   async found(
     names: readonly string[],
     epochMs = 1000,
@@ -90,7 +95,8 @@ export class Operators {
       await writeFile(this.stage.path(`${name}.json`), entry)
       entries.push(this.stage.path(`${name}.json`))
     }
-    const shape = ['--name', 'mesh', '--weight', '1', ...weights, '--epoch', `${epochMs}ms`, ...flags]
+    const pace = flags.length > 0 ? flags : ['--idle-epoch', `${10 * epochMs}ms`]
+    const shape = ['--name', 'mesh', '--weight', '1', ...weights, '--epoch', `${epochMs}ms`, ...pace]
     const genesis = this.stage.path('genesis')
     await writeFile(genesis, await this.stage.did(names[0]!, ['genesis', 'create', ...shape, ...entries]))
     await Promise.all(names.map((name) => this.stage.did(name, ['init', '--genesis', genesis, ...PROFILE])))

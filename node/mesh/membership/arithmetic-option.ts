@@ -1,9 +1,12 @@
 import { Option } from 'commander'
 import type { Genesis } from '../../../protocols/admission/index.ts'
+import { durationArgument } from '../../base/cli/program.ts'
 
 export interface ArithmeticFlags {
   arithmetic?: 'sites' | 'reports'
   summaries?: boolean
+  /** In seconds. */
+  idleEpoch?: number
 }
 
 export function arithmeticOption(): Option {
@@ -11,6 +14,21 @@ export function arithmeticOption(): Option {
     '--arithmetic <kind>',
     'found the mesh without summaries; its signal sites share an operator’s weight, or the nodes that report, so that all earlier releases can join',
   ).choices(['sites', 'reports'])
+}
+
+export function idleEpochOption(): Option {
+  return new Option(
+    '--idle-epoch <duration>',
+    'the time between epochs while nothing changes (5m); it needs summaries',
+  ).argParser(durationArgument)
+}
+
+export function genesisSettings(flags: ArithmeticFlags): Pick<Genesis, 'version' | 'idleEpochMs'> {
+  const { idleEpoch } = flags
+  return {
+    version: genesisVersion(flags),
+    ...(idleEpoch !== undefined && { idleEpochMs: Math.round(idleEpoch * 1000) }),
+  }
 }
 
 export function summariesOption(): Option {
@@ -21,7 +39,7 @@ export function summariesOption(): Option {
 }
 
 /** `--arithmetic` makes the same genesis as in the release that introduced it. */
-export function genesisVersion({ arithmetic, summaries }: ArithmeticFlags): Genesis['version'] {
+function genesisVersion({ arithmetic, summaries }: ArithmeticFlags): Genesis['version'] {
   if (arithmetic === 'reports') return 1
   return arithmetic === 'sites' || summaries === false ? 2 : 3
 }

@@ -6,7 +6,13 @@ import { durationArgument, examples, longFlag, type Register } from '../../base/
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list } from '../../base/cli/text.ts'
 import { readText } from '../../base/storage/text-file.ts'
-import { arithmeticOption, genesisVersion, summariesOption, type ArithmeticFlags } from './arithmetic-option.ts'
+import {
+  arithmeticOption,
+  genesisSettings,
+  idleEpochOption,
+  summariesOption,
+  type ArithmeticFlags,
+} from './arithmetic-option.ts'
 
 interface Flags extends ArithmeticFlags {
   name: string
@@ -41,6 +47,7 @@ function registerCreate(genesis: Command, io: Io): void {
     .option('--omega <rad/s>', 'ω of the mesh’s oscillator', positiveArgument)
     .option('--threshold <i_c>', 'the value of |T|² at which a signal collapses', positiveArgument)
     .option('--epoch <duration>', 'the time between epochs', durationArgument)
+    .addOption(idleEpochOption())
     .addOption(arithmeticOption())
     .addOption(summariesOption())
     .action(async (files: string[], flags: Flags) => {
@@ -48,7 +55,7 @@ function registerCreate(genesis: Command, io: Io): void {
       const { genesisText } = await import('./files.ts')
       const founders = await Promise.all(files.map(readFounder))
       const made = createGenesis(founders, {
-        version: genesisVersion(flags),
+        ...genesisSettings(flags),
         name: flags.name,
         operators: operatorsOf(founders, flags.weight ?? {}),
         ...(flags.omega === undefined ? {} : { omega: flags.omega }),
@@ -117,6 +124,7 @@ function describe(meshId: string, genesis: Genesis, width: number | undefined): 
     ['omega', `${genesis.omega} rad/s`],
     ['threshold', String(genesis.collapseThreshold)],
     ['epoch', `${genesis.epochMs} ms`],
+    ...(genesis.idleEpochMs === undefined ? [] : [['idle epoch', `${genesis.idleEpochMs} ms`] as [string, string]]),
   ])
   const rows = genesis.operators.flatMap(({ name, cell, weight, founders }) =>
     founders.map((founder) => [name, cell, String(weight), founder.name, founder.role, founder.peerId]),

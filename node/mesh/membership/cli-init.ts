@@ -11,7 +11,13 @@ import {
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import { addressAdvice, configuredScope } from './address-advice.ts'
-import { arithmeticOption, genesisVersion, summariesOption, type ArithmeticFlags } from './arithmetic-option.ts'
+import {
+  arithmeticOption,
+  genesisSettings,
+  idleEpochOption,
+  summariesOption,
+  type ArithmeticFlags,
+} from './arithmetic-option.ts'
 import { writeMembership } from './files.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -41,6 +47,7 @@ export const register: Register = (program, io) => {
     .addOption(profileOption())
     .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
     .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
+    .addOption(idleEpochOption().conflicts(['founder', 'genesis']))
     .addOption(arithmeticOption().conflicts(['founder', 'genesis']))
     .addOption(summariesOption().conflicts(['founder', 'genesis']))
     .action((flags: Flags) => atWorkplace(io, (place) => init(io, place, flags)))
@@ -72,7 +79,7 @@ async function init(io: Io, place: Workplace, flags: Flags): Promise<void> {
 function meshOfOne(entry: Founder, config: Config, flags: Flags): Genesis | undefined {
   if (entry.role !== 'full') return undefined
   const { omega, coherence_threshold: collapseThreshold } = config.kairos
-  return createGenesis([entry], { version: genesisVersion(flags), name: entry.name, omega, collapseThreshold })
+  return createGenesis([entry], { ...genesisSettings(flags), name: entry.name, omega, collapseThreshold })
 }
 
 /** @throws {CodedError} E_NOT_FOUNDER, E_ALREADY_MEMBER, E_GENESIS_INVALID */

@@ -38,7 +38,7 @@ describe('the chain on the command line, with real nodes', () => {
 
   before(async function () {
     stage = await Stage.open()
-    await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
+    await stage.did('one', ['init', '--name', 'one', '--profile', 'test', '--idle-epoch', '10s'])
     await start('one')
     for (const [name, role] of [
       ['two', 'full'],

@@ -28,7 +28,10 @@ describe('backup and restore', () => {
     const listen = ['--listen', `/ip4/127.0.0.1/tcp/${await freePort()}`]
     const [entry, genesis] = [stage.path('entry'), stage.path('genesis')]
     await writeFile(entry, await stage.did('one', ['init', '--founder', '--name', 'one']))
-    await writeFile(genesis, await stage.did('one', ['genesis', 'create', '--weight', '1', '--epoch', '300ms', entry]))
+    await writeFile(
+      genesis,
+      await stage.did('one', ['genesis', 'create', '--weight', '1', '--epoch', '300ms', '--idle-epoch', '3s', entry]),
+    )
     const { peerId, meshId } = await stage.json('one', ['init', '--genesis', genesis, '--profile', 'test', ...listen])
     const node = await stage.run('one')
     const cid = await add('one', TEXT)

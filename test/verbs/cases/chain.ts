@@ -9,7 +9,16 @@ async function twoCells(s) {
   const entry = async (name) =>
     s.file(await s.stage.did(name, ['init', '--founder', '--name', name, '--cell', name, '--profile', 'test']))
   const genesis = await s.file(
-    await s.stage.did(a, ['genesis', 'create', await entry(a), await entry(b), '--epoch', '200ms']),
+    await s.stage.did(a, [
+      'genesis',
+      'create',
+      await entry(a),
+      await entry(b),
+      '--epoch',
+      '200ms',
+      '--idle-epoch',
+      '2s',
+    ]),
   )
   for (const name of [a, b]) {
     await s.stage.did(name, ['init', '--genesis', genesis])

@@ -39,6 +39,17 @@ describe('admission: genesis', () => {
     expect(meshIdOf(one)).to.match(/^bafyrei[a-z2-7]{52}$/)
   })
 
+  it('makes a mesh with summaries quiet, and refuses an idle epoch that the chain or an earlier release cannot have', async () => {
+    const create = (options: object) => four([1, 1, 1, 1], options)
+    const given = [{ version: 2 }, { version: 3 }, { version: 3, epochMs: 60_000 }, { version: 3, idleEpochMs: 1000 }]
+    expect(given.map((options) => create(options).idleEpochMs)).to.deep.equal([undefined, 300_000, 600_000, 1000])
+    for (const options of [
+      { version: 2, idleEpochMs: 5000 },
+      { version: 3, idleEpochMs: 999 },
+    ])
+      expect(await codeThrownBy(() => create(options))).to.equal('E_GENESIS_INVALID')
+  })
+
   it('refuses new founders whose names differ only in their Unicode form, and opens a mesh that has such', async () => {
     const [composed, decomposed] = ['NFC', 'NFD'].map((form) => 'zoë'.normalize(form))
     const create = (...names) =>
