@@ -38,6 +38,8 @@ export interface ReportPublisherInit {
   meshId: string
   config: { phase: Pick<Config['phase'], 'rate_s'> }
   coherence: Pick<CoherenceService, 'engine' | 'isLive'>
+  /** False on a node without a source, which never reports. */
+  hasSignal?: boolean
   pool: ReportPool
   /** `put` resolves when the value is durable. */
   store: {
@@ -144,6 +146,7 @@ export class ReportPublisher implements Service {
 
   async start(): Promise<void> {
     await this.#own.open()
+    if (this.#init.hasSignal === false) return
     this.#timer = setInterval(() => this.#tick(), this.#rateMs)
     if (this.#isByEpoch) this.#speak(true)
   }

@@ -121,6 +121,7 @@ function createPublisher(
     meshId: membership.meshId,
     config: node.config,
     coherence: parts.coherence,
+    hasSignal: node.config.signal.source !== 'none',
     pool: parts.pool,
     store: node.store('phase'),
     now: () => reportTime(node),

@@ -22,6 +22,7 @@ export class ForwardTime {
   #ceiling: number
   /** The ceiling of the times that came from the mesh. Later ones came only from this machine's clock. */
   #firm: number
+  #raising: Promise<void> | undefined
   readonly #writing = new Semaphore(1)
 
   private constructor(store: Store, [ceiling = 0, firm = 0]: number[], now: number) {
@@ -59,12 +60,14 @@ export class ForwardTime {
 
   /** Stores a new ceiling if the present one is near, or lies needlessly far ahead. */
   async raise(estimate: number, now: number, hasJoined: boolean): Promise<void> {
+    // The write that is under way may be enough.
+    while (this.#raising !== undefined) await this.#raising
     const wanted = this.#wanted(estimate, now)
     const room = this.#ceiling - wanted
     if (room > CEILING_MS / 2 && room <= CEILING_MS && (!hasJoined || this.#firm >= this.#ceiling)) return
     const ceiling = wanted + CEILING_MS
     if (hasJoined) this.#firm = ceiling
-    await this.#write(ceiling)
+    await (this.#raising = this.#write(ceiling).finally(() => (this.#raising = undefined)))
   }
 
   /** Goes back to the estimate. @returns by how much */

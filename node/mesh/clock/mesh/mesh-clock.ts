@@ -171,8 +171,10 @@ export class MeshClock implements KeptMeshTime {
     const peerIds = this.#peersToAsk()
     if (peerIds.join() !== this.#asked) this.#hurry()
     this.#asked = peerIds.join()
-    // Without peers a round costs nothing, and the only validator of a mesh follows its machine's clock closely.
-    if (peerIds.length > 0 && performance.now() < this.#nextRoundAt) return
+    // Without peers a round costs nothing, and the only validator of a mesh follows its machine's clock closely
+    // while the time is in use.
+    const isPaced = peerIds.length > 0 || performance.now() >= this.#usedUntil
+    if (isPaced && performance.now() < this.#nextRoundAt) return
     this.#nextRoundAt = this.#quickRounds-- > 0 ? 0 : performance.now() + ROUND_MS - 500
     this.sources.keepOnly(peerIds)
     const measured = await Promise.all(

@@ -93,6 +93,18 @@ describe('pulse', () => {
     )
   })
 
+  it('tells how T has moved since the report that it repeats while the epoch is open', async () => {
+    const engine = { own: VALUE, document: () => FULL }
+    const repeats: unknown[] = []
+    await beat(() => repeats.length > 0, {
+      byEpoch: true,
+      coherence: { isLive: true, engine } as unknown as ReportPublisherInit['coherence'],
+      onReport: () => (engine.own = { ...VALUE, t: { re: 0.25, im: 0 } }),
+      onRepeat: (...values) => repeats.push(values),
+    })
+    expect(repeats[0]).to.deep.equal([[2 ** 29, -(2 ** 28)], [2 ** 28, 0]])
+  })
+
   it('stores a number before the first report that carries it', async () => {
     await beat(() => sent.length === 2)
     expect(told).to.deep.equal(['stored', 'sent', 'sent'])
