@@ -139,4 +139,4 @@ export const redeem = (
   who: Identity,
   ticket: Uint8Array,
   name = who.id,
-): Promise<Admission> => issuer.host.admit(who.peerId, helloOf(m, { ticket, name, chainVersion: 2 }))
+): Promise<Admission> => issuer.host.admit(who.peerId, helloOf(m, { ticket, name, chainVersion: 3 }))

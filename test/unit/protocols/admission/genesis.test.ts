@@ -110,7 +110,7 @@ describe('admission: genesis', () => {
   const wrong: [string, (genesis: Genesis) => unknown, string?][] = [
     ['no operator', (g) => ({ ...g, operators: [] })],
     ['an unknown key', (g) => ({ ...g, extra: 1 })],
-    ['another version', (g) => ({ ...g, version: 3 })],
+    ['another version', (g) => ({ ...g, version: 4 })],
     ['a weight of zero', (g) => withOperator(g, { weight: 0 })],
     ['a weight that is no integer', (g) => withOperator(g, { weight: 1.5 })],
     ['weights of 2^33', (g) => withOperator(g, { weight: 2 ** 33 - 1 })],
