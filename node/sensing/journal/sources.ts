@@ -8,7 +8,7 @@ const PHASE_MS = 10_000
 /** The interval while only other nodes have a signal. */
 const LISTENING_MS = 60_000
 /** The interval while the mesh has no signal, so that an idle node writes little. */
-const SILENT_MS = 300_000
+const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
 
