@@ -27,7 +27,7 @@ for (const release of RELEASES) {
       stage = await Stage.open()
       await did('old', 'init', '--name', 'old', ...PROFILE)
       oldNode = await stage.runApart('old', [], binOf('old'))
-      const ticket = (await did('old', 'invite', '--role', 'full', '-q')).trim()
+      const ticket = (await did('old', 'invite', '--role', 'full', '--rights', 'issue', '-q')).trim()
       await did('new', 'join', ticket, '--name', 'new', ...PROFILE)
       await stage.run('new')
     })
