@@ -80,7 +80,7 @@ export function cellRecord(
         'E_MEMBER_OUTDATED',
         `${names} may run a release that cannot enforce the limits of a member`,
         {
-          hint: `start ${names} with this release and try again; \`kairos members rm NAME\` removes a member that is gone for good`,
+          hint: `start ${names} with this release and try again; \`kairos member rm NAME\` removes a member that is gone for good`,
         },
       )
     },

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { MAX_OPERATIONS, prefixRange } from '../../../../consensus/kv/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import { counted, printable } from '../../../base/cli/text.ts'
+import { counted, humanSize, printable } from '../../../base/cli/text.ts'
 import { isLease, type Entry, type Item, type KeyStore, type Lease, type Source } from './types.ts'
 
 const PAGE_BYTES = 4_194_304
@@ -125,12 +125,20 @@ async function check(source: Source, target: KeyStore, prefix: Buffer, mayOverwr
   }
 }
 
+/** etcd does not tell its limit in advance. A cell gives its own advice. */
+function tooLarge(entry: Entry, { code, message, hint }: CodedError): CodedError {
+  return new CodedError(code, `the key ${nameOf(entry)} (${humanSize(entry.value.length)}) does not fit: ${message}`, {
+    hint: hint ?? 'raise etcd’s --max-request-bytes, or delete the key in the source',
+  })
+}
+
 /** @returns the number of keys that were left out because their lease has ended in the target */
 async function write(target: KeyStore, batch: readonly Entry[]): Promise<number> {
   try {
     if (batch.length > 0) await patiently(() => target.put(batch))
     return 0
   } catch (error) {
+    if (codeOf(error) === 'E_KV_TOO_LARGE' && batch.length === 1) throw tooLarge(batch[0]!, error as CodedError)
     if (codeOf(error) !== 'E_KV_LEASE_NOT_FOUND') throw error
     if (batch.length === 1) return 1
     let expired = 0
@@ -170,7 +178,7 @@ export async function copy(source: Source, target: KeyStore, prefix: Buffer, may
   } catch (cause) {
     if (!(cause instanceof CodedError)) throw cause
     const message = `the copy is incomplete, it stopped after ${counted(written, 'key')}: ${messageOf(cause)}`
-    const hint = [cause.hint, 'run the same command again to complete the copy'].filter(Boolean).join('; ')
+    const hint = [cause.hint, 'run the same command again to complete the copy'].filter(Boolean).join('; then ')
     throw new CodedError(cause.code, message, { hint, cause })
   }
   return { ...tally, keys: written }
