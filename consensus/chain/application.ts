@@ -154,7 +154,7 @@ export class EpochApplication implements Application {
       const block = openBlock(proposed.bytes)
       if (typeof block === 'string') return block
       if (!equalBytes(block.value, proposed.value)) return 'E_EPOCH_VALUE'
-      const code = checkBlock(this.#state, block, this.#ports)
+      const code = checkBlock(this.#state, block, this.#ports, this.#certificate)
       if (code === undefined) rememberBlock(proposed.bytes, block)
       return code
     } catch (error) {

@@ -1,11 +1,12 @@
+import type { CommitCertificate } from '../../wasm/bft/types.ts'
 import { equalBytes } from '../light/bytes.ts'
 import { checkChain, type OpenedBlock } from './block.ts'
 import { checkCertificate, isExtended, medianTime, witnessesOf, type Witness } from './certificate.ts'
 import { checkReports, namedBy, recompute, type Agree, type IncludedReport, type OpenReport } from './reports.ts'
-import type { Signatures } from './signed-bytes.ts'
+import type { Signatures, Verify } from './signed-bytes.ts'
 import { transition } from './transition.ts'
 import type { ComplexQ30, EpochHeader, MeshState } from './types.ts'
-import { proposerOf } from './validators.ts'
+import { includesKey, proposerOf } from './validators.ts'
 
 /** What checking and building need from outside; each answers the same on every machine. */
 export interface EpochPorts extends Signatures {
@@ -17,9 +18,15 @@ export interface EpochPorts extends Signatures {
  * Whether a block may follow on the state: recomputed bit for bit from the state and the block alone, cheap checks
  * first.
  *
+ * @param held - the last epoch's certificate as this node has verified it; its signatures are not verified again
  * @returns the code of the first rule that it breaks
  */
-export function checkBlock(state: MeshState, block: OpenedBlock, ports: EpochPorts): string | undefined {
+export function checkBlock(
+  state: MeshState,
+  block: OpenedBlock,
+  ports: EpochPorts,
+  held: CommitCertificate | null = null,
+): string | undefined {
   const { header } = block
   const chain = checkChain(state, header)
   if (chain !== undefined) return chain
@@ -27,7 +34,7 @@ export function checkBlock(state: MeshState, block: OpenedBlock, ports: EpochPor
   const witnesses = readPrecommits(state, block)
   if (typeof witnesses === 'string') return witnesses
   if (header.time !== timeAfter(state, witnesses)) return 'E_EPOCH_TIME'
-  const signed = checkPrecommits(state, block, ports)
+  const signed = checkPrecommits(state, block, ports, held)
   if (signed !== undefined) return signed
   const included = readReports(state, block, witnesses, ports)
   if (typeof included === 'string') return included
@@ -48,11 +55,32 @@ function readPrecommits(state: MeshState, { precommits }: OpenedBlock): Witness[
   return witnessesOf(precommits, state.lastValidators, state.reporters.length) ?? 'E_EPOCH_EXTENSION'
 }
 
-function checkPrecommits(state: MeshState, { precommits }: OpenedBlock, { verify }: Signatures): string | undefined {
+function checkPrecommits(
+  state: MeshState,
+  { precommits }: OpenedBlock,
+  ports: Signatures,
+  held: CommitCertificate | null,
+): string | undefined {
   if (precommits === null) return undefined
+  const unchecked = signersBeyond(precommits, held)
+  const verify: Verify = (key, ...claim) => !includesKey(unchecked, key) || ports.verify(key, ...claim)
   const of = { height: state.height, value: state.head }
   const code = checkCertificate({ mesh: state.mesh, validators: state.lastValidators }, precommits, of, verify)
   return code ?? (isExtended(state.mesh, precommits, verify) ? undefined : 'E_EPOCH_EXTENSION')
+}
+
+/** Returns the signers whose precommit, with its extension, is not in the held certificate byte for byte. */
+function signersBeyond(
+  { height, round, value, signatures }: CommitCertificate,
+  held: CommitCertificate | null,
+): Uint8Array[] {
+  const known = held?.height === height && held.round === round && equalBytes(held.value, value) ? held.signatures : []
+  const isKnown = ({ validator, signature, extension }: CommitCertificate['signatures'][number]): boolean => {
+    const own = known.find((one) => equalBytes(one.validator, validator))
+    if (own?.extension === undefined || extension === undefined || !equalBytes(own.signature, signature)) return false
+    return equalBytes(own.extension.bytes, extension.bytes) && equalBytes(own.extension.signature, extension.signature)
+  }
+  return signatures.filter((one) => !isKnown(one)).map(({ validator }) => validator)
 }
 
 function readReports(
