@@ -1,0 +1,37 @@
+import { simulateCrowd, type CrowdOutcome } from '../simulation/mesh/crowd/run.ts'
+import { SIZES } from '../simulation/mesh/crowd/sizes.ts'
+import type { Figure, Report } from './figure.ts'
+
+const REMARKS = [
+  'All these figures are simulated. The code for summaries and blocks runs on a virtual network, with tokens for ' +
+    'signatures and one epoch a second. Each figure belongs to the busiest node of its role, and adds what the node ' +
+    'sends and receives. The copies and the framing of gossip, attestations and the mesh clock are left out, and votes ' +
+    'are counted as one round. The author of a message sends it to every receiver itself.',
+  'A site checks the signatures of the validators, so its cost grows with their number, which is at most 64.',
+]
+
+export async function benchScale(): Promise<Report> {
+  const figures: Figure[] = []
+  const outcomes = new Map<object, CrowdOutcome>()
+  for (const size of Object.values(SIZES)) {
+    const outcome = await simulateCrowd({ ...size, seed: 1, epochs: 2 })
+    if (outcome.violations.length > 0) throw new Error(outcome.violations.join(', '))
+    outcomes.set(size, outcome)
+    for (const [role, { messages, bytes, checks }] of Object.entries(outcome.counts)) {
+      if (messages === 0) continue
+      figures.push({
+        name: `simulated: a ${role} among ${size.sites} nodes in ${size.cells} cells with ${outcome.validators} validators`,
+        value: bytes / 1000,
+        unit: 'kB/s',
+        ...(role === 'site' && { target: '≤ 10' }),
+        beside: { 'messages/s': messages, 'signature checks/s': checks },
+      })
+    }
+  }
+  const bytesAt = (size: object): number => outcomes.get(size)!.counts.site.bytes
+  for (const size of [SIZES.hundred, SIZES.fewValidators]) {
+    const name = `simulated: a site's traffic at 10000 nodes, against 100 with ${outcomes.get(size)!.validators} validators`
+    figures.push({ name, value: bytesAt(SIZES.full) / bytesAt(size), unit: '×', target: '≤ 1.5' })
+  }
+  return { figures, remarks: REMARKS }
+}
