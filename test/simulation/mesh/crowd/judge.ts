@@ -18,7 +18,12 @@ export interface Verdict {
 }
 
 /** Holds a final epoch against what the sites really measured. It uses none of the product's arithmetic. */
-export function judge({ cells, mesh }: CrowdWorld, { block }: FinalEpoch, truth: Truth): Verdict {
+export function judge(
+  { cells, mesh }: CrowdWorld,
+  { block }: FinalEpoch,
+  truth: Truth,
+  isProven: (cell: Cell, root: Uint8Array) => boolean,
+): Verdict {
   const { collapsed, agreeingWeight, reportingWeight, totalWeight } = block.header.decision
   const summaries = summariesIn(mesh, block.reports)
   const cellOf = ({ cell }: SignedSummary): Cell => cells.find(({ name }) => name === cell)!
@@ -33,6 +38,7 @@ export function judge({ cells, mesh }: CrowdWorld, { block }: FinalEpoch, truth:
     agreeingWeight / totalWeight > inStep + 1e-9 && 'more weight agrees than is in step',
     reporting > present / cells.length + 1e-9 && 'an operator has gained weight',
     ...honest.map((one) => !isTrue(one, truth.get(cellOf(one))!) && `a forged summary of ${one.cell}`),
+    ...honest.map((one) => !isProven(cellOf(one), one.root) && `no proofs for the sites of ${one.cell}`),
   ].flatMap((found) => (found === false ? [] : `${found} in the epoch ${block.header.height}`))
   return { collapsed, inStep, reporting, liars, violations }
 }

@@ -137,7 +137,10 @@ export class Thief implements Member {
       () => [[...inStep, ...rest.map(() => inStep[0]!)], cell.sites],
       () => [[...inStep, ...old], cell.sites],
       () => [[...inStep, ...invented.map(like)], cell.sites],
-      () => [[...inStep, ...invented.map(like)], [...cell.sites, ...invented]],
+      () => [
+        [...inStep, ...invented.map(like)],
+        [...cell.sites, ...invented],
+      ],
       () => [[...inStep, ...rest.map((site) => made(site, invented[0]!))], cell.sites],
     ]
   }

@@ -9,6 +9,8 @@ import { token, verifierOf, type Cell, type CrowdWorld, type Peer } from './worl
 /** What a full node of the crowd does with the messages of its cell. */
 export interface Member {
   readonly peer: Peer
+  /** Whether this member can give sites their proofs for the summary with this root. */
+  readonly proves?: (root: Uint8Array) => boolean
   enter(state: MeshState): void
   report(envelope: Uint8Array): void
   receive(from: Peer, message: CellMessage): void
@@ -47,6 +49,7 @@ export function honestMember({ world, cell, peer, tell, publish }: MemberInit): 
   })
   return {
     peer,
+    proves: (root) => summariser.reportsOf(root) !== undefined,
     enter(next) {
       if (next.height > state.height) state = next
       summariser.look()

@@ -52,6 +52,7 @@ class Crowd {
     const world = this.#world
     const { epochs, loss = 0, late = 0, lostLeaders = 0, stolen = 0 } = world.options
     const verdicts: Verdict[] = []
+    const isProven = (cell: Cell, root: Uint8Array) => this.#members.get(cell)!.some(({ proves }) => proves?.(root))
     let truth: Truth | undefined
     // The reports of an epoch are counted in the next block.
     for (let epoch = 1; epoch <= epochs + 1; epoch++) {
@@ -61,7 +62,7 @@ class Crowd {
       await world.run(loss + late + stolen > 0 ? world.dice.whole(...FAULTY_EPOCH_MS) : PERIOD_MS)
       const decision = await this.#chain.decide()
       this.#serve(decision)
-      if (truth !== undefined) verdicts.push(judge(world, decision, truth))
+      if (truth !== undefined) verdicts.push(judge(world, decision, truth, isProven))
       truth = next
     }
     const violations = verdicts.flatMap(({ violations }) => violations)
@@ -122,7 +123,8 @@ class Crowd {
       const validator = members.find((peer) => this.#chain.applications.has(peer))!
       sites.forEach((peer, at) => {
         if (this.#chain.applications.has(peer)) return
-        const [from, { bytes, checks }] = at < members.length ? [validator, whole] : [members[at % members.length]!, thin]
+        const [from, { bytes, checks }] =
+          at < members.length ? [validator, whole] : [members[at % members.length]!, thin]
         this.#world.hand(from, peer, bytes)
         peer.counts.checks += checks
       })
