@@ -27,6 +27,7 @@ export const MAX_CELL_SITES = 2048
 export const MAX_SUMMARISED_SITES = 32_768
 /** The limit on the rhythms in one summary. */
 export const MAX_RHYTHMS = 32
+/** The summaries of an epoch fit into a block, because their reports and their signers are limited in total. */
 export const MAX_SUMMARY_BYTES = 4096 + 8 * MAX_CELL_SITES
 /** The highest rhythm of a policy, in rad/s. */
 export const MAX_OMEGA = 1e15

@@ -2,6 +2,7 @@ import { sha256 } from '../../protocols/shared/sha256.ts'
 import type { Clock } from '../bft/ports.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { MemberSignature } from './attestation-codec.ts'
+import { BuiltSummaries } from './built-summaries.ts'
 import { hex } from './cid.ts'
 import { MAX_RHYTHMS } from './limits.ts'
 import { reportersAfter } from './reports.ts'
@@ -31,8 +32,6 @@ const TURN_MS = 400
 const GAP_MS = 250
 /** Reports and proposals are kept for this many epochs after the last final one. */
 const EPOCHS_AHEAD = 2
-/** The number of recent proposals whose reports are remembered for `reportsOf`. */
-const KEPT_BUILT = 16
 
 export interface SummariserInit {
   readonly cell: string
@@ -81,8 +80,9 @@ export class Summariser {
   readonly #reports = new SiteReports()
   /** The latest unanswered proposal of each member, by key in hex. */
   readonly #pending = new Map<string, SummaryProposal>()
-  /** The reports of recent proposals, by their Merkle root in hex. */
-  readonly #built = new Map<string, readonly Uint8Array[]>()
+  /** The roster with which a proposal was found wrong. Only another roster is worth building it again. */
+  readonly #refused = new WeakMap<SummaryProposal, Roster>()
+  readonly #built = new BuiltSummaries()
   #own: OwnProposal | undefined
   /** The latest summary of this cell for each open epoch. */
   readonly #certified = new Map<number, Certified>()
@@ -116,6 +116,7 @@ export class Summariser {
   certified(summary: SignedSummary, envelope: Uint8Array): void {
     const { height } = this.#init.state()
     if (summary.epoch <= height || summary.epoch > height + EPOCHS_AHEAD) return
+    this.#built.certified(summary, envelope)
     this.#certified.set(summary.epoch, { summary, envelope, at: this.#init.clock.now() })
     this.#lookIn(0)
   }
@@ -137,7 +138,7 @@ export class Summariser {
 
   /** @returns the envelopes of the reports with this Merkle root, if this node has lately built their summary */
   reportsOf(root: Uint8Array): readonly Uint8Array[] | undefined {
-    return this.#built.get(hex(root))
+    return this.#built.find(root)
   }
 
   /** Does what is due. Call it after each epoch, and when the roster changes. */
@@ -147,7 +148,8 @@ export class Summariser {
     if (state.height !== this.#height) this.#enter(state.height)
     const roster = this.#init.roster()
     if (roster === undefined) return
-    for (const [member, proposal] of this.#pending) if (this.#answer(proposal, roster)) this.#pending.delete(member)
+    for (const [member, proposal] of this.#pending)
+      if (this.#answer(member, proposal, roster)) this.#pending.delete(member)
     if (includesKey(this.#members, this.#init.self)) this.#lead(state, roster)
   }
 
@@ -158,6 +160,7 @@ export class Summariser {
   #enter(height: number): void {
     this.#height = height
     this.#reports.enter(height)
+    this.#built.enter(height, this.#members)
     this.#own = this.#firstAt = this.#dueAt = undefined
     for (const epoch of this.#certified.keys()) if (epoch <= height) this.#certified.delete(epoch)
     for (const [member, { epoch }] of this.#pending) if (epoch < height) this.#pending.delete(member)
@@ -210,6 +213,7 @@ export class Summariser {
     if (repeatMs > 0) return this.#lookIn(repeatMs)
     const own = { ...built, at: clock.now(), signatures: former?.signatures ?? new Map(), isPublished: false }
     this.#own = own
+    this.#built.proposed(hex(self), summary.root, reports)
     const digests = reports.map(({ digest }) => digest)
     if (this.#members.length > 1) tell({ type: 'proposal', epoch: summary.epoch, hash, digests })
     void sign(body).then((signature) => this.#signed(own, [self, signature]))
@@ -244,7 +248,9 @@ export class Summariser {
   }
 
   /** @returns false if the proposal must wait for reports or for the roster, or if it is wrong */
-  #answer({ epoch, hash, digests }: SummaryProposal, roster: Roster): boolean {
+  #answer(member: string, proposal: SummaryProposal, roster: Roster): boolean {
+    if (this.#refused.get(proposal) === roster) return false
+    const { epoch, hash, digests } = proposal
     const reports = digests.flatMap((digest) => this.#reports.find(digest) ?? []).sort(compareSiteReports)
     const sites = new Set(
       reports.filter((one) => one.epoch === epoch && roster.keys.has(one.site)).map(({ site }) => site),
@@ -252,7 +258,11 @@ export class Summariser {
     if (sites.size === 0 || sites.size !== digests.length) return false
     if (new Set(reports.map(({ omega }) => omega)).size > MAX_RHYTHMS) return false
     const built = this.#build(reports, roster)
-    if (!equalBytes(built.hash, hash)) return false
+    if (!equalBytes(built.hash, hash)) {
+      this.#refused.set(proposal, roster)
+      return false
+    }
+    this.#built.proposed(member, built.summary.root, reports)
     const { self, sign, tell } = this.#init
     if (includesKey(this.#members, self))
       void sign(built.body).then((signature) => this.#isStopped || tell({ type: 'share', hash, signature }))
@@ -262,12 +272,6 @@ export class Summariser {
   #build(reports: readonly SiteReport[], roster: Roster): Built {
     const summary = summarise({ mesh: this.#init.state().mesh, cell: this.#init.cell, roster }, reports)
     const body = summaryCodec.encode(summary)
-    this.#built.delete(hex(summary.root))
-    this.#built.set(
-      hex(summary.root),
-      reports.map(({ bytes }) => bytes),
-    )
-    if (this.#built.size > KEPT_BUILT) this.#built.delete(this.#built.keys().next().value!)
     return { summary, body, hash: sha256(body) }
   }
 }

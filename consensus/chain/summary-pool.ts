@@ -106,8 +106,10 @@ export class SummaryPool {
   }
 }
 
+type Ranked = Pick<HeldSummary, 'summary' | 'digest'>
+
 /** A total order, so that validators who have seen the same summaries name the same one. */
-function isBetter(one: HeldSummary, than: HeldSummary): boolean {
+export function isBetter(one: Ranked, than: Ranked): boolean {
   return (than.summary.size - one.summary.size || compareBytes(one.digest, than.digest)) < 0
 }
 

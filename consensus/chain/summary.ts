@@ -27,8 +27,6 @@ import type { ComplexQ30, Reporter } from './types.ts'
 const MAX_NAMED_SITES = 32
 /** The bytes of one T: two big-endian 32-bit integers. */
 const T_BYTES = 8
-/** A summary takes at most this many bytes besides the T of its sites. */
-const FRAME_BYTES = 4096
 const ONE = 2 ** 30
 
 /** A site's report whose signature and numbers are valid. */
@@ -153,7 +151,7 @@ export function openSummary(mesh: Uint8Array, envelope: Uint8Array, verify: Veri
     const [body, signatures] = envelopeCodec.decode(envelope)
     const summary = summaryCodec.decode(body)
     const size = sizeOf(summary)
-    if (!equalBytes(summary.mesh, mesh) || envelope.length > FRAME_BYTES + size * T_BYTES) return undefined
+    if (!equalBytes(summary.mesh, mesh)) return undefined
     if (!signatures.every(([member, signed]) => verify(member, DOMAIN.summary, body, signed))) return undefined
     return { ...summary, size, signers: signatures.map(([member]) => member) }
   } catch {

@@ -5,7 +5,7 @@ import { siteReport } from '../../../../node/mesh/chain/epoch-ports.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { keysOf, TestNode } from './mesh.ts'
-import { SummaryCell } from './summary-cell.ts'
+import { OMEGA, SummaryCell } from './summary-cell.ts'
 
 const T = [2 ** 29, 0] as const
 
@@ -98,5 +98,36 @@ describe('the summariser of a cell', () => {
     expect(await signaturesFor([opened(real), opened(real)])).to.equal(0)
     expect(await signaturesFor([opened(old)])).to.equal(0)
     expect(await signaturesFor([opened(real)])).to.equal(2)
+  })
+
+  it('still proves its fullest summary after a long epoch in which the sites fell silent one by one', async () => {
+    const cell = new SummaryCell(3, 24)
+    for (let left = cell.sites.length; left > 0; left--) {
+      for (const site of cell.sites.slice(0, left)) cell.report(site, T)
+      await cell.run(1000)
+    }
+    expect(new Set(sizes(cell)).size).to.be.above(20)
+    cell.advance()
+    cell.advance()
+    for (const summariser of cell.summarisers.values())
+      expect(summariser.reportsOf(cell.published[0]!.summary.root)).to.have.length(24)
+  })
+
+  it('still proves a summary that it has signed when one member sends many other proposals', async () => {
+    const cell = new SummaryCell(3, 24)
+    const digests = cell.sites.map((site) => sha256(cell.report(site, T)))
+    await cell.run(5)
+    for (const digest of digests)
+      cell.tell(cell.members[2]!, { type: 'proposal', epoch: 1, hash: digest, digests: [digest] })
+    await cell.run(100)
+    expect(cell.summarisers.get(cell.members[1]!)!.reportsOf(cell.published[0]!.summary.root)).to.have.length(24)
+  })
+
+  it('makes a summary that can be read with the most names and the majority of the largest cell', () => {
+    const { mesh, sites } = new SummaryCell(1, 32)
+    const members = mesh.newCell('b', 33)
+    const reports = sites.map((site) => mesh.report(site, T, 1, 1, OMEGA))
+    const summary = mesh.ports.openReport(mesh.summary('b', sites, reports, members), '')?.summary
+    expect([summary?.names.length, summary?.signers.length]).to.deep.equal([32, 33])
   })
 })
