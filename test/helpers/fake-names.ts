@@ -23,9 +23,15 @@ import { seal, SECRET_BYTES } from '../../node/mesh/cell/secret-box.ts'
 import { COMMANDS as PIN_COMMANDS } from '../../node/files/pins/commands.ts'
 import { createGenesis, meshIdOf } from '../../protocols/admission/index.ts'
 import { nameKey } from '../../node/files/names/ipns/keys.ts'
-import { secretShare } from '../../node/mesh/cell/agreed.ts'
+import { secretReplace, secretShare } from '../../node/mesh/cell/agreed.ts'
 
-const TABLE = createCommandTable<AnyDefinition>([...CORE_COMMANDS, secretShare, ...COMMANDS, ...PIN_COMMANDS])
+const TABLE = createCommandTable<AnyDefinition>([
+  ...CORE_COMMANDS,
+  secretShare,
+  secretReplace,
+  ...COMMANDS,
+  ...PIN_COMMANDS,
+])
 
 /** The state of a cell that agrees on names, without a cell around it. */
 export class NameState {
@@ -62,7 +68,7 @@ export async function cellWithSite(cid: string, by: string, key: Ed25519PrivateK
   names.run('name-follow', { name: 'site', held: cid, isOurs: true, next: null })
   const [secret, theirs] = [new Uint8Array(SECRET_BYTES), peerIdFromPrivateKey(THEIRS)]
   names.run('name-secret', { isFirst: true, boxes: [[by, seal(secret, peerIdFromPrivateKey(key).toString())]] })
-  const address = addressOf(peerIdFromPrivateKey(await nameKey(secret, 'site')))
+  const address = addressOf(peerIdFromPrivateKey(await nameKey([secret], 'site')))
   names.run('name-publish', { name: 'site', address, above: 0 })
   names.run('name-import', { name: 'docs', address: addressOf(theirs), cid, sequence: '1', by, was: null })
   const { bytes } = await signRecord(THEIRS, `/ipfs/${cid}`, 1)

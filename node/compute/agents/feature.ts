@@ -20,5 +20,6 @@ export const agents = defineFeature({
     },
   },
   service: () => import('./service.ts'),
+  onStolen: async (node): Promise<void> => (await import('./store.ts')).protectVault(node),
   onDemand: { paths: ['/api/v1/agents', '/api/v1/collectives'], maps: ['agents', 'collectives', 'agent-code'] },
 })

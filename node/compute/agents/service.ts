@@ -3,6 +3,7 @@ import { AGENTS_PROTOCOL, serveAgents } from '../../../protocols/agents/index.ts
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { secretsOf } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Route } from '../../base/http/route.ts'
 import { parseRights, tokens as tokensFeature, type Right } from '../../state/tokens/index.ts'
@@ -35,7 +36,8 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const cell = node.cellState!
   const tokens = await node.load(tokensFeature)
   const barrier = sharedBarrier(() => cell.read())
-  const store = new Store(cell, tokens)
+  const secrets = secretsOf(node)
+  const store = new Store(cell, tokens, () => secrets.later())
   const engine = new Engine(node.clock.now)
   const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
   const router = new Router(node, barrier, answer)

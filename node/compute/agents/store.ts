@@ -5,7 +5,8 @@ import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import { secretsOf, type CellState } from '../../mesh/cell/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
 import { decodeScript, encodeScript, MAX_SCRIPT_BYTES, type Script } from '../sandbox/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import { agentCode, agentKey } from './commands.ts'
@@ -17,6 +18,11 @@ const PART_BYTES = 4000
 const PARTS_AT_ONCE = 15
 const [RAW, SHA_256] = [0x55, 0x12]
 
+/** Agents seal their state all the time, so after a theft the cell replaces its secret at once. */
+export async function protectVault(node: NodeContext): Promise<void> {
+  if (vaultKeys.use(node.cellState!.tree).keys > 0) await secretsOf(node).forSealing()
+}
+
 /**
  * Keeps the key of the vault and the scripts in the agreed state. Unlike a pin, that guarantees that whichever member
  * becomes an agent's owner has its script.
@@ -24,11 +30,13 @@ const [RAW, SHA_256] = [0x55, 0x12]
 export class Store {
   readonly #cell: CellState
   readonly #tokens: Pick<Tokens, 'seal' | 'unseal'>
+  readonly #laterSecrets: () => readonly Uint8Array[]
   #opened: { box: Uint8Array; vault: Vault } | undefined
 
-  constructor(cell: CellState, tokens: Pick<Tokens, 'seal' | 'unseal'>) {
+  constructor(cell: CellState, tokens: Pick<Tokens, 'seal' | 'unseal'>, laterSecrets: () => readonly Uint8Array[]) {
     this.#cell = cell
     this.#tokens = tokens
+    this.#laterSecrets = laterSecrets
   }
 
   /** Creates the key if the cell has none. */
@@ -39,7 +47,7 @@ export class Store {
     }
     const box = vaultKeys.get(this.#cell.tree, 'key')!
     if (this.#opened === undefined || Buffer.compare(box, this.#opened.box) !== 0)
-      this.#opened = { box, vault: new Vault(await this.#tokens.unseal('agents', box)) }
+      this.#opened = { box, vault: new Vault(await this.#tokens.unseal('agents', box), this.#laterSecrets) }
     return this.#opened.vault
   }
 

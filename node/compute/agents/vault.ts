@@ -1,4 +1,5 @@
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, randomBytes, type KeyObject } from 'node:crypto'
+import { derive, openWithAny } from '../../mesh/cell/index.ts'
 
 const SALT_BYTES = 16
 const TAG_BYTES = 16
@@ -9,37 +10,53 @@ const NONCE = new Uint8Array(12)
 export class Vault {
   /** Node takes four times as long to set up a cipher or an HMAC from bytes as from a key object. */
   readonly #key: KeyObject
+  readonly #laterSecrets: () => readonly Uint8Array[]
+  #derived: { from: readonly Uint8Array[]; keys: KeyObject[] } | undefined
 
-  constructor(key: Uint8Array) {
+  /** @param laterSecrets - returns the secrets that have replaced the cell's first secret, the newest first */
+  constructor(key: Uint8Array, laterSecrets: () => readonly Uint8Array[] = () => []) {
     this.#key = createSecretKey(key)
+    this.#laterSecrets = laterSecrets
   }
 
   /** A name for the agreed state that reveals nothing about the text. */
   hash(text: string): string {
-    return this.#derive('name', JSON.stringify(text)).toString('base64url', 0, 16)
+    return hmac(this.#key, 'name', JSON.stringify(text)).toString('base64url', 0, 16)
   }
 
   seal(content: string | Uint8Array): Uint8Array {
     const salt = randomBytes(SALT_BYTES)
-    const cipher = createCipheriv('aes-256-gcm', this.#keyOf(salt), NONCE)
+    const cipher = createCipheriv('aes-256-gcm', keyOf(this.#keys()[0]!, salt), NONCE)
     return Buffer.concat([salt, cipher.update(content), cipher.final(), cipher.getAuthTag()])
   }
 
   open(box: Uint8Array): Buffer {
-    const decipher = createDecipheriv('aes-256-gcm', this.#keyOf(box.subarray(0, SALT_BYTES)), NONCE)
-    decipher.setAuthTag(box.subarray(-TAG_BYTES))
-    return Buffer.concat([decipher.update(box.subarray(SALT_BYTES, -TAG_BYTES)), decipher.final()])
+    return openWithAny(this.#keys(), (key) => {
+      const decipher = createDecipheriv('aes-256-gcm', keyOf(key, box.subarray(0, SALT_BYTES)), NONCE)
+      decipher.setAuthTag(box.subarray(-TAG_BYTES))
+      return Buffer.concat([decipher.update(box.subarray(SALT_BYTES, -TAG_BYTES)), decipher.final()])
+    })
   }
 
   read<Value>(box: Uint8Array): Value {
     return JSON.parse(this.open(box).toString()) as Value
   }
 
-  #keyOf(salt: Uint8Array): KeyObject {
-    return createSecretKey(this.#derive('seal', salt))
+  /** A removed member knows the vault's own key, so the newest secret of the cell seals new boxes. */
+  #keys(): KeyObject[] {
+    const from = this.#laterSecrets()
+    if (this.#derived?.from !== from) {
+      const later = from.map((secret) => createSecretKey(derive(secret, new Uint8Array(), 'kairos: vault of agents')))
+      this.#derived = { from, keys: [...later, this.#key] }
+    }
+    return this.#derived.keys
   }
+}
 
-  #derive(purpose: 'name' | 'seal', input: string | Uint8Array): Buffer {
-    return createHmac('sha256', this.#key).update(purpose).update(input).digest()
-  }
+function keyOf(key: KeyObject, salt: Uint8Array): KeyObject {
+  return createSecretKey(hmac(key, 'seal', salt))
+}
+
+function hmac(key: KeyObject, purpose: 'name' | 'seal', input: string | Uint8Array): Buffer {
+  return createHmac('sha256', key).update(purpose).update(input).digest()
 }

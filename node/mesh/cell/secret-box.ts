@@ -41,6 +41,22 @@ export function unsealFor(secret: Uint8Array, purpose: string, box: Uint8Array):
   return open(secret, forPurpose(purpose), box)
 }
 
+/** A box does not say which secret has sealed it, so each is tried. @throws what the last secret throws */
+export function openWithAny<Secret, Content>(
+  secrets: readonly Secret[],
+  openWith: (secret: Secret) => Content,
+): Content {
+  let failure: unknown
+  for (const secret of secrets) {
+    try {
+      return openWith(secret)
+    } catch (error) {
+      failure = error
+    }
+  }
+  throw failure
+}
+
 export function close(
   from: Uint8Array,
   purpose: string,

@@ -2,7 +2,7 @@ import { takeOver, pins, unpin, type Draft, type Tree } from '../../../consensus
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { Identity } from './identity.ts'
-import { secrets } from '../../mesh/cell/index.ts'
+import { holdsSecrets, secrets } from '../../mesh/cell/index.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { SealedMap } from '../../base/host/feature.ts'
 
@@ -40,7 +40,7 @@ export function* notesOnSealed(tree: Tree, identity: Identity): Generator<string
 
 /** The secret of the cell is sealed for each member. A new node, or one that joined after the backup, cannot open it. */
 function losesSealed(tree: Tree, { kind, peerId }: Identity): boolean {
-  return kind === 'new' || (secrets.use(tree).keys > 0 && secrets.get(tree, peerId) === undefined)
+  return kind === 'new' || (secrets.use(tree).keys > 0 && !holdsSecrets(tree, peerId))
 }
 
 function empty(draft: Draft, maps: readonly SealedMap[]): void {

@@ -1,19 +1,19 @@
 import { X509Certificate } from 'node:crypto'
 import { requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import type { CellSecrets, CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Grant } from './blocks.ts'
 import { authorities, AUTHORITY, records, tokenAuthority, tokenCertify } from './commands.ts'
 import { parseRights } from '../../base/http/right-list.ts'
 import type { IssuedToken } from './routes.ts'
 import { keyHash, recordName } from './standing.ts'
-import type { TlsFiles, Tokens } from './types.ts'
+import type { TlsFiles } from './types.ts'
 import type { Identity } from './x509.ts'
 
 const PURPOSE = 'certificate authority'
 const AUTHORITY_LIFETIME_MS = 100 * 365 * 86_400_000
 
-type Sealing = Pick<Tokens, 'seal' | 'unseal'>
+type Sealing = Pick<CellSecrets, 'all' | 'seal' | 'unseal'>
 
 /** The cell's certificate authority. Its key is sealed in the agreed state, so every member can sign. */
 export class Certificates {
@@ -27,13 +27,15 @@ export class Certificates {
     this.#sealing = sealing
   }
 
-  /** Adds a client certificate to a token. The authority comes first, so that no token is issued if it cannot be made. */
+  /** Adds a client certificate to a token. A request that is refused neither creates nor replaces the authority. */
   async certify(issue: () => Promise<IssuedToken>, replacesAuthority = false): Promise<IssuedToken> {
     const { certifyClient } = await import('./x509.ts')
-    const present = (await this.#authority()) ?? (await this.#found(false))
+    // No token is issued if a member is outdated, or if this node does not have the cell's secret yet.
+    await this.#cell.requireKnown(tokenCertify.type)
+    const present = await this.#authority()
+    if (present === undefined) await this.#sealing.all()
     const issued = await issue()
-    // A request that is refused must not replace the authority.
-    const authority = replacesAuthority ? await this.#found(true) : present
+    const authority = present === undefined || replacesAuthority ? await this.#found(replacesAuthority) : present
     const validity = { now: this.#node.clock.now(), expires: Date.parse(issued.expires) }
     const client = await certifyClient(authority, issued.subject, issued.id, validity)
     const hash = keyHash(keyOf(new X509Certificate(client.cert)))

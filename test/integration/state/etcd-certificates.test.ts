@@ -132,7 +132,8 @@ describe('client certificates', () => {
     expect((await requestJson(`${urls.c}/version`, { ...shop.tls, servername: 'c.example' })).status).to.equal(200)
   })
 
-  it('stay valid when the authority is replaced, but need its new certificate', async () => {
+  it('stay valid when the authority is replaced after a theft, but need its new certificate', async () => {
+    await cell.stage.did('a', ['member', 'rm', 'c', '--stolen'])
     const { ca } = (await issue('fresh', '--new-authority')).tls
     const range = (tls) => outcome(requestJson(`${urls.b}/v3/kv/range`, { ...tls, body: JSON_KEY }))
     await eventually('a new server certificate', async () => (await range(shop.tls)) !== 'ok')

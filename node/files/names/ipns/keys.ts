@@ -1,6 +1,6 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { close, derive, open } from '../../../mesh/cell/index.ts'
+import { close, derive, open, openWithAny } from '../../../mesh/cell/index.ts'
 
 const SEED_BYTES = 32
 const forName = (name: string): string => `kairos: given key of the name ${name}`
@@ -8,12 +8,13 @@ const forName = (name: string): string => `kairos: given key of the name ${name}
 /**
  * Returns the key that signs a name. Every member gets the same key, also when the name is published again later.
  *
+ * @param secrets - the cell's secrets, the newest first
  * @param given - the sealed key, if it was made elsewhere
  */
-export function nameKey(secret: Uint8Array, name: string, given?: Uint8Array): Promise<Ed25519PrivateKey> {
+export function nameKey(secrets: readonly Uint8Array[], name: string, given?: Uint8Array): Promise<Ed25519PrivateKey> {
   const seed = given
-    ? open(secret, forName(name), given)
-    : derive(secret, new Uint8Array(), `kairos: key of the name ${name}`)
+    ? openWithAny(secrets, (secret) => open(secret, forName(name), given))
+    : derive(secrets.at(-1)!, new Uint8Array(), `kairos: key of the name ${name}`)
   return generateKeyPairFromSeed('Ed25519', seed)
 }
 

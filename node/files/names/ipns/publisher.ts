@@ -87,7 +87,6 @@ export class IpnsPublisher {
    */
   async publish(name: string, signal: AbortSignal, given?: Ed25519PrivateKey): Promise<Published> {
     const privateKey = given ?? (await this.keyOf(name))
-    const sealed = given && sealKey(await this.#secrets.read(), name, given)
     const key = peerIdFromPrivateKey(privateKey)
     if (given !== undefined) this.#refuseSecond(name, addressOf(key))
     // A cell that was restored from a backup may have forgotten what it has published since.
@@ -97,7 +96,7 @@ export class IpnsPublisher {
     const before = publications.get(this.#cell.tree, name)
     const isAgreed = before !== undefined && before.cid === this.#cidOf(name) && above <= before.sequence
     if (!isAgreed || given !== undefined) {
-      const kept = sealed ?? before?.key
+      const kept = given ? sealKey(await this.#secrets.forSealing(), name, given) : before?.key
       const request = { name, address: addressOf(key), above, ...(kept !== undefined && { key: kept }) }
       await this.#cell.submit(requestOf(namePublish, request))
     }
@@ -112,7 +111,7 @@ export class IpnsPublisher {
 
   /** @throws {CodedError} E_NAME_KEY */
   async keyOf(name: string): Promise<Ed25519PrivateKey> {
-    return nameKey(await this.#secrets.read(), name, publications.get(this.#cell.tree, name)?.key)
+    return nameKey(await this.#secrets.all(), name, publications.get(this.#cell.tree, name)?.key)
   }
 
   #cidOf(name: string): string | undefined {

@@ -7,6 +7,7 @@ import { addressOf, keyIn } from '../../../../node/files/names/ipns/address.ts'
 import { checkIpns } from '../../../../node/files/names/ipns/checks.ts'
 import { imports, publications } from '../../../../node/files/names/ipns/commands.ts'
 import { IpnsImporter } from '../../../../node/files/names/ipns/importer.ts'
+import { nameKey } from '../../../../node/files/names/ipns/keys.ts'
 import { CellSecrets } from '../../../../node/mesh/cell/secrets.ts'
 import { IpnsPublisher } from '../../../../node/files/names/ipns/publisher.ts'
 import { readRecord, recordKey, signRecord } from '../../../../node/files/names/ipns/record.ts'
@@ -72,7 +73,7 @@ class Member {
       },
     }
     const resolver = new IpnsResolver(records, content, () => undefined)
-    this.keys = new CellSecrets(cell, self, key)
+    this.keys = new CellSecrets(cell, self, key, log as unknown as Log)
     this.publisher = new IpnsPublisher(cell, this.keys, resolver, log as unknown as Log)
     this.importer = new IpnsImporter(
       cell,
@@ -170,6 +171,19 @@ describe('a cell that publishes names as IPNS names', () => {
     expect((await two.publisher.publish('site', NEVER)).address).to.equal(address)
     expect((await two.publisher.keyOf('site')).equals(given)).to.equal(true)
     expect((await two.publisher.keyOf('other')).equals(given)).to.equal(false)
+  })
+
+  it('keeps its addresses after a removal, and hides a key that is given afterwards from the removed member', async () => {
+    one.join(TWO)
+    const { address } = await one.publisher.publish('site', NEVER)
+    const stolen = await new Member(records, one.state, OTHER).keys.all()
+    one.run({ type: 'member-remove', peerId: TWO, reason: 'stolen' })
+    one.set('other', V2)
+    const given = await generateKeyPair('Ed25519')
+    const { key } = await one.publisher.publish('other', NEVER, given)
+    expect(() => nameKey(stolen, 'other', key)).to.throw('unable to authenticate')
+    expect((await one.publisher.keyOf('other')).equals(given)).to.equal(true)
+    expect((await one.publisher.publish('site', NEVER)).address).to.equal(address)
   })
 
   it('has one name under a key: two would take the address from each other', async () => {
