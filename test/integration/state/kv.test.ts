@@ -162,9 +162,13 @@ describe('keys in a mesh of two cells and a light node', () => {
 
   it('keeps the keys through a recovery and a restore, and counts earlier revisions as compacted', async () => {
     const backup = mesh.stage.path('backup')
+    const count = async () => (await mesh.stage.json('alpha', ['kv', 'status'])).keys
+    const most = await count()
     await did('alpha', 'backup', '-o', backup)
     const { format, keys } = JSON.parse(await did('alpha', 'backup', 'verify', backup, '--json'))
-    expect([format, keys]).to.deep.equal([2, JSON.parse(await did('alpha', 'kv', 'status', '--json')).keys])
+    expect(format).to.equal(2)
+    // The leases of earlier cases may expire meanwhile.
+    expect(keys).to.be.within(await count(), most)
     let revision = Number(await did('alpha', 'kv', 'put', 'late', '1', '-q'))
     for (const [node, ...args] of [
       ['alpha', 'cell', 'recover', '--yes'],
