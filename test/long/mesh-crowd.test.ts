@@ -24,7 +24,7 @@ describe('10,000 simulated sites in 64 cells', function () {
     for (const name of ['messages', 'bytes', 'checks'] as const)
       expect(counts.site[name], name).to.be.within(1, 1.5 * few.counts.site[name])
     expect(counts.site.bytes).to.be.at.most(10_000)
-    expect(counts.validator.checks).to.be.at.most(700)
+    expect(counts.validator.checks).to.be.at.most(600)
   })
 
   for (const [name, faults] of Object.entries(FAULTS)) {

@@ -1,6 +1,7 @@
+import { reportersAfter } from '../../../../consensus/chain/reports.ts'
 import { hasSummaries } from '../../../../consensus/chain/sites.ts'
 import { countSites } from '../../../../consensus/chain/summary-count.ts'
-import { sitesIn, summariesIn } from '../../../../consensus/chain/summary.ts'
+import { maxReports, sitesIn, summariesIn } from '../../../../consensus/chain/summary.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
@@ -54,6 +55,11 @@ async function examine({ mesh, membership, privateKey, proofs }: Parts, height: 
     )
   const proof = own.names.length === 0 ? await proofs.find([own], key) : undefined
   const site = proof ? reportIn(proof.report) : sitesIn(own).find(({ name }) => name && equalBytes(name.author, key))
+  if (site === undefined && own.size < own.sites && own.size >= maxReports(reportersAfter(mesh.state)))
+    return uncounted(
+      `the cell ${cell} has ${own.sites} sites, and its summary has room for ${own.size}`,
+      'move some sites to another cell, or set phase.light_site to false on them and remove them from the list of sites',
+    )
   if (site === undefined)
     return uncounted(
       `it is not in the summary of the cell ${cell}`,
