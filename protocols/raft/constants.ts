@@ -27,6 +27,8 @@ export const MAX_BLOCKS_BYTES = 4_194_304
 export const FETCH_CONCURRENCY = 4
 /** The most blocks in one snapshot, counting shared blocks each time. It stops an endless tree. */
 export const MAX_SNAPSHOT_BLOCKS = 33_554_432
+/** The links that a fetch may hold in memory. The fetch is depth-first, so a real tree needs far fewer. */
+export const MAX_PENDING_BLOCKS = 1_048_576
 
 /** What may wait for one member, besides the batch that is being written. It holds 48 appends of the largest command. */
 export const BULK_QUEUE = { bytes: 13_631_488, count: 4_096 } as const

@@ -5,7 +5,7 @@ import { equals } from 'uint8arrays/equals'
 import { CodedError, codeOf } from '../shared/errors.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { requestBlocks, type OpenStream, type RequestOptions } from './client.ts'
-import { FETCH_CONCURRENCY, MAX_CIDS, MAX_SNAPSHOT_BLOCKS } from './constants.ts'
+import { FETCH_CONCURRENCY, MAX_CIDS, MAX_PENDING_BLOCKS, MAX_SNAPSHOT_BLOCKS } from './constants.ts'
 
 const SHA2_256 = 0x12
 
@@ -91,6 +91,9 @@ class Fetch {
     this.#seen += cids.length
     if (this.#seen > MAX_SNAPSHOT_BLOCKS) {
       throw new CodedError('E_RAFT_SNAPSHOT_TOO_LARGE', `more than ${MAX_SNAPSHOT_BLOCKS} blocks`)
+    }
+    if (this.#ahead.length + cids.length > MAX_PENDING_BLOCKS) {
+      throw new CodedError('E_RAFT_SNAPSHOT_TOO_LARGE', `more than ${MAX_PENDING_BLOCKS} blocks wait to be fetched`)
     }
     for (const cid of cids) this.#ahead.push(cid)
     if (cids.length > 0) this.#wake()

@@ -4,14 +4,14 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { sha256 } from 'multiformats/hashes/sha2'
-import { FETCH_CONCURRENCY, MAX_CIDS } from '../../../../protocols/raft/constants.ts'
+import { FETCH_CONCURRENCY, MAX_CIDS, MAX_PENDING_BLOCKS } from '../../../../protocols/raft/constants.ts'
 import { fetchSnapshot } from '../../../../protocols/raft/index.ts'
 import { codeThrown } from '../../../helpers/content-node.ts'
 
 const peer = peerIdFromString('12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5')
 
 describe('the fetch of a snapshot', () => {
-  it('ends where a tree has more blocks than a state can have, though they are few that come again and again', async () => {
+  it('ends before the links of an endless tree fill its memory', async () => {
     const root = CID.createV1(raw.code, await sha256.digest(new Uint8Array(1)))
     let read = 0
     const fetch = fetchSnapshot(root, {
@@ -27,7 +27,7 @@ describe('the fetch of a snapshot', () => {
       judge: () => {},
     })
     expect(await codeThrown(() => fetch)).to.equal('E_RAFT_SNAPSHOT_TOO_LARGE')
-    expect(read).to.be.at.most(1024 + FETCH_CONCURRENCY)
+    expect(read).to.be.at.most(MAX_PENDING_BLOCKS / 1000)
   })
 
   it('knows of little at a time: what was found last is looked at first', async () => {
