@@ -2,5 +2,4 @@
 export { clientCertificateOf } from './admit.ts'
 export { authorities, AUTHORITY } from './commands.ts'
 export { tokens } from './feature.ts'
-export { checkGrant, parseRights, rightText, type Right } from '../../base/http/right-list.ts'
 export type { Tokens } from './types.ts'

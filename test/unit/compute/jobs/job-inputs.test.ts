@@ -8,7 +8,7 @@ import { runSpec } from '../../../../node/compute/jobs/run-spec.ts'
 import { specCodec } from '../../../../node/compute/jobs/spec.ts'
 import { submissionOf } from '../../../../node/compute/jobs/submission.ts'
 import { limitedCaller } from '../../../../node/state/tokens/caller.ts'
-import { parseRights } from '../../../../node/state/tokens/index.ts'
+import { parseRights } from '../../../../node/base/http/right-list.ts'
 
 const inline = (length: number) => CID.createV1(0x55, identity.digest(new Uint8Array(length))).toString()
 const PROGRAM = inline(1)
