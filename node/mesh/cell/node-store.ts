@@ -12,10 +12,11 @@ import {
   type NodeRef,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { countBuffers } from '../../base/host/heap.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 
-const CACHE_BYTES = 33_554_432
+const CACHE_BYTES = 16_777_216
 const BATCH_BYTES = 1_048_576
 /** The longest time for which a walk keeps the event loop busy. */
 const TURN_MS = 5
@@ -104,7 +105,9 @@ export class NodeStore {
   }
 
   block(id: number): Uint8Array {
-    return this.#read(this.#blocks, id)
+    const block = this.#read(this.#blocks, id)
+    countBuffers(block.byteLength)
+    return block
   }
 
   links(id: number): Uint8Array {
