@@ -1,1 +1,2 @@
 // This file lets a library require a replaced package that it then never uses.
+module.exports = {}
