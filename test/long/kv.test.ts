@@ -61,7 +61,7 @@ describe('keys beside a node of a released version', function () {
     const put = (node, key, value) => cell.call(node, 'kv/put', { body: { key, value } })
     const large = 'x'.repeat(1_572_864)
     try {
-      await cell.found('a')
+      await cell.found('a', {}, '--no-summaries')
       await cell.enter('old', await cell.ticket('a'))
       await cell.run('old', { bin: checkout.bin })
       await cell.voters(2)
