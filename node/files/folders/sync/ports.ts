@@ -1,0 +1,107 @@
+/** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
+
+export interface StoredFile {
+  kind: 'file'
+  /** Whatever the store needs to read the content again. The loop never looks into it. */
+  ref: string
+  /** The SHA-256 of the plaintext, in hex. */
+  hash: string
+  size: number
+  mtimeMs: number
+  executable: boolean
+}
+
+export interface StoredDirectory {
+  kind: 'directory'
+  /** Directories with equal references have equal content. */
+  ref: string
+}
+
+export type StoredEntry = StoredFile | StoredDirectory
+
+export interface Version {
+  id: string
+  /** The reference of the top directory, or undefined while nothing has been committed. */
+  root: string | undefined
+  /** How many commits each writer has made. A counter that falls reveals a rollback. */
+  counters: Record<string, number>
+}
+
+/**
+ * Sets or removes one path. Changes apply in order, and missing parents are created. `directory` keeps a directory that
+ * exists and replaces a file. A file replaces whatever is there, and `undefined` removes it with everything below.
+ */
+export interface Change {
+  path: string
+  entry: StoredFile | { kind: 'directory' } | undefined
+}
+
+export interface VersionReader {
+  /** Lists a directory. An error blocks that subtree for this round, and deletes nothing. */
+  list(ref: string, signal: AbortSignal): Promise<Array<[name: string, entry: StoredEntry]>>
+  /** Yields the plaintext. The caller checks its size and hash. */
+  read(file: StoredFile, signal: AbortSignal): AsyncIterable<Uint8Array>
+}
+
+export interface VersionStore extends VersionReader {
+  /** Returns the newest version, and throws if the home cell cannot be asked. */
+  head(signal: AbortSignal): Promise<Version>
+  /**
+   * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
+   * read makes `content` throw. `previous` is the stored file at that path, whose unchanged pieces can be kept.
+   */
+  write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined, signal: AbortSignal): Promise<string>
+  /** Commits the changes on top of `parent`. It returns undefined if another device committed first. */
+  commit(parent: Version, changes: Change[], signal: AbortSignal): Promise<Version | undefined>
+}
+
+export interface SyncOptions {
+  /** The absolute path of the person's directory, which `markFolder` has marked. */
+  directory: string
+  /** The id that `markFolder` returned. */
+  marker: string
+  /** A private directory for this folder's index. It holds file names, so it must stay out of backups. */
+  stateDirectory: string
+  /** This device's name, for conflict copies. */
+  device: string
+  store: VersionStore
+  /** A reader receives changes and never commits. */
+  readOnly: () => boolean
+  now: () => number
+  /** Called when `state` changes. */
+  onState?: (status: SyncStatus) => void
+}
+
+export interface Skipped {
+  path: string
+  reason: string
+}
+
+export interface SyncStatus {
+  /** `incomplete` means that everything is in sync except the skipped files. `failed` is retried. */
+  state: 'syncing' | 'in sync' | 'incomplete' | 'paused' | 'failed'
+  /** Why the folder is paused or has failed. It names no file of the folder. */
+  reason?: string
+  /** The id of the version that was last merged. */
+  version?: string
+  files: number
+  bytes: number
+  /** What the current round has yet to transfer. */
+  pending: { files: number; bytes: number }
+  /** The paths of the conflict copies in the folder. Like `skipped`, they must not leave the device. */
+  conflicts: string[]
+  skipped: Skipped[]
+}
+
+export interface FolderSync {
+  status(): SyncStatus
+  /** Tells the loop that the head may have changed, or that the home cell can be reached again. */
+  wake(): void
+  /** Scans the whole folder, merges, and returns the status after that. */
+  syncNow(): Promise<SyncStatus>
+  /** A pause lasts across restarts. */
+  pause(): Promise<void>
+  /** Also accepts the mass change that paused the folder. */
+  resume(): Promise<void>
+  stop(): Promise<void>
+}
