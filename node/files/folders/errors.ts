@@ -1,0 +1,11 @@
+import { denied, invalid, refused, type ErrorTable } from '../../base/host/error-kinds.ts'
+
+export const ERRORS: ErrorTable = {
+  E_FOLDER_INVALID: invalid('A version of a folder is malformed, altered or badly signed.'),
+  E_FOLDER_DENIED: denied("The folder's access list does not allow this node to do that."),
+  E_FOLDER_KEY: denied('The key is malformed, or does not open the folder.'),
+  E_FOLDER_PATH: invalid('The directory cannot be used for this folder.'),
+  E_FOLDER_UNKNOWN: invalid('There is no such folder, version or path.', 404),
+  E_FOLDER_EXISTS: refused('A folder with this name exists already.'),
+  E_FOLDER_LIMIT: refused('The folder would exceed one of its limits.'),
+}

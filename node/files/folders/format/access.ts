@@ -1,0 +1,131 @@
+/** The chain of signed access lists, and the keyring that each list names. */
+import { hash } from 'node:crypto'
+import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { z } from 'zod'
+import { defineCodec, type Codec } from '../../../../protocols/shared/codec.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
+import { bytes } from '../../../../protocols/shared/fields.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { sign, verify } from '../../../../protocols/shared/signature.ts'
+import { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
+import { decrypt, derive, encrypt } from './age.ts'
+import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
+
+const DOMAIN = 'kairos/folder-access/1'
+const MAX_NODES = 64
+const MAX_LISTS = 256
+
+const role = z.enum(['owner', 'writer', 'reader'])
+export const signed = z.strictObject({ body: bytes(1, 32_768), signer: bytes(32), signature: bytes(64) })
+const list = z.strictObject({
+  previous: z.string().length(64).nullable(),
+  /** The age recipient of the recovery key. */
+  recovery: bytes(32),
+  keyring: z.string().max(128),
+  members: z.array(z.strictObject({ peerId: z.string().max(64), role, sealed: bytes(1, 320) })).max(MAX_NODES),
+})
+const listCodec = defineCodec('access list', 32_768, list)
+const chainCodec = defineCodec('access lists', 8_388_608, z.array(signed).min(1).max(MAX_LISTS))
+
+export interface Member {
+  peerId: string
+  role: z.infer<typeof role>
+}
+
+/** The newest list of a chain that has been verified. */
+export interface Access extends z.infer<typeof list> {
+  cid: string
+  lists: z.infer<typeof signed>[]
+  /** The hashes of all lists, oldest first. The first is the folder's id. */
+  hashes: string[]
+  /** The public key that signed the first list. Hosts find the folder by it. */
+  recoveryKey: Uint8Array
+}
+
+export function decodeAs<T>(codec: Codec<T>, encoded: Uint8Array): T {
+  try {
+    return codec.decode(encoded)
+  } catch (error) {
+    throw invalid(messageOf(error))
+  }
+}
+
+export const roleOf = ({ members }: { members: readonly Member[] }, peerId: string): Member['role'] | undefined =>
+  members.find((member) => member.peerId === peerId)?.role
+
+export const signingKeyOf = (recovery: Identity): Promise<Ed25519PrivateKey> =>
+  generateKeyPairFromSeed('Ed25519', derive(recovery.secret, Buffer.alloc(0), 'kairos/folder-recovery/1'))
+
+function verifyChain(cid: string, lists: Access['lists']): Access {
+  const hashes: string[] = []
+  let newest: z.infer<typeof list> | undefined
+  for (const { body, signer, signature } of lists) {
+    if (!verify(signer, DOMAIN, body, signature)) throw invalid('an access list has a bad signature')
+    const next = decodeAs(listCodec, body)
+    if (next.previous !== (hashes.at(-1) ?? null)) throw invalid('an access list does not follow the one before it')
+    if (newest !== undefined && roleOf(newest, peerIdOf(signer)) !== 'owner')
+      throw invalid('an access list was not signed by an owner')
+    if (newest !== undefined && Buffer.compare(newest.recovery, next.recovery) !== 0)
+      throw invalid('an access list replaces the recovery key')
+    // The hash covers the signer, so that nobody else can sign a first list with the same id.
+    hashes.push(hash('sha256', Buffer.concat([signer, body])))
+    newest = next
+  }
+  return { ...newest!, cid, lists, hashes, recoveryKey: lists[0]!.signer }
+}
+
+export async function readAccess(get: Get, cid: string): Promise<Access> {
+  return verifyChain(cid, decodeAs(chainCodec, await getFile(get, cid)))
+}
+
+function recipientOf(peerId: string): Uint8Array {
+  const peer = memberId(peerId)
+  if (peer.type !== 'Ed25519') throw invalid(`${peerId} is not the peer id of a Kairos node`)
+  return ed25519.utils.toMontgomery(peer.publicKey.raw)
+}
+
+/**
+ * Signs the next list. The recovery key signs the first, and an owner's node key each later one.
+ *
+ * @param identities - all of the folder's identities, with the one for later writes first
+ */
+export async function writeAccess(
+  put: Put,
+  signer: Ed25519PrivateKey,
+  before: Pick<Access, 'lists' | 'hashes' | 'recovery'>,
+  members: readonly Member[],
+  identities: readonly Identity[],
+): Promise<Access> {
+  if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
+    throw new CodedError('E_FOLDER_LIMIT', `a folder has at most ${MAX_NODES} nodes and ${MAX_LISTS} access lists`)
+  const { secret, recipient } = identities[0]!
+  const text = Buffer.from(identities.map((identity) => `${formatIdentity(identity)}\n`).join(''))
+  const body = listCodec.encode({
+    previous: before.hashes.at(-1) ?? null,
+    recovery: before.recovery,
+    keyring: await putFile(put, encrypt(text, [before.recovery, recipient])),
+    members: members.map((member) => ({ ...member, sealed: encrypt(secret, [recipientOf(member.peerId)]) })),
+  })
+  const lists = [...before.lists, { body, signer: signer.publicKey.raw, signature: await sign(signer, DOMAIN, body) }]
+  return verifyChain(await putFile(put, chainCodec.encode(lists)), lists)
+}
+
+/** Opens the keyring with the recovery key or with the folder's current identity. */
+export async function openKeyring(get: Get, access: Access, key: Identity): Promise<Identity[]> {
+  return parseIdentities(decrypt(await getFile(get, access.keyring), [key]).toString())
+}
+
+/** Opens the keyring with a listed node's key, so a device stores no key of the folder. */
+export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKey): Promise<Identity[]> {
+  const peerId = peerIdOf(key.publicKey.raw)
+  const member = access.members.find((listed) => listed.peerId === peerId)
+  if (member === undefined)
+    throw new CodedError('E_FOLDER_DENIED', 'the folder is not shared with this node', {
+      hint: `run "kairos folder share FOLDER ${peerId}" on a device that owns it`,
+    })
+  const own = identityOf(ed25519.utils.toMontgomerySecret(key.raw.subarray(0, 32)))
+  return openKeyring(get, access, identityOf(decrypt(member.sealed, [own])))
+}

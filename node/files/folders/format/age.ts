@@ -1,0 +1,137 @@
+/** Version 1 of the age file format, for X25519 recipients. A folder's files are cut into pieces that fit in memory. */
+import * as crypto from 'node:crypto'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { sharedSecret, type Identity } from './age-keys.ts'
+
+const INTRO = 'age-encryption.org/v1'
+const CHUNK_BYTES = 65_536
+const TAG_BYTES = 16
+const MAX_HEADER_BYTES = 16_384
+const CIPHER = 'chacha20-poly1305'
+const ZERO_NONCE = Buffer.alloc(12)
+
+const damaged = (what: string): CodedError => new CodedError('E_FOLDER_INVALID', `an encrypted file ${what}`)
+const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replace(/=+$/, '')
+const hmac = (key: Uint8Array, data: Uint8Array | string): Buffer =>
+  crypto.createHmac('sha256', key).update(data).digest()
+
+/** HKDF-SHA-256 with one block of output. */
+export const derive = (secret: Uint8Array, salt: Uint8Array, info: string): Buffer =>
+  hmac(hmac(salt, secret), `${info}\x01`)
+
+const wrappingKey = (shared: Uint8Array, share: Uint8Array, recipient: Uint8Array): Buffer =>
+  derive(shared, Buffer.concat([share, recipient]), `${INTRO}/X25519`)
+const macOf = (fileKey: Uint8Array, header: string): Buffer => hmac(derive(fileKey, Buffer.alloc(0), 'header'), header)
+
+function fromBase64(text: string): Buffer {
+  const bytes = Buffer.from(text, 'base64')
+  if (base64(bytes) !== text) throw damaged('has a malformed header')
+  return bytes
+}
+
+function seal(key: Uint8Array, nonce: Uint8Array, plain: Uint8Array): Buffer[] {
+  const cipher = crypto.createCipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES })
+  return [cipher.update(plain), cipher.final(), cipher.getAuthTag()]
+}
+
+function open(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Buffer | undefined {
+  if (sealed.length < TAG_BYTES) return undefined
+  const cipher = crypto.createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES })
+  cipher.setAuthTag(sealed.subarray(-TAG_BYTES))
+  const plain = cipher.update(sealed.subarray(0, -TAG_BYTES))
+  try {
+    cipher.final()
+    return plain
+  } catch {
+    return undefined
+  }
+}
+
+function chunkNonce(index: number, isLast: boolean): Buffer {
+  const nonce = Buffer.alloc(12)
+  nonce.writeUInt32BE(index, 7)
+  nonce[11] = isLast ? 1 : 0
+  return nonce
+}
+
+export function encrypt(plain: Uint8Array, recipients: readonly Uint8Array[]): Buffer {
+  const fileKey = crypto.randomBytes(16)
+  const stanzas = recipients.map((recipient) => {
+    const { privateKey, publicKey } = crypto.generateKeyPairSync('x25519')
+    const share = Buffer.from(publicKey.export({ format: 'jwk' }).x!, 'base64url')
+    const body = seal(wrappingKey(sharedSecret(privateKey, recipient), share, recipient), ZERO_NONCE, fileKey)
+    return `-> X25519 ${base64(share)}\n${base64(Buffer.concat(body))}\n`
+  })
+  const header = `${INTRO}\n${stanzas.join('')}---`
+  const nonce = crypto.randomBytes(16)
+  const key = derive(fileKey, nonce, 'payload')
+  const parts: Uint8Array[] = [Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`), nonce]
+  const chunks = Math.max(1, Math.ceil(plain.length / CHUNK_BYTES))
+  for (let index = 0; index < chunks; index++) {
+    const chunk = plain.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES)
+    parts.push(...seal(key, chunkNonce(index, index === chunks - 1), chunk))
+  }
+  return Buffer.concat(parts)
+}
+
+interface Stanza {
+  share: Buffer
+  body: Buffer
+}
+
+/** Returns the X25519 stanzas. Those of other types are checked and passed over. */
+function parseStanzas(lines: string[]): Stanza[] {
+  if (lines[0] !== INTRO || lines.length < 3) throw damaged('has a malformed header')
+  const stanzas: Stanza[] = []
+  for (let at = 1; at < lines.length;) {
+    const first = lines[at++]!
+    if (!/^->( [!-~]+)+$/.test(first)) throw damaged('has a malformed header')
+    let text = ''
+    while (lines[at]?.length === 64) text += lines[at++]
+    const last = lines[at++]
+    if (last === undefined || last.length > 64) throw damaged('has a malformed header')
+    const body = fromBase64(text + last)
+    const [, type, ...rest] = first.split(' ')
+    if (type !== 'X25519') continue
+    const share = fromBase64(rest[0] ?? '')
+    if (rest.length !== 1 || share.length !== 32 || body.length !== 32) throw damaged('has a malformed header')
+    stanzas.push({ share, body })
+  }
+  return stanzas
+}
+
+function unwrap(stanzas: Stanza[], identities: readonly Identity[]): Buffer {
+  for (const { key, recipient } of identities)
+    for (const { share, body } of stanzas) {
+      let shared: Buffer
+      try {
+        shared = sharedSecret(key, share)
+      } catch {
+        throw damaged('has a malformed header')
+      }
+      const fileKey = open(wrappingKey(shared, share, recipient), ZERO_NONCE, body)
+      if (fileKey !== undefined) return fileKey
+    }
+  throw new CodedError('E_FOLDER_KEY', 'the key does not open this folder')
+}
+
+/** @throws {CodedError} E_FOLDER_KEY if no identity fits, and E_FOLDER_INVALID if the file is damaged */
+export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buffer {
+  const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const end = file.subarray(0, MAX_HEADER_BYTES).indexOf('\n--- ')
+  const nonceAt = end + 49
+  if (end < 0 || file[nonceAt - 1] !== 10 || file.length < nonceAt + 16 + TAG_BYTES) throw damaged('is incomplete')
+  const header = file.toString('latin1', 0, end)
+  const mac = fromBase64(file.toString('latin1', end + 5, nonceAt - 1))
+  const fileKey = unwrap(parseStanzas(header.split('\n')), identities)
+  if (!crypto.timingSafeEqual(mac, macOf(fileKey, `${header}\n---`))) throw damaged('has an altered header')
+  const key = derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload')
+  const parts: Buffer[] = []
+  for (let at = nonceAt + 16; at < file.length; at += CHUNK_BYTES + TAG_BYTES) {
+    const next = at + CHUNK_BYTES + TAG_BYTES
+    const plain = open(key, chunkNonce(parts.length, next >= file.length), file.subarray(at, next))
+    if (plain === undefined || (plain.length === 0 && parts.length > 0)) throw damaged('was altered or cut short')
+    parts.push(plain)
+  }
+  return Buffer.concat(parts)
+}

@@ -1,0 +1,79 @@
+/** The small part of UnixFS that a folder uses: flat directories, and files with one level of raw leaves. */
+import { hash } from 'node:crypto'
+import * as dagPb from '@ipld/dag-pb'
+import { UnixFS } from 'ipfs-unixfs'
+import { CID } from 'multiformats/cid'
+import { create as createDigest } from 'multiformats/hashes/digest'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+
+/** Returns the bytes of a block, checked against its hash. */
+export type Get = (cid: CID) => Promise<Uint8Array>
+export type Put = (cid: CID, bytes: Uint8Array) => Promise<void>
+
+export interface Blocks {
+  get: Get
+  put: Put
+}
+
+export const RAW = 0x55
+const LEAF_BYTES = 1_048_576
+const MAX_LEAVES = 17
+
+export const invalid = (message: string): CodedError => new CodedError('E_FOLDER_INVALID', message)
+
+export const cidOf = (codec: number, bytes: Uint8Array): CID =>
+  CID.createV1(codec, createDigest(0x12, hash('sha256', bytes, 'buffer')))
+
+export function parseCid(text: string): CID {
+  try {
+    return CID.parse(text)
+  } catch {
+    throw invalid('the folder has a malformed link')
+  }
+}
+
+async function putBlock(put: Put, codec: number, bytes: Uint8Array): Promise<CID> {
+  const cid = cidOf(codec, bytes)
+  await put(cid, bytes)
+  return cid
+}
+
+function linksIn(bytes: Uint8Array): dagPb.PBLink[] {
+  try {
+    return dagPb.decode(bytes).Links
+  } catch {
+    throw invalid('the folder has a block that is not UnixFS')
+  }
+}
+
+export async function putFile(put: Put, bytes: Uint8Array): Promise<string> {
+  if (bytes.length <= LEAF_BYTES) return String(await putBlock(put, RAW, bytes))
+  const leaves = Array.from({ length: Math.ceil(bytes.length / LEAF_BYTES) }, (_, index) =>
+    bytes.subarray(index * LEAF_BYTES, (index + 1) * LEAF_BYTES),
+  )
+  const Links = await Promise.all(
+    leaves.map(async (leaf) => ({ Hash: await putBlock(put, RAW, leaf), Name: '', Tsize: leaf.length })),
+  )
+  const Data = new UnixFS({ type: 'file', blockSizes: leaves.map((leaf) => BigInt(leaf.length)) }).marshal()
+  return String(await putBlock(put, dagPb.code, dagPb.encode({ Data, Links })))
+}
+
+export async function getFile(get: Get, file: string): Promise<Uint8Array> {
+  const cid = parseCid(file)
+  const bytes = await get(cid)
+  if (cid.code === RAW) return bytes
+  const links = linksIn(bytes)
+  if (links.length > MAX_LEAVES || links.some(({ Hash }) => Hash.code !== RAW))
+    throw invalid('the folder has a piece that is too large')
+  return Buffer.concat(await Promise.all(links.map(({ Hash }) => get(Hash))))
+}
+
+export async function putDirectory(put: Put, entries: Iterable<readonly [name: string, cid: string]>): Promise<string> {
+  const Links = Array.from(new Map(entries), ([Name, cid]) => ({ Name, Hash: parseCid(cid), Tsize: 0 }))
+  const node = dagPb.prepare({ Data: new UnixFS({ type: 'directory' }).marshal(), Links })
+  return String(await putBlock(put, dagPb.code, dagPb.encode(node)))
+}
+
+export async function getDirectory(get: Get, directory: string): Promise<Map<string, string>> {
+  return new Map(linksIn(await get(parseCid(directory))).map(({ Name, Hash }) => [Name ?? '', String(Hash)]))
+}
