@@ -101,6 +101,8 @@ export class Recoverer {
   readonly #heard = new Map<string, Heard>()
   #memory: RecoveryMemory
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
+  /** The height of the log before the signature that is being written now. */
+  #votedBeforeSigning: number | undefined
   /** False until the engine has stopped in this process. */
   #hasStopped = false
   readonly #turn = new Semaphore(1)
@@ -334,7 +336,8 @@ export class Recoverer {
       ...(this.#request?.futureTime !== undefined && { rewinds: true as const }),
     }
     if (this.#signed === undefined) {
-      return { ...said, floor: Math.max(stopped.floor, ports.votedHeight() + 1), signed: null }
+      const voted = this.#votedBeforeSigning ?? ports.votedHeight()
+      return { ...said, floor: Math.max(stopped.floor, voted + 1), signed: null }
     }
     const { statement, signature } = this.#signed
     const signed = { height: statement.record.height, value: statement.block.value, signature }
@@ -380,9 +383,16 @@ export class Recoverer {
   async #sign(state: MeshState): Promise<void> {
     // A node signs only above every height at which it has voted or signed. Its next pledge tells the others.
     if (state.height + 1 <= this.#ports.votedHeight()) return
-    await this.#ports.voteFrom(state.height + 2)
-    await this.#save({ signed: encodedState(state).bytes })
-    await this.#recallSignature()
+    // A higher floor without a signature tells the others that this node will never sign the statement. They would move
+    // their logs to a later one, and could then not vote after the statement that this node completes.
+    this.#votedBeforeSigning = this.#ports.votedHeight()
+    try {
+      await this.#ports.voteFrom(state.height + 2)
+      await this.#save({ signed: encodedState(state).bytes })
+      await this.#recallSignature()
+    } finally {
+      this.#votedBeforeSigning = undefined
+    }
   }
 
   async #recallSignature(): Promise<void> {

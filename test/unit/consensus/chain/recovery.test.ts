@@ -117,7 +117,7 @@ describe('the statement of a recovery', () => {
   /** A validator that is alone in its cell, and whose operator has asked for a recovery. */
   async function signerOf(cell: string, without: string[], clock = () => mesh.state.time) {
     const node = mesh.cell(cell)[0]!
-    const disk = { log: 0, recovery: undefined }
+    const disk = { log: 0, recovery: undefined, async whileWriting() {} }
     const recoverer = recovererOf(node, {
       now: clock,
       epochTime: clock,
@@ -125,7 +125,10 @@ describe('the statement of a recovery', () => {
       speaksForCell: () => false,
       stopVoting: async () => [],
       votedHeight: () => disk.log,
-      voteFrom: async (height) => (disk.log = height),
+      async voteFrom(height) {
+        disk.log = height
+        await disk.whileWriting()
+      },
       sign: async (domain, body) => node.sign(domain, body),
       follow: async (recovery) => (disk.recovery = recovery),
     })
@@ -140,6 +143,20 @@ describe('the statement of a recovery', () => {
         for (const other of signers) if (other.node !== node) other.recoverer.hear(node, recoverer.standing)
       }
   }
+
+  it('lets every signer vote after it, although one was asked while it wrote its signature', async () => {
+    const [first, second] = [await signerOf('a', ['b']), await signerOf('c', ['b'])]
+    await second.recoverer.step()
+    first.recoverer.hear(second.node, second.recoverer.standing)
+    await first.recoverer.step()
+    second.recoverer.hear(first.node, first.recoverer.standing)
+    second.disk.whileWriting = async () => {
+      first.recoverer.hear(second.node, second.recoverer.standing)
+      await first.recoverer.step()
+    }
+    await second.recoverer.step()
+    expect([second.disk.recovery.certificate.height, first.disk.log, second.disk.log]).to.deep.equal([6, 7, 7])
+  })
 
   it('moves no log while the clock of one signer is far ahead, and finishes when that clock is set', async () => {
     let aheadMs = 365 * DAY_MS
