@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { MAX_CELL_SITES } from '../../../../consensus/chain/limits.ts'
 import { summariesIn } from '../../../../consensus/chain/summary.ts'
 import type { ComplexQ30 } from '../../../../consensus/chain/types.ts'
 import { hex } from '../../../../consensus/chain/index.ts'
@@ -40,6 +41,16 @@ describe('the roster of a cell', () => {
     expect(roster.unlisted).to.deep.equal([honest.peerId])
     now = 3001
     expect(roster.roster!.keys.size).to.equal(1)
+  })
+
+  it('keeps a site that reports when a member fills the list with keys that have no certificate', () => {
+    const invented = Array.from({ length: MAX_CELL_SITES }, (_, at) => new TestNode('a', `invented-${at}`).peerId)
+    const isOfCell = (peerId: string) => peerId === honest.peerId
+    roster = new CellRoster({ listed: () => invented, members: () => [], isOfCell, now: () => now })
+    expect(sites()).to.deep.equal([])
+    expect(roster.hear(honest.peerId, 3000)).to.equal(true)
+    expect(sites()).to.deep.equal([honest])
+    expect(roster.roster!.keys.size).to.equal(MAX_CELL_SITES)
   })
 
   it('keeps a silent site that is listed, and takes no node of another cell and no malformed id', () => {
