@@ -7,6 +7,7 @@ import { routeFlags, routeVerb } from '../../base/cli/route-verb.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
+import { MAX_LISTED_PEERS, peerSumsText } from './peer-pages.ts'
 import { connectPeer, listPeers, pingPeer } from './routes.ts'
 import type { PeerRow, PingRow } from './schemas.ts'
 
@@ -18,10 +19,15 @@ export const register: Register = (program, io) => {
   routeVerb(peers, io, listPeers, {
     name: 'ls',
     isDefault: true,
-    description: 'list them',
-    examples: ['kairos peer ls'],
+    description: `list them; more than ${MAX_LISTED_PEERS} are summed by cell`,
+    examples: ['kairos peer ls', 'kairos peer ls --cell alpha --limit 50'],
     isTable: true,
-    text: ({ peers }, width) => peersText(peers, width),
+    flags: { cell: { value: 'name' }, after: { value: 'cursor' } },
+    text({ peers, total, next }, width) {
+      if (total === undefined && peers.length > MAX_LISTED_PEERS) return peerSumsText(peers, width)
+      const more = next === undefined ? '' : `\n${peers.length} of ${total}; more: --after ${printable(next)}`
+      return `${peersText(peers, width).trimEnd()}${more}`
+    },
   })
   registerPing(peers, io)
   routeVerb(peers, io, connectPeer, {

@@ -4,6 +4,7 @@ import { serve } from '../../base/http/serve.ts'
 import { agreedMembers } from './agreed-members.ts'
 import { checkNetwork } from './checks.ts'
 import { observeReach } from './metrics.ts'
+import { pageOfPeers } from './peer-pages.ts'
 import * as route from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -18,7 +19,7 @@ export function create(node: NodeContext): RunningFeature {
       },
     },
     handlers: [
-      serve(route.listPeers, async () => ({ peers: await operations.peers() })),
+      serve(route.listPeers, async ({ params }) => pageOfPeers(await operations.peers(), params)),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
       serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),
     ],

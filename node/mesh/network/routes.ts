@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
-import { nothing, peer } from '../../base/http/shapes.ts'
+import { count, peer } from '../../base/http/shapes.ts'
 import { peerRow, pingRow } from './schemas.ts'
 
 export const listPeers = defineRoute({
@@ -8,9 +8,19 @@ export const listPeers = defineRoute({
   path: '/api/v1/peers',
   policy: 'read',
   action: 'status.read',
-  summary: 'Connected and known members.',
-  params: nothing,
-  answers: { document: z.object({ peers: z.array(peerRow) }) },
+  summary: 'Connected and known members: all of them, or one page if any parameter is given.',
+  params: z.strictObject({
+    cell: z.string().min(1).max(128).exactOptional().describe('Only the members of this cell'),
+    after: z.string().min(1).max(128).exactOptional().describe('`next` of the previous page'),
+    limit: z.number().int().min(1).max(10_000).exactOptional().describe('The size of a page; 200 by default'),
+  }),
+  answers: {
+    document: z.object({
+      peers: z.array(peerRow),
+      total: count.exactOptional().describe('The number of peers on all pages; present in a page'),
+      next: z.string().exactOptional().describe('Present if another page follows'),
+    }),
+  },
 })
 
 export const pingPeer = defineRoute({

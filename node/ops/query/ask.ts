@@ -1,4 +1,5 @@
 import { queryAll } from '../../../protocols/query/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { peerIdOf } from '../../mesh/network/index.ts'
@@ -18,7 +19,8 @@ export async function* askMesh(
   { what, target, signal, params }: Question,
 ): AsyncGenerator<QueryRow> {
   const self = { peerId: membership.self.peerId, name: membership.self.name }
-  if (!('peer' in target)) {
+  const cell = 'all' in target ? target.cell : undefined
+  if (!('peer' in target) && (cell === undefined || cell === membership.self.cell)) {
     try {
       for await (const data of operations.answersOf(what, params, { signal })) yield { ...self, data }
     } catch (error) {
@@ -28,7 +30,11 @@ export async function* askMesh(
     }
   }
   if ('local' in target) return
-  const rows = await network.peers()
+  const rows = (await network.peers()).filter((peer) => cell === undefined || peer.cell === cell)
+  if (cell !== undefined && cell !== membership.self.cell && rows.length === 0)
+    throw new CodedError('E_INVALID_INPUT', `this node knows no member of the cell ${cell}`, {
+      hint: '`kairos peers` shows the cells',
+    })
   const peers = 'peer' in target ? [target.peer] : rows.map((peer) => peer.peerId)
   const names = new Map(rows.map((peer) => [peer.peerId, peer.name]))
   const asked = peers.map((peerId) => ({

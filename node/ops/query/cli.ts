@@ -13,7 +13,7 @@ import { declaredTable } from '../../base/host/catalog.ts'
 
 type Params = GivenParams<typeof queryMesh>
 
-const FLAGS = { peer: { value: 'id' }, from: { value: 'height' }, after: { value: 'cursor' } }
+const FLAGS = { peer: { value: 'id' }, cell: { value: 'name' }, from: { value: 'height' }, after: { value: 'cursor' } }
 
 export const register: Register = (program, io) => {
   const command = program
@@ -42,6 +42,7 @@ export const register: Register = (program, io) => {
   examples(
     command,
     'kairos query status --all',
+    'kairos query status --cell alpha',
     'kairos query coherence --all --json',
     'kairos query pins --all --limit 10',
     'kairos query epochs --all --json',
@@ -54,9 +55,9 @@ async function cidMeant(client: Client, text: string): Promise<string> {
   return isNamed(path) ? (await client.ask(getName, { name: path })).cid : path
 }
 
-function refuseForeign({ what, peer, all, cid, history, limit, after, from }: Params): void {
-  if (all === true && peer !== undefined)
-    throw new CodedError('E_USAGE', '--all and --peer do not go together', {
+function refuseForeign({ what, peer, all, cell, cid, history, limit, after, from }: Params): void {
+  if ((all === true || cell !== undefined) && peer !== undefined)
+    throw new CodedError('E_USAGE', `${all === true ? '--all' : '--cell'} and --peer do not go together`, {
       hint: 'ask one member, or the whole mesh',
     })
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }

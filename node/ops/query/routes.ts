@@ -43,7 +43,7 @@ const topicParams = {
 const topicSchema = z.strictObject(topicParams)
 /** Features may send each other further parameters. */
 export type QueryParams = z.output<typeof topicSchema> & Record<string, string | number>
-export type QueryTarget = { peer: string } | { all: true } | { local: true }
+export type QueryTarget = { peer: string } | { all: true; cell?: string } | { local: true }
 /** A topic that a feature declares in its `queries`. */
 export type QueryTopic = string
 
@@ -55,6 +55,7 @@ export const queryMesh = defineRoute({
     what: z.enum(Object.keys(declaredTable('queries'))),
     peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node by default'),
     all: z.boolean().default(false).describe('The whole mesh'),
+    cell: z.string().min(1).max(128).exactOptional().describe('All members of this cell'),
     ...topicParams,
   }),
   answers: { rows: queryRow },

@@ -23,8 +23,8 @@ export function create(node: Pick<NodeContext, 'membership' | 'network' | 'opera
     start: () => protocol.start(),
     stop: () => protocol.stop(),
     handlers: [
-      serve(queryMesh, ({ params: { what, peer, all, ...params }, signal }) =>
-        operations.query(what, targetOf(peer, all), signal, params),
+      serve(queryMesh, ({ params: { what, peer, all, cell, ...params }, signal }) =>
+        operations.query(what, cell === undefined ? targetOf(peer, all) : { all: true, cell }, signal, params),
       ),
     ],
   }

@@ -72,6 +72,7 @@ export function nodesOf({ status, coherence, peers = [] }: Known): MeshNode[] {
   return [self, ...others.sort((a, b) => a.cell.localeCompare(b.cell) || a.name.localeCompare(b.name))]
 }
 
+const MAX_NAMED = 10
 const TONES = ['bad', 'watch', 'quiet'] as const
 const ALERT_TONES = { critical: 'bad', warning: 'watch', info: 'quiet' } as const
 
@@ -133,11 +134,17 @@ function reachNotes({ status: { network } }: Known): Note[] {
   ]
 }
 
+/** Names the first nodes, and counts the rest. */
+function someOf(names: readonly string[]): string {
+  const more = names.length - MAX_NAMED
+  return list([...names.slice(0, MAX_NAMED), ...(more > 0 ? [t('{0} more', count(more))] : [])])
+}
+
 /** Light nodes come and go, so their absence is normal. */
 function absencesOf(nodes: readonly MeshNode[]): Note[] {
   const away = nodes.filter(({ isConnected, role }) => !isConnected && role !== 'light').map(({ name }) => name)
   if (away.length === 0) return []
-  return [{ tone: 'watch', text: t('Not connected: {0}', list(away)) }]
+  return [{ tone: 'watch', text: t('Not connected: {0}', someOf(away)) }]
 }
 
 /** A copy that is still being made is not reported. */
@@ -152,7 +159,7 @@ function pinNotes({ lacking = [] }: Known): Note[] {
 function outOfPhase(nodes: readonly MeshNode[]): Note[] {
   const others = nodes.filter(({ dissents }) => dissents).map(({ name }) => name)
   if (others.length === 0) return []
-  return [{ tone: 'quiet', text: t('Not in phase with the mesh: {0}', list(others)) }]
+  return [{ tone: 'quiet', text: t('Not in phase with the mesh: {0}', someOf(others)) }]
 }
 
 function beliefOf({ believed, recovery }: Known): Note[] {

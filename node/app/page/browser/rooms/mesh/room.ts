@@ -44,6 +44,7 @@ export default class MeshRoom extends Room {
   readonly #peers = new Live(this, (signal) => get<typeof listPeers>('/api/v1/peers', {}, signal), {
     kept: 'peers',
     on: PEERS,
+    restMs: 1000,
     everyMs: 10_000,
   })
   readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {

@@ -1,0 +1,39 @@
+import { expect } from 'chai'
+import { pageOfPeers, peerSumsText } from '../../../../node/mesh/network/peer-pages.ts'
+
+const crowd = (): any[] =>
+  Array.from({ length: 10_000 }, (_, at) => ({
+    peerId: `peer-${at}`,
+    name: `node-${at}`,
+    cell: `cell-${at % 64}`,
+    role: at < 320 ? 'full' : 'light',
+    connected: at < 500,
+    version: at === 7 ? '0.1.0' : '0.2.0',
+    roundTripMs: at === 9 ? 900 : 5,
+    score: at >= 9_900 ? -1 : 0,
+  }))
+
+describe('peers: a mesh of 10,000 nodes', () => {
+  it('lists every peer on exactly one page', () => {
+    const peers = crowd()
+    let page = pageOfPeers(peers, { limit: 1000 })
+    const seen = [...page.peers]
+    while (page.next !== undefined) {
+      page = pageOfPeers(peers, { limit: 1000, after: page.next })
+      seen.push(...page.peers)
+    }
+    expect([seen.length, new Set(seen).size]).to.eql([10_000, 10_000])
+  })
+
+  it('lists one cell, and lists all peers if no page is asked for', () => {
+    expect(pageOfPeers(crowd(), { cell: 'cell-63' }).peers).to.have.length(156)
+    expect(pageOfPeers(crowd(), {})).to.have.all.keys('peers')
+  })
+
+  it('sums the peers by cell and names the outliers', () => {
+    const text = peerSumsText(crowd(), 80)
+    expect(text.split('\n')).to.have.length(1 + 64 + 4)
+    expect(text).to.match(/cell-0 +157 +5 +8/)
+    for (const part of ['node-7 (0.1.0)', 'slowest: node-9 (900.0 ms)', 'and 90 more']) expect(text).to.include(part)
+  })
+})
