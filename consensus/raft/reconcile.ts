@@ -4,6 +4,8 @@ import type { Change, Configuration, EngineStatus } from '../../wasm/raft/types.
 export interface DesiredMember {
   readonly id: number
   readonly isRemoved: boolean
+  /** The member is promoted only while the cell has fewer voters than this. */
+  readonly maxVoters?: number
 }
 
 /** A learner within this many entries of the leader's log has caught up. */
@@ -11,7 +13,8 @@ const CAUGHT_UP = 64
 
 /**
  * Returns the leader's next configuration changes towards the desired members. New members become learners, and
- * learners that have caught up become voters. A removed voter is demoted to a learner before it is dropped, so that it
+ * learners that have caught up become voters, as far as there is room.
+ * A removed voter is demoted to a learner before it is dropped, so that it
  * still learns of its removal: it may stop then, and a cell of two needs both members to commit the change. Several
  * changes are made together by joint consensus.
  *
@@ -31,11 +34,14 @@ export function nextChanges(
       progress !== undefined && progress.active && progress.match > 0 && progress.match + CAUGHT_UP >= status.lastIndex
     )
   }
-  return desired.flatMap(({ id, isRemoved }): Change[] => {
+  let staying = voters.size - desired.filter(({ id, isRemoved }) => isRemoved && voters.has(id)).length
+  return desired.flatMap(({ id, isRemoved, maxVoters = Infinity }): Change[] => {
     if (isRemoved && voters.has(id)) return [{ kind: 'learner', id }]
     if (isRemoved) return learners.has(id) ? [{ kind: 'remove', id }] : []
-    if (learners.has(id)) return hasCaughtUp(id) ? [{ kind: 'voter', id }] : []
-    return voters.has(id) ? [] : [{ kind: 'learner', id }]
+    if (!learners.has(id)) return voters.has(id) ? [] : [{ kind: 'learner', id }]
+    if (staying >= maxVoters || !hasCaughtUp(id)) return []
+    staying += 1
+    return [{ kind: 'voter', id }]
   })
 }
 

@@ -26,6 +26,7 @@ import { certifiedName, certifiedRights, hasVote, standing } from './membership-
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import type { Addressee } from './transport.ts'
+import { isPermanentLearner } from './voter-limit.ts'
 
 export const READ_TIMEOUT_MS = 5_000
 
@@ -89,6 +90,10 @@ export class CellAdmin implements Omit<CellService, 'name' | 'start' | 'stop' | 
     if (to !== undefined && isQuarantined(this.#tree, to))
       throw new CodedError('E_MEMBER_QUARANTINED', `${this.#nameOf(to) || to} is in quarantine, so it must not lead`, {
         hint: 'name another voter, or end the quarantine with `kairos member release`',
+      })
+    if (member !== undefined && isPermanentLearner(this.#tree, member))
+      throw new CodedError('E_INVALID_INPUT', `${this.#nameOf(member.peerId) || to} is a learner, so it cannot lead`, {
+        hint: 'name a voter; `kairos members` lists them',
       })
     if (member?.id === before || cell.configuration.voters.length === 1) throw nobodyElse()
     cell.transfer(member?.id)

@@ -11,6 +11,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
+import { voterLimitSet } from './voter-limit.ts'
 
 export const boxSchema = z
   .instanceof(Uint8Array)
@@ -94,7 +95,7 @@ export const secretReplace = defineCommand({
 })
 
 /** The commands of the cell that came after its core commands. */
-export const COMMANDS = [memberGrant, secretShare, limitRaise, secretReplace]
+export const COMMANDS = [memberGrant, secretShare, limitRaise, secretReplace, voterLimitSet]
 
 /** The cell makes a first secret only if it has none. */
 export const SEALED_MAPS = [secrets, newestSecrets, replacedSecrets]

@@ -5,7 +5,7 @@ import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { RecoverFlags } from './recover.ts'
-import { showCell, takeSnapshot, transferLeadership } from './routes.ts'
+import { limitVoters, showCell, takeSnapshot, transferLeadership } from './routes.ts'
 import { cellText } from './text.ts'
 
 export const register: Register = (program, io) => {
@@ -25,6 +25,14 @@ export const register: Register = (program, io) => {
     description: 'transfer leadership to a member (peer id or name), by default the most suitable one',
     examples: ['kairos cell transfer', 'kairos cell transfer alpha-2'],
     text: ({ name }) => printable(`${name} leads`),
+  })
+  routeVerb(cell, io, limitVoters, {
+    name: 'voters',
+    arguments: ['most'],
+    description: 'set how many members may vote; further full nodes stay learners',
+    examples: ['kairos cell voters 7'],
+    text: ({ most, voters }) =>
+      `the cell promotes learners while it has fewer than ${most} voters; it has ${voters}, and none loses its vote`,
   })
   routeVerb(cell, io, takeSnapshot, {
     name: 'snapshot',

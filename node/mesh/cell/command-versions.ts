@@ -101,6 +101,11 @@ export class CommandVersions {
     return this.#namesOf(await this.#lacks(version))
   }
 
+  /** Whether a member has announced an earlier version. A member that has not been heard yet does not count. */
+  hasAnnouncedBelow(version: number): boolean {
+    return this.#others().some(({ peerId }) => (this.#known.get(peerId) ?? version) < version)
+  }
+
   async #lacks(version: number): Promise<Lack[]> {
     const lacks: Lack[] = []
     for (const { peerId } of this.#others()) {

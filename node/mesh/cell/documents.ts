@@ -12,6 +12,7 @@ import type { Member } from '../../../protocols/admission/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
 import { standing } from './membership-queries.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
+import { isPermanentLearner } from './voter-limit.ts'
 
 export interface CellView {
   cell: Cell | undefined
@@ -76,7 +77,7 @@ export function memberRows(
       peerId,
       ...describe(peerId),
       raftId: id,
-      status,
+      status: isPermanentLearner(tree, { id, status }) ? 'learner' : status,
       counts: voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'none',
       isLeader: cell?.status.leader === id,
       isSelf: peerId === self,

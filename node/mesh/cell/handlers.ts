@@ -43,6 +43,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.undrainMember, ({ params }) => cell.drain(params.peer, false)),
       serve(route.showCell, () => cell.status()),
       serve(route.transferLeadership, ({ params }) => cell.transfer(params.peer)),
+      serve(route.limitVoters, ({ params }) => cell.limitVoters(params.most)),
       serve(route.takeSnapshot, () => cell.snapshot()),
       serve(route.leaveCell, ({ params, signal }) => cell.leave(params, signal)),
     ],

@@ -1,9 +1,11 @@
+import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './machine.ts'
 import { standing } from './membership-queries.ts'
+import { voterLimitOf, voterLimitSet } from './voter-limit.ts'
 
 /** The leader retries its uncommitted commands at this interval. */
 const RETRY_MS = 5_000
@@ -12,17 +14,20 @@ export interface LeaderTasksInit {
   machine: Pick<CellMachine, 'tree' | 'markedIndex' | 'markedRoot'>
   commands: Pick<Commands, 'submit'>
   log: Pick<Log, 'debug'>
+  /** The limit on voters that applies until the cell has agreed on one. */
+  defaultVoters?: () => number | undefined
   /** Undefined when this node did not found its cell. */
   founder: { readonly peerId: string; readonly incarnation: Uint8Array } | undefined
 }
 
 type Leading = Pick<Cell, 'status' | 'configuration'>
 
-/** The commands that only the leader proposes: founding, promotions and checkpoints. */
+/** The commands that only the leader proposes: founding, the default limit on voters, promotions and checkpoints. */
 export class LeaderTasks {
   readonly #init: LeaderTasksInit
   readonly #promoting = new Set<number>()
   #isFounding = false
+  #isLimiting = false
   #haveMembersChanged = false
   #checkpointed = 0
   #timer: NodeJS.Timeout | undefined
@@ -44,6 +49,7 @@ export class LeaderTasks {
   run({ status, configuration }: Leading): void {
     if (status.role !== 'leader') return
     this.#found()
+    this.#limitVoters()
     this.#promote(configuration.voters)
     this.#checkpoint()
   }
@@ -69,6 +75,16 @@ export class LeaderTasks {
     void this.#submit({ type: 'member-join', ...founder }).then(() => (this.#isFounding = false))
   }
 
+  /** A small cell records no limit, so that nodes of earlier releases can still join it. */
+  #limitVoters(): void {
+    const { machine, defaultVoters } = this.#init
+    const most = defaultVoters?.()
+    if (most === undefined || this.#isLimiting || voterLimitOf(machine.tree) !== undefined) return
+    if (standing(machine.tree).length <= most) return
+    this.#isLimiting = true
+    void this.#submit(requestOf(voterLimitSet, { most, isDefault: true })).then(() => (this.#isLimiting = false))
+  }
+
   /** Records in the state which joining members have become voters. */
   #promote(voters: readonly number[]): void {
     for (const { id, status } of standing(this.#init.machine.tree)) {
@@ -88,7 +104,7 @@ export class LeaderTasks {
   }
 
   /** Failures are only logged. If leadership is lost, the next leader takes over these tasks. */
-  async #submit(request: Request): Promise<void> {
+  async #submit(request: Request | FeatureRequest): Promise<void> {
     await this.#init.commands.submit(request).catch((error: unknown) => {
       this.#init.log.debug('a word of the leader was not committed', { type: request.type, reason: messageOf(error) })
     })

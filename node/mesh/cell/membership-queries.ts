@@ -29,6 +29,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { CellRecord } from '../membership/index.ts'
 import type { Commands } from './commands.ts'
 import type { CellState } from './types.ts'
+import { isPermanentLearner } from './voter-limit.ts'
 
 /** This must be shorter than the handshake's timeout of 10 s. */
 const REDEEM_TIMEOUT_MS = 6_000
@@ -139,6 +140,7 @@ export function standing(tree: Tree): (CellMember & { status: 'joining' | 'voter
 export function rosterOf(tree: Tree) {
   return standing(tree).map((member) => ({
     ...member,
+    status: isPermanentLearner(tree, member) ? ('learner' as const) : member.status,
     labels: new Map(labelsOf(tree, member.peerId).map(({ key, value }) => [key, value])),
     isQuarantined: isQuarantined(tree, member.peerId),
   }))

@@ -1,3 +1,4 @@
+import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
@@ -6,9 +7,11 @@ import { certifiedName } from './membership-queries.ts'
 import { isOutdated } from './outdated.ts'
 import type { CellDocument, CellStatusDocument, CellSummary, GrantDocument } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
+import { voterLimitSet } from './voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
-type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
+type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'> &
+  Partial<Pick<Parts, 'cellState'>>
 type Names = (peerId: string) => string
 
 /** The cell's operations for the API. They resolve names to peer ids, and explain when this node has no cell. */
@@ -44,6 +47,11 @@ export function createCellOperations(parts: CellParts): CellOperations {
       await cell().drain(peerId, on)
       const row = (await cell().members({ stale: true })).find((one) => one.peerId === peerId)
       return { peerId, name: nameOf(peerId), draining: on, copies: row?.copies ?? 0 }
+    },
+    async limitVoters(most) {
+      const { voters } = cell().status
+      await parts.cellState!.submit(requestOf(voterLimitSet, { most, isDefault: false }))
+      return { most, voters: voters.length }
     },
     async transfer(to) {
       const wanted = to === undefined ? undefined : await find(cell(), parts, to)

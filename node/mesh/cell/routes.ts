@@ -13,6 +13,7 @@ import {
   removalDocument,
   snapshotDocument,
 } from './schemas.ts'
+import { voterCount } from './voter-limit.ts'
 
 const removal = z.strictObject({
   peer,
@@ -107,6 +108,15 @@ export const transferLeadership = defineRoute({
   summary: 'Transfers leadership, by default to the most suitable member.',
   params: z.strictObject({ peer: peer.exactOptional() }),
   answers: { document: leaderDocument },
+})
+
+export const limitVoters = defineRoute({
+  method: 'POST',
+  path: '/api/v1/cell/voters',
+  policy: 'admin',
+  summary: 'Sets how many members may vote. Further members stay learners, and no voter loses its vote.',
+  params: z.strictObject({ most: voterCount.describe('The largest number of voters') }),
+  answers: { document: z.object({ most: z.int(), voters: z.int().describe('The number of voters now') }) },
 })
 
 export const takeSnapshot = defineRoute({

@@ -14,7 +14,9 @@ export const cellMemberRow = z
     peerId: z.string(),
     name: z.string(),
     raftId: z.number(),
-    status: z.enum(['joining', 'voter']).describe('`joining` until it has caught up'),
+    status: z
+      .enum(['joining', 'voter', 'learner'])
+      .describe('`joining` until it has caught up; `learner` while the cell has all the voters that it may have'),
     counts: z.enum(['voter', 'learner', 'none']).describe('The member’s current role in Raft'),
     isLeader: z.boolean(),
     isSelf: z.boolean(),

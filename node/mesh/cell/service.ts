@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { Cell, EngineRefusal, type EngineStatus } from '../../../consensus/raft/index.ts'
+import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
+import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID, revocations } from '../../../consensus/cell-state/index.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
@@ -33,6 +34,7 @@ import type { CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
 import { CellAdmin } from './admin.ts'
 import { cellStreams, createTransport } from './transport.ts'
+import { DEFAULT_VOTERS, voterLimitOf, voterLimitSet } from './voter-limit.ts'
 
 const HAND_OVER_MS = 1_000
 const SLOW_FLUSH_MS = 500
@@ -73,6 +75,7 @@ export class NodeCell implements CellService {
   #joining: Promise<void> | undefined
   readonly #clocks = new MemberClocks()
   #isHandingOver = false
+  #hasSummaries = false
 
   constructor(init: CellServiceInit) {
     this.#init = init
@@ -149,7 +152,8 @@ export class NodeCell implements CellService {
   }
 
   /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
-  recorded(state: Pick<MeshState, 'operators'>): void {
+  recorded(state: Pick<MeshState, 'operators' | 'policy'>): void {
+    this.#hasSummaries = hasSummaries(state.policy)
     this.#identity.recorded(state)
     this.#generations.recorded(state.operators)
   }
@@ -266,7 +270,7 @@ export class NodeCell implements CellService {
       loadEngine: () => loadRaft(),
       seed: randomBytes(6).readUIntBE(0, 6),
       nonce: randomBytes(8),
-      desired: () => this.#peers.desired(this.#cell?.configuration),
+      desired: () => this.#desired(),
       events: {
         onStatus: (status) => this.#noteStatus(status),
         onApplied: () => this.#cell && this.#leaderTasks?.applied(this.#cell),
@@ -289,7 +293,13 @@ export class NodeCell implements CellService {
     })
     const { peerId } = this.#init.membership.self
     const founder = id === FOUNDER_RAFT_ID ? { peerId, incarnation: log.incarnation } : undefined
-    this.#leaderTasks = new LeaderTasks({ machine: this.#machine, commands: this.#commands, log: this.#log, founder })
+    this.#leaderTasks = new LeaderTasks({
+      machine: this.#machine,
+      commands: this.#commands,
+      log: this.#log,
+      founder,
+      defaultVoters: () => this.#defaultVoters(),
+    })
     this.#leaderTasks.start(cell)
     // The log's snapshot may be older than the rewritten blocks, so take a new one. A failure stops the cell by itself.
     if (isRestored) cell.snapshot().catch(() => undefined)
@@ -297,6 +307,19 @@ export class NodeCell implements CellService {
     this.#init.onRecord(cellRecord(this.state, this.#commands, peerId, (version) => this.#versions.below(version)))
     // Admission could not see the cell's revocations until now, so check the peers that are already connected.
     for (const peer of this.#init.libp2p.getPeers()) this.#refuseRevoked(peer)
+  }
+
+  #desired(): DesiredMember[] {
+    const members = this.#peers.desired(this.#cell?.configuration)
+    // No limit is below three, and every tick of the leader comes here.
+    if (members.length <= 3) return members
+    const maxVoters = voterLimitOf(this.#machine.tree) ?? this.#defaultVoters() ?? Infinity
+    return members.map((member) => ({ ...member, maxVoters }))
+  }
+
+  /** Without summaries only the reports of voters count, so there every member gets a vote by default. */
+  #defaultVoters(): number | undefined {
+    return this.#hasSummaries && !this.#versions.hasAnnouncedBelow(voterLimitSet.since) ? DEFAULT_VOTERS : undefined
   }
 
   /** Asks to join again. That appends an entry, which makes the leader discover where this member's log really ends. */

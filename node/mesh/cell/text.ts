@@ -13,7 +13,12 @@ import { counted, list, printable } from '../../base/cli/text.ts'
 export function summaryText(cell: CellSummary): string {
   const { role, leader, term, commitIndex, appliedIndex, voters, learners, hasQuorum, problem } = cell
   const led = leader === null ? 'no leader' : `led by ${leader}`
-  const catchingUp = learners.length === 0 ? '' : `, ${learners.length} catching up`
+  const catchingUp =
+    learners.length === 0
+      ? ''
+      : voters.length < 3
+        ? `, ${learners.length} catching up`
+        : `, ${counted(learners.length, 'learner')}`
   const quorum = hasQuorum ? '' : ', no quorum seen'
   const applied = `term ${term}, applied ${appliedIndex} of ${commitIndex}`
   const trouble = problem === null ? '' : `; ${problem.message} (${problem.code})`

@@ -119,6 +119,8 @@ export interface CellOperations {
   label(member: string, key: string, value: string | null): Promise<LabelDocument>
   /** Starts or stops draining a member. A draining member gets no new copies, and its copies move elsewhere. */
   drain(member: string, on: boolean): Promise<DrainDocument>
+  /** Sets how many members may vote. @throws {CodedError} also E_MEMBER_OUTDATED */
+  limitVoters(most: number): Promise<{ most: number; voters: number }>
   /** @param to - by default the most up-to-date voter */
   transfer(to?: string): Promise<LeaderDocument>
   snapshot(): Promise<{ index: number; root: string }>

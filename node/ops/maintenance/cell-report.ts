@@ -19,7 +19,8 @@ export function reportByStatus(found: Survey, cell: string): CellReport {
 }
 
 function faultsOf(found: Survey, node: Seen): Missing[] {
-  const inCell = cellFault(found, node) ?? (node.isVoter ? undefined : `${node.name} is still joining`)
+  const inCell =
+    cellFault(found, node) ?? (node.isVoter || node.isLearner ? undefined : `${node.name} is still joining`)
   if (inCell !== undefined) return [{ check: 'cell', message: inCell }]
   const inChain = chainFault(found, node)
   if (inChain !== undefined) return [{ check: 'chain', message: inChain }]

@@ -3,7 +3,8 @@ import type { ValidatorsDocument } from '../../mesh/chain/index.ts'
 import type { CellMemberRow } from '../../mesh/cell/index.ts'
 import type { PinDocument, PinStatusDocument } from '../../files/pins/index.ts'
 
-export type Member = Pick<CellMemberRow, 'peerId' | 'name' | 'counts' | 'copies' | 'labels'>
+export type Member = Pick<CellMemberRow, 'peerId' | 'name' | 'counts' | 'copies' | 'labels'> &
+  Partial<Pick<CellMemberRow, 'status'>>
 
 export type Powers = readonly { peerId: string; power: number }[]
 

@@ -13,6 +13,8 @@ export interface Seen {
   name: string
   cell: string
   isVoter: boolean
+  /** Set for a member that stays without a vote, because its cell has enough voters. */
+  isLearner?: true
   /** Undefined if the node does not answer. */
   status: (Status & { startedAt: number }) | undefined
 }
@@ -37,7 +39,13 @@ export async function survey(source: Source, isWanted: (cell: string) => boolean
   const others = chain.operators
     .filter(({ cell }) => (cell === ownCell ? members.length === 0 : isWanted(cell)))
     .flatMap(({ cell, members }) => members.map(({ peerId, name }) => ({ peerId, name, cell, isVoter: true })))
-  const own = members.map(({ peerId, name, counts }) => ({ peerId, name, cell: ownCell!, isVoter: counts === 'voter' }))
+  const own = members.map(({ peerId, name, counts, status }) => ({
+    peerId,
+    name,
+    cell: ownCell!,
+    isVoter: counts === 'voter',
+    ...(status === 'learner' && { isLearner: true as const }),
+  }))
   const applied = (await statusOf(source, source.self.peerId))?.cells[0]?.appliedIndex ?? 0
   const found = { chain, members, cellProblem, applied, ownCell }
   const look = async (node: Omit<Seen, 'status'>): Promise<Seen> => {

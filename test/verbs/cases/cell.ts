@@ -23,6 +23,7 @@ export const CASES: Cases = {
   'cell recover': { args: stopped, says: /voter/, has: 'generation' },
   'cell rejoin': { args: stopped, says: /join/, has: 'kept' },
   'cell status': { says: /leader/, has: 'stateRoot' },
+  'cell voters': { args: async () => ['7'], says: /fewer than 7 voters/, has: 'most' },
   'cell transfer': { args: async (s) => (await pair(s), []), says: /lead/, has: 'leader' },
   'cell snapshot': { says: /baf/m, has: 'index' },
   leave: { args: async (s) => ((s.node = await pair(s)), ['--yes']), says: /left/, has: 'left' },

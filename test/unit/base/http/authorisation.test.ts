@@ -38,6 +38,7 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/motions/move': { change: { type: 'operator-remove', cell: 'delta' } },
   '/api/v1/motions/vote': { motion: '7f3a' },
   '/api/v1/validators/remove-site': { peer: 'alpha-2' },
+  '/api/v1/cell/voters': { most: 7 },
   '/api/v1/members/rm': { peer: 'alpha-2' },
   '/api/v1/peers/rm': { peer: FAKE_PEER, reason: 'stolen' },
   '/api/v1/members/label': { peer: 'alpha-2', key: 'rack', value: null },

@@ -1,0 +1,39 @@
+import { expect } from 'chai'
+import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { nextChanges } from '../../../../consensus/raft/reconcile.ts'
+import { COMMANDS } from '../../../../node/commands.ts'
+import { Commands } from '../../../../node/mesh/cell/commands.ts'
+import { voterLimitOf, voterLimitSet } from '../../../../node/mesh/cell/voter-limit.ts'
+import { cellOf } from '../../consensus/cell-state/pins.ts'
+
+function changes(voters: number[], learners: number[], { removed = [], behind = [] }: Record<string, number[]> = {}) {
+  const ids = [...voters, ...learners]
+  const desired = ids.map((id) => ({ id, isRemoved: removed.includes(id), maxVoters: 5 }))
+  const progress = ids.map((id) => ({ id, active: true, match: behind.includes(id) ? 1 : 1000 }))
+  const status: any = { role: 'leader', lastIndex: 1000, progress }
+  const configuration = { voters, learners, votersOutgoing: [], learnersNext: [] }
+  return nextChanges(desired, configuration, status).map(({ kind, id }) => `${kind} ${id}`)
+}
+
+describe('cell: the limit on voters', () => {
+  it('promotes only as many learners as there is room for', () => {
+    expect(changes([1, 2, 3], [4, 5, 6, 7])).to.eql(['voter 4', 'voter 5'])
+  })
+
+  it('lets existing voters above the limit keep their votes', () => {
+    expect(changes([1, 2, 3, 4, 5, 6, 7], [8])).to.eql([])
+  })
+
+  it('gives the place of a removed voter to a learner that has caught up', () => {
+    expect(changes([1, 2, 3, 4, 5], [6, 7, 8], { removed: [2], behind: [6] })).to.eql(['learner 2', 'voter 7'])
+  })
+
+  it('does not replace the operator’s limit with the default', async () => {
+    const replica = Object.assign(cellOf('A'), { table: COMMANDS })
+    const cell: any = { applied: 0, read: async () => {}, propose: async (_id, command) => replica.apply(command) }
+    const commands = new Commands(cell, () => {}, COMMANDS, { require: async () => {} })
+    await commands.submit(requestOf(voterLimitSet, { most: 7, isDefault: false }))
+    await commands.submit(requestOf(voterLimitSet, { most: 5, isDefault: true }))
+    expect(voterLimitOf(replica.tree)).to.equal(7)
+  })
+})
