@@ -15,24 +15,32 @@ import { decrypt, derive, encrypt } from './age.ts'
 import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
 
 const DOMAIN = 'kairos/folder-access/1'
+const NAME_COMMENT = '# folder: '
 const MAX_NODES = 64
 const MAX_LISTS = 256
 
-const role = z.enum(['owner', 'writer', 'reader'])
+const roles = z.enum(['owner', 'writer', 'reader'])
 export const signed = z.strictObject({ body: bytes(1, 32_768), signer: bytes(32), signature: bytes(64) })
 const list = z.strictObject({
   previous: z.string().length(64).nullable(),
   /** The age recipient of the recovery key. */
   recovery: bytes(32),
   keyring: z.string().max(128),
-  members: z.array(z.strictObject({ peerId: z.string().max(64), role, sealed: bytes(1, 320) })).max(MAX_NODES),
+  members: z.array(z.strictObject({ peerId: z.string().max(64), role: roles, sealed: bytes(1, 320) })).max(MAX_NODES),
 })
 const listCodec = defineCodec('access list', 32_768, list)
 const chainCodec = defineCodec('access lists', 8_388_608, z.array(signed).min(1).max(MAX_LISTS))
 
 export interface Member {
   peerId: string
-  role: z.infer<typeof role>
+  role: z.infer<typeof roles>
+}
+
+export interface Keyring {
+  /** The folder's name is stored only here, so that hosts do not learn it. */
+  name: string
+  /** All of the folder's identities. The first is the one for new writes. */
+  identities: readonly Identity[]
 }
 
 /** The newest list of a chain that has been verified. */
@@ -87,39 +95,36 @@ function recipientOf(peerId: string): Uint8Array {
   return ed25519.utils.toMontgomery(peer.publicKey.raw)
 }
 
-/**
- * Signs the next list. The recovery key signs the first, and an owner's node key each later one.
- *
- * @param identities - all of the folder's identities, with the one for later writes first
- */
+/** Signs the next list. The recovery key signs the first, and an owner's node key each later one. */
 export async function writeAccess(
   put: Put,
   signer: Ed25519PrivateKey,
   before: Pick<Access, 'lists' | 'hashes' | 'recovery'>,
   members: readonly Member[],
-  identities: readonly Identity[],
+  { name, identities }: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError('E_FOLDER_LIMIT', `a folder has at most ${MAX_NODES} nodes and ${MAX_LISTS} access lists`)
   const { secret, recipient } = identities[0]!
-  const text = Buffer.from(identities.map((identity) => `${formatIdentity(identity)}\n`).join(''))
+  const text = Buffer.from([`${NAME_COMMENT}${name}`, ...identities.map(formatIdentity), ''].join('\n'))
   const body = listCodec.encode({
     previous: before.hashes.at(-1) ?? null,
     recovery: before.recovery,
     keyring: await putFile(put, encrypt(text, [before.recovery, recipient])),
-    members: members.map((member) => ({ ...member, sealed: encrypt(secret, [recipientOf(member.peerId)]) })),
+    members: members.map(({ peerId, role }) => ({ peerId, role, sealed: encrypt(secret, [recipientOf(peerId)]) })),
   })
   const lists = [...before.lists, { body, signer: signer.publicKey.raw, signature: await sign(signer, DOMAIN, body) }]
   return verifyChain(await putFile(put, chainCodec.encode(lists)), lists)
 }
 
 /** Opens the keyring with the recovery key or with the folder's current identity. */
-export async function openKeyring(get: Get, access: Access, key: Identity): Promise<Identity[]> {
-  return parseIdentities(decrypt(await getFile(get, access.keyring), [key]).toString())
+export async function openKeyring(get: Get, access: Access, key: Identity): Promise<Keyring> {
+  const text = decrypt(await getFile(get, access.keyring), [key]).toString()
+  return { name: text.slice(NAME_COMMENT.length, text.indexOf('\n')), identities: parseIdentities(text) }
 }
 
 /** Opens the keyring with a listed node's key, so a device stores no key of the folder. */
-export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKey): Promise<Identity[]> {
+export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKey): Promise<Keyring> {
   const peerId = peerIdOf(key.publicKey.raw)
   const member = access.members.find((listed) => listed.peerId === peerId)
   if (member === undefined)

@@ -68,6 +68,11 @@ export async function getFile(get: Get, file: string): Promise<Uint8Array> {
   return Buffer.concat(await Promise.all(links.map(({ Hash }) => get(Hash))))
 }
 
+export async function blocksOfFile(get: Get, file: string): Promise<CID[]> {
+  const cid = parseCid(file)
+  return cid.code === RAW ? [cid] : [cid, ...linksIn(await get(cid)).map(({ Hash }) => Hash)]
+}
+
 export async function putDirectory(put: Put, entries: Iterable<readonly [name: string, cid: string]>): Promise<string> {
   const Links = Array.from(new Map(entries), ([Name, cid]) => ({ Name, Hash: parseCid(cid), Tsize: 0 }))
   const node = dagPb.prepare({ Data: new UnixFS({ type: 'directory' }).marshal(), Links })

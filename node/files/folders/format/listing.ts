@@ -1,0 +1,88 @@
+/**
+ * The plaintext of `list.age`. Each entry is a line whose fields are separated by `/`, which no name contains, so that a
+ * shell can read it.
+ */
+import { invalid } from './unixfs.ts'
+
+export interface Piece {
+  cid: string
+  /** The SHA-256 of the piece's plaintext, in base64url. */
+  hash: string
+}
+
+export interface FileEntry {
+  kind: 'file'
+  pieces: Piece[]
+  size: number
+  mtimeMs: number
+  executable: boolean
+  hash: string
+}
+
+/** A stored directory, or one part of a wide directory. */
+export interface Subtree {
+  cid: string
+  /** The number of files at any depth below it. */
+  files: number
+}
+
+export type Entry = FileEntry | ({ kind: 'directory' } & Subtree)
+export type Part = Subtree & { entries: number }
+
+/** A listing has either entries or parts. A part holds the names whose SHA-256 has its digit in the next place. */
+export interface Listing {
+  entries: Map<string, Entry>
+  parts: Map<string, Part>
+}
+
+const FILE = /^file\/(\w+(?: \w+)*)\/([^/]+)\/(\d{1,15})\/(-?\d{1,16})\/([x-])\/([0-9a-f]{64})\/([\w -]+)$/
+const DIRECTORY = /^directory\/(\w+)\/([^/]+)\/(\d{1,9})$/
+const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
+
+export const isName = (name: string): boolean =>
+  !['', '.', '..'].includes(name) && !name.includes('/') && !name.includes('\0') && name.isWellFormed()
+
+const escaped = (name: string): string => name.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')
+const unescaped = (text: string): string => text.replace(/\\([\\n])/g, (_, next) => (next === 'n' ? '\n' : '\\'))
+
+function lineOf(name: string, entry: Entry): string {
+  if (entry.kind === 'directory') return `directory/${entry.cid}/${escaped(name)}/${entry.files}\n`
+  const { pieces, size, mtimeMs, executable, hash } = entry
+  const [cids, hashes] = [pieces.map(({ cid }) => cid).join(' '), pieces.map((piece) => piece.hash).join(' ')]
+  return `file/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}\n`
+}
+
+export function encodeListing({ entries, parts }: Listing): Buffer {
+  const partLines = Array.from(parts, ([digit, part]) => `part/${part.cid}/${digit}/${part.files}/${part.entries}\n`)
+  return Buffer.from([...Array.from(entries, ([name, entry]) => lineOf(name, entry)), ...partLines].join(''))
+}
+
+function entryOf(line: string): [name: string, entry: Entry] {
+  const directory = DIRECTORY.exec(line)
+  if (directory !== null)
+    return [unescaped(directory[2]!), { kind: 'directory', cid: directory[1]!, files: Number(directory[3]) }]
+  const [, cids, name, size, mtimeMs, mode, hash, pieceHashes] = FILE.exec(line) ?? []
+  if (cids === undefined) throw invalid('a listing has a malformed line')
+  const hashes = pieceHashes!.split(' ')
+  const pieces = cids.split(' ').map((cid, index) => ({ cid, hash: hashes[index] ?? '' }))
+  const facts = { size: Number(size), mtimeMs: Number(mtimeMs), executable: mode === 'x', hash: hash! }
+  return [unescaped(name!), { kind: 'file', pieces, ...facts }]
+}
+
+/** The errors name no file, because they may be logged. */
+export function decodeListing(bytes: Buffer): Listing {
+  const listing: Listing = { entries: new Map(), parts: new Map() }
+  const lines = bytes.toString().split('\n')
+  if (lines.pop() !== '') throw invalid('a listing has a malformed line')
+  for (const line of lines) {
+    const [, cid, digit, files, entries] = PART.exec(line) ?? []
+    if (cid === undefined) {
+      const [name, entry] = entryOf(line)
+      if (!isName(name)) throw invalid('a listing has a name that leads out of its directory')
+      listing.entries.set(name, entry)
+    } else listing.parts.set(digit!, { cid, files: Number(files), entries: Number(entries) })
+  }
+  if (Math.max(listing.entries.size, listing.parts.size) !== lines.length)
+    throw invalid('a listing has a name twice, or has both entries and parts')
+  return listing
+}

@@ -1,0 +1,155 @@
+/** The encrypted directories of a version. A wide directory is split into parts, so that an edit rewrites little. */
+import { hash } from 'node:crypto'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Keyring } from './access.ts'
+import { decrypt, encrypt } from './age.ts'
+import { decodeListing, encodeListing, isName, type Entry, type FileEntry, type Listing, type Part } from './listing.ts'
+import { getDirectory, getFile, invalid, putDirectory, putFile, type Blocks } from './unixfs.ts'
+
+const LIST = 'list.age'
+const MAX_LINKS = 128
+const MAX_FILES = 250_000
+const MAX_ENTRIES = 50_000
+const MAX_LEVELS = 64
+const MAX_PART_LEVELS = 16
+
+export interface TreeChange {
+  path: string
+  entry: FileEntry | { kind: 'directory' } | undefined
+}
+
+interface DirectoryEdit {
+  kind: 'edit'
+  children: Map<string, Edit>
+  /** An earlier change has removed or replaced what was stored here. */
+  isEmptied: boolean
+  /** The directory is created if it is missing. A removal below it is no reason for that. */
+  isWanted: boolean
+}
+type Edit = DirectoryEdit | FileEntry | { kind: 'removal' }
+
+const limit = (what: string): CodedError =>
+  new CodedError('E_FOLDER_LIMIT', `a folder can have at most ${what}`, {
+    hint: 'list some directories in .kairosignore, or split the folder',
+  })
+const digitsOf = (name: string): string => hash('sha256', name)
+const sum = (counts: Iterable<number>): number => [...counts].reduce((a, b) => a + b, 0)
+const linksOf = (entry: Entry): string[] => (entry.kind === 'file' ? entry.pieces.map(({ cid }) => cid) : [entry.cid])
+const emptyListing = (): Listing => ({ entries: new Map(), parts: new Map() })
+
+function addChange(root: Map<string, Edit>, { path, entry }: TreeChange): void {
+  const names = path.split('/')
+  if (!names.every(isName)) throw invalid('a path has a name that cannot be stored')
+  if (names.length > MAX_LEVELS) throw limit(`${MAX_LEVELS} levels`)
+  const last = entry?.kind === 'directory' ? undefined : names.pop()
+  let children = root
+  for (const name of names) {
+    let edit = children.get(name)
+    if (edit?.kind !== 'edit') {
+      if (edit !== undefined && entry === undefined) return
+      edit = { kind: 'edit', children: new Map(), isEmptied: edit !== undefined, isWanted: false }
+      children.set(name, edit)
+    }
+    edit.isWanted ||= entry !== undefined
+    children = edit.children
+  }
+  if (last !== undefined) children.set(last, entry?.kind === 'file' ? entry : { kind: 'removal' })
+}
+
+function byDigit<T>(named: Map<string, T>, level: number): [string, Map<string, T>][] {
+  const groups = Map.groupBy(named, ([name]) => digitsOf(name)[level]!)
+  return Array.from(groups, ([digit, group]) => [digit, new Map(group)])
+}
+
+export class Tree {
+  /** The pieces that `change` has linked at a path that did not have them. */
+  readonly linked = new Set<string>()
+  readonly #blocks: Blocks
+  readonly #keyring: Keyring
+
+  constructor(blocks: Blocks, keyring: Keyring) {
+    this.#blocks = blocks
+    this.#keyring = keyring
+  }
+
+  /** @throws {CodedError} E_FOLDER_INVALID, E_FOLDER_KEY */
+  async list(directory: string): Promise<[name: string, entry: Entry][]> {
+    const found: [string, Entry][] = []
+    const visit = async (cid: string, prefix: string): Promise<void> => {
+      const { entries, parts } = await this.#read(cid)
+      // A part that is empty or holds another part's names could be linked many times, which would never end.
+      const isMisplaced = (): boolean => entries.keys().some((name) => !digitsOf(name).startsWith(prefix))
+      if (prefix !== '' && (entries.size + parts.size === 0 || prefix.length > MAX_PART_LEVELS || isMisplaced()))
+        throw invalid('a listing has a misplaced part')
+      if (found.length + entries.size > MAX_ENTRIES) throw invalid('a listing has too many entries')
+      found.push(...entries)
+      if (prefix === '') await Promise.all(Array.from(parts, ([digit, part]) => visit(part.cid, digit)))
+      else for (const [digit, part] of parts) await visit(part.cid, prefix + digit)
+    }
+    await visit(directory, '')
+    return found
+  }
+
+  /** Applies changes in their order, and returns the new top directory. */
+  async change(root: string | undefined, changes: readonly TreeChange[]): Promise<string> {
+    if (root !== undefined && changes.length === 0) return root
+    const edits = new Map<string, Edit>()
+    for (const change of changes) addChange(edits, change)
+    const { cid, files } = await this.#edit(root, edits, 0)
+    if (files > MAX_FILES) throw limit(`${MAX_FILES} files`)
+    return cid
+  }
+
+  async #read(directory: string): Promise<Listing> {
+    const list = (await getDirectory(this.#blocks.get, directory)).get(LIST)
+    if (list === undefined) throw invalid('a directory has no listing')
+    return decodeListing(decrypt(await getFile(this.#blocks.get, list), this.#keyring.identities))
+  }
+
+  async #edit(cid: string | undefined, edits: Map<string, Edit>, level: number): Promise<Part> {
+    const listing = cid === undefined ? emptyListing() : await this.#read(cid)
+    const { entries, parts } = listing
+    const editPart = async ([digit, group]: [string, Map<string, Edit>]): Promise<void> => {
+      const part = await this.#edit(parts.get(digit)?.cid, group, level + 1)
+      if (part.entries === 0) parts.delete(digit)
+      else parts.set(digit, part)
+    }
+    const editEntry = async ([name, edit]: [string, Edit]): Promise<void> => {
+      const entry = await this.#edited(entries.get(name), edit)
+      if (entry === undefined) entries.delete(name)
+      else entries.set(name, entry)
+    }
+    await Promise.all(parts.size > 0 ? byDigit(edits, level).map(editPart) : Array.from(edits, editEntry))
+    return this.#write(listing, level)
+  }
+
+  async #edited(old: Entry | undefined, edit: Edit): Promise<Entry | undefined> {
+    if (edit.kind === 'removal') return undefined
+    if (edit.kind === 'file') {
+      const had = new Set(old === undefined ? [] : linksOf(old))
+      for (const { cid } of edit.pieces) if (!had.has(cid)) this.linked.add(cid)
+      return edit
+    }
+    const kept = old?.kind === 'directory' && !edit.isEmptied ? old.cid : undefined
+    if (kept === undefined ? !edit.isWanted : edit.children.size === 0) return old
+    const { cid, files } = await this.#edit(kept, edit.children, 0)
+    return { kind: 'directory', cid, files }
+  }
+
+  async #write({ entries, parts }: Listing, level: number): Promise<Part> {
+    const links = [...entries.values().flatMap(linksOf), ...parts.values().map(({ cid }) => cid)]
+    if (entries.size > 1 && links.length > MAX_LINKS) {
+      const split = byDigit(entries, level).map(
+        async ([digit, group]) => [digit, await this.#write({ entries: group, parts: new Map() }, level + 1)] as const,
+      )
+      return this.#write({ entries: new Map(), parts: new Map(await Promise.all(split)) }, level)
+    }
+    const count = entries.size + sum(parts.values().map((part) => part.entries))
+    if (count > MAX_ENTRIES) throw limit(`${MAX_ENTRIES} entries in one directory`)
+    const { put } = this.#blocks
+    const list = await putFile(put, encrypt(encodeListing({ entries, parts }), [this.#keyring.identities[0]!.recipient]))
+    const cid = await putDirectory(put, [[LIST, list], ...links.map((link) => [link, link] as const)])
+    const files = sum([...entries.values(), ...parts.values()].map((child) => ('files' in child ? child.files : 1)))
+    return { cid, files, entries: count }
+  }
+}
