@@ -44,6 +44,8 @@ export interface VersionReader {
 }
 
 export interface VersionStore extends VersionReader {
+  /** The key of this device in the counters of a version. */
+  readonly writer: string
   /** Returns the newest version, and throws if the home cell cannot be asked. */
   head(signal: AbortSignal): Promise<Version>
   /**

@@ -1,0 +1,170 @@
+import { isUtf8 } from 'node:buffer'
+import { constants, watch } from 'node:fs'
+import { link, lstat, mkdir, open, readdir, realpath, rename, rmdir, unlink } from 'node:fs/promises'
+import { syncDirectory } from '../../../base/storage/files.ts'
+
+export interface Facts {
+  kind: 'file' | 'directory' | 'link' | 'special'
+  dev: number
+  ino: number
+  mode: number
+  size: number
+  mtimeMs: number
+  ctimeMs: number
+}
+
+export type Content = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+
+/** The calls that sync makes to a file system. Simulations replace them. */
+export interface Disk {
+  realpath(path: string): Promise<string>
+  /** Follows no link, and returns undefined only if nothing is there. */
+  stat(path: string): Promise<Facts | undefined>
+  /** Maps each name to whether it is valid UTF-8. */
+  list(path: string): Promise<Map<string, boolean>>
+  /** Follows no link. `size` is the expected size, which only chooses the size of the buffer. */
+  read(path: string, size?: number): AsyncIterable<Uint8Array>
+  /** Creates a new file and flushes it. `mode` is narrowed by the umask unless it is `exact`. */
+  create(path: string, content: Content, options: { mode: number; exact?: boolean; mtimeMs?: number }): Promise<void>
+  append(path: string, text: string): Promise<void>
+  rename(from: string, to: string): Promise<void>
+  link(from: string, to: string): Promise<void>
+  unlink(path: string): Promise<void>
+  mkdir(path: string, mode?: number): Promise<void>
+  rmdir(path: string): Promise<void>
+  flushDirectory(path: string): Promise<void>
+  /** Reports changed names, or undefined if anything may have changed. @returns the function that ends the watch */
+  watch(path: string, onHint: (name: string | undefined, contentOnly: boolean) => void): () => void
+}
+
+const CHUNK_BYTES = 1024 * 1024
+
+export const codeOf = (error: unknown): string => String((error as { code?: unknown } | undefined)?.code)
+export const isAbsence = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error))
+
+export const realDisk: Disk = {
+  realpath,
+  rename,
+  link,
+  unlink,
+  rmdir,
+  flushDirectory: syncDirectory,
+  async mkdir(path, mode) {
+    await mkdir(path, mode)
+  },
+  async stat(path) {
+    try {
+      const stats = await lstat(path)
+      const other = stats.isSymbolicLink() ? 'link' : 'special'
+      const { dev, ino, mode, size, mtimeMs, ctimeMs } = stats
+      return {
+        kind: stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : other,
+        dev,
+        ino,
+        mode,
+        size,
+        mtimeMs,
+        ctimeMs,
+      }
+    } catch (error) {
+      if (isAbsence(error)) return undefined
+      throw error
+    }
+  },
+  async list(path) {
+    const names = new Map((await readdir(path)).map((name) => [name, true]))
+    if (!names.keys().some((name) => name.includes('\uFFFD'))) return names
+    for (const bytes of await readdir(path, 'buffer')) if (!isUtf8(bytes)) names.set(bytes.toString(), false)
+    return names
+  },
+  async *read(path, size = CHUNK_BYTES) {
+    // Without O_NONBLOCK, a pipe that has just taken the file's place would hold a thread for ever.
+    const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    try {
+      for (let left = size; ;) {
+        const buffer = Buffer.allocUnsafe(left < 0 ? CHUNK_BYTES : Math.min(left + 1, CHUNK_BYTES))
+        const { bytesRead } = await handle.read(buffer, 0, buffer.length)
+        if (bytesRead > 0) yield buffer.subarray(0, bytesRead)
+        left -= bytesRead
+        if (bytesRead === 0 || (left === 0 && bytesRead < buffer.length)) return
+      }
+    } finally {
+      await handle.close()
+    }
+  },
+  async create(path, content, { mode, exact, mtimeMs }) {
+    const handle = await open(path, 'wx', mode)
+    try {
+      for await (const chunk of content) await handle.writeFile(chunk)
+      // Some disks keep no modes, and some times are out of range. Neither is worth losing the file.
+      if (exact === true) await handle.chmod(mode).catch(() => undefined)
+      if (mtimeMs !== undefined) await handle.utimes(new Date(mtimeMs), new Date(mtimeMs)).catch(() => undefined)
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+  },
+  async append(path, text) {
+    const handle = await open(path, constants.O_WRONLY | constants.O_APPEND)
+    try {
+      await handle.writeFile(text)
+      await handle.datasync()
+    } finally {
+      await handle.close()
+    }
+  },
+  watch(path, onHint) {
+    const watcher = watch(path, { persistent: false }, (type, name) => onHint(name ?? undefined, type === 'change'))
+    watcher.on('error', () => onHint(undefined, false))
+    return () => watcher.close()
+  },
+}
+
+export async function readText(disk: Disk, path: string): Promise<string | undefined> {
+  const facts = await disk.stat(path)
+  if (facts === undefined) return undefined
+  const chunks: Uint8Array[] = []
+  for await (const chunk of disk.read(path, facts.size)) chunks.push(chunk)
+  return Buffer.concat(chunks).toString()
+}
+
+export async function ensureDirectory(disk: Disk, path: string, mode?: number): Promise<void> {
+  await disk.mkdir(path, mode).catch((error: unknown) => {
+    if (codeOf(error) !== 'EEXIST') throw error
+  })
+}
+
+/** Renames a file unless the new name is taken. @returns whether the file was moved */
+export async function moveUnlessTaken(disk: Disk, from: string, to: string): Promise<boolean> {
+  try {
+    await disk.link(from, to)
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false
+    // FAT and some network disks have no hard links.
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS', 'EISDIR', 'EMLINK'].includes(codeOf(error))) throw error
+    if ((await disk.stat(to)) !== undefined) return false
+    await disk.rename(from, to)
+    return true
+  }
+  await disk.unlink(from)
+  return true
+}
+
+const REASONS: Record<string, string> = {
+  EACCES: 'permission is denied',
+  EPERM: 'permission is denied',
+  ENOSPC: 'the disk is full',
+  EDQUOT: 'the disk quota is used up',
+  EROFS: 'the disk is read-only',
+  ENAMETOOLONG: 'the name is too long for this disk',
+  EINVAL: 'this disk does not allow the name',
+  EILSEQ: 'this disk does not allow the name',
+  EFBIG: 'the file is too large for this disk',
+  EBUSY: 'another program is using it',
+}
+
+/** Describes an error without the path that the system's messages contain. */
+export function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return 'an unknown error occurred'
+  return 'syscall' in error ? (REASONS[codeOf(error)] ?? `the disk reported ${codeOf(error)}`) : error.message
+}

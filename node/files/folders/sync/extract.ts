@@ -1,0 +1,127 @@
+import { randomBytes } from 'node:crypto'
+import { mkdir, realpath } from 'node:fs/promises'
+import { join } from 'node:path'
+import { hashOf, inParallel, verified } from './content.ts'
+import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
+import { MAX_ENTRIES, OWN_DIRECTORY, TOO_MANY_FILES } from './names.ts'
+import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
+import { faultOfPath, listChecked } from './remote.ts'
+import { childOf } from './tree.ts'
+
+export interface Extracted {
+  files: number
+  bytes: number
+  skipped: Skipped[]
+}
+
+/**
+ * Writes a version, or one path of it, to the same path below `target`. It replaces nothing. A file that is already
+ * there with the same content counts as written, so an interrupted run can be repeated.
+ *
+ * @returns undefined if the version has no such path
+ */
+export async function extract(
+  reader: VersionReader,
+  root: string | undefined,
+  subpath: string,
+  target: string,
+  signal: AbortSignal,
+): Promise<Extracted | undefined> {
+  const names = subpath.split('/').filter((name) => name !== '' && name !== '.')
+  let entry: StoredEntry | undefined = root === undefined ? undefined : { kind: 'directory', ref: root }
+  for (const name of names)
+    entry = entry?.kind === 'directory' ? (await listChecked(reader, entry.ref, signal)).get(name) : undefined
+  if (entry === undefined && names.length > 0) return undefined
+  await mkdir(target, { recursive: true })
+  const extraction = new Extraction(reader, await realpath(target), signal)
+  if (root !== undefined) await extraction.run(root, names)
+  return extraction.result
+}
+
+const SCRATCH = 'restore-'
+/** The scratch files of this process that are being written. */
+const writing = new Set<string>()
+
+class Extraction {
+  readonly result: Extracted = { files: 0, bytes: 0, skipped: [] }
+  readonly #reader: VersionReader
+  readonly #target: string
+  readonly #scratch: string
+  readonly #signal: AbortSignal
+  #entries = 0
+
+  constructor(reader: VersionReader, target: string, signal: AbortSignal) {
+    this.#reader = reader
+    this.#target = target
+    // No folder syncs a directory of this name, so half-written files stay here even if the target is in a folder.
+    this.#scratch = join(target, OWN_DIRECTORY)
+    this.#signal = signal
+  }
+
+  async run(root: string, only: string[]): Promise<void> {
+    await ensureDirectory(disk, this.#scratch, 0o700)
+    try {
+      for (const name of (await disk.list(this.#scratch)).keys()) {
+        const file = join(this.#scratch, name)
+        if (name.startsWith(SCRATCH) && !writing.has(file)) await disk.unlink(file)
+      }
+      await this.#writeDirectory('', root, only)
+    } finally {
+      await disk.rmdir(this.#scratch).catch(() => undefined)
+    }
+  }
+
+  async #writeDirectory(directory: string, ref: string, only: string[]): Promise<void> {
+    const listing = [...(await listChecked(this.#reader, ref, this.#signal))].filter(
+      ([name]) => name === (only[0] ?? name),
+    )
+    this.#entries += listing.length
+    if (this.#entries > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
+    const write = async ([name, entry]: [string, StoredEntry]): Promise<void> => {
+      const path = childOf(directory, name)
+      try {
+        const fault = faultOfPath(path, name)
+        if (fault !== undefined) throw new Error(fault)
+        if (entry.kind === 'file') return await this.#writeFile(join(this.#target, path), entry)
+        await ensureDirectory(disk, join(this.#target, path))
+        if ((await disk.stat(join(this.#target, path)))?.kind !== 'directory')
+          throw new Error('a file or link has its name')
+        await this.#writeDirectory(path, entry.ref, only.slice(1))
+      } catch (error) {
+        if (this.#signal.aborted || this.#entries > MAX_ENTRIES) throw error
+        this.result.skipped.push({ path, reason: reasonOf(error) })
+      }
+    }
+    await inParallel(
+      listing.filter(([, entry]) => entry.kind === 'file'),
+      write,
+    )
+    for (const item of listing) if (item[1].kind === 'directory') await write(item)
+    await disk.flushDirectory(join(this.#target, directory))
+  }
+
+  async #writeFile(path: string, file: StoredFile): Promise<void> {
+    this.#signal.throwIfAborted()
+    const there = await disk.stat(path)
+    const isDone =
+      there === undefined
+        ? await this.#create(path, file)
+        : there.kind === 'file' && there.size === file.size && (await hashOf(disk.read(path, file.size))) === file.hash
+    if (!isDone) throw new Error('something else already has its name, and was left as it is')
+    this.result.files++
+    this.result.bytes += file.size
+  }
+
+  async #create(path: string, file: StoredFile): Promise<boolean> {
+    const temporary = join(this.#scratch, SCRATCH + randomBytes(8).toString('hex'))
+    writing.add(temporary)
+    try {
+      const content = verified(this.#reader.read(file, this.#signal), file)
+      await disk.create(temporary, content, { mode: file.executable ? 0o777 : 0o666, mtimeMs: file.mtimeMs })
+      return await moveUnlessTaken(disk, temporary, path)
+    } finally {
+      await disk.unlink(temporary).catch(() => undefined)
+      writing.delete(temporary)
+    }
+  }
+}

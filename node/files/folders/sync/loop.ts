@@ -1,0 +1,188 @@
+import { mkdir } from 'node:fs/promises'
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { realDisk, reasonOf } from './disk.ts'
+import { Merger } from './merger.ts'
+import type { Outcome } from './merger.ts'
+import type { FolderSync, SyncOptions, SyncStatus } from './ports.ts'
+
+/** A round starts when the disk has been quiet for a moment, or has been busy for a second. */
+const QUIET_MS = 200
+const BUSY_MS = 1000
+const RESCAN_MS = 3_600_000
+const BLIND_RESCAN_MS = 60_000
+const LAST_RETRY_MS = 60_000
+/** `syncNow` gives up on a folder that keeps changing after so many rounds. */
+const MAX_ROUNDS = 10
+
+const PAUSES = {
+  'by hand': 'it was paused by hand',
+  'mass change':
+    'over 100 files and a quarter of the folder vanished or changed on this device; check the files, then resume the folder to send the changes',
+}
+
+/** Starts to keep a directory in sync. It returns before the first scan. */
+export async function startSync(options: SyncOptions): Promise<FolderSync> {
+  await mkdir(options.stateDirectory, { recursive: true, mode: 0o700 })
+  const loop = new Loop(options)
+  await loop.start()
+  return loop
+}
+
+class Loop implements FolderSync {
+  readonly #options: SyncOptions
+  readonly #merger: Merger
+  readonly #queue = new Semaphore(1)
+  #abort = new AbortController()
+  #timer: NodeJS.Timeout | undefined
+  #isStopped = false
+  #isRunning = false
+  /** Whether something has happened that no finished round has seen. */
+  #isDue = true
+  #failure: string | undefined
+  #retries = 0
+  #firstHintMs: number | undefined
+  #scannedMs = performance.now()
+  #reported: SyncStatus['state'] | undefined
+
+  constructor(options: SyncOptions) {
+    this.#options = options
+    this.#merger = new Merger(options, realDisk, () => this.#onHint())
+  }
+
+  async start(): Promise<void> {
+    await this.#merger.load()
+    this.#schedule(0)
+  }
+
+  status(): SyncStatus {
+    const { folder, skipped, transfer, version } = this.#merger
+    const { paused } = folder.index.notes
+    const reason = paused === null ? this.#failure : PAUSES[paused]
+    const known = this.#isIdle() && folder.local.size === 0 ? folder.index.base : folder.local
+    return {
+      state: this.#state(),
+      ...(reason === undefined ? {} : { reason }),
+      ...(version === undefined ? {} : { version }),
+      files: known.files,
+      bytes: known.bytes,
+      pending: { files: 0, bytes: 0, ...transfer?.pending },
+      conflicts: [...folder.conflicts].sort(),
+      skipped,
+    }
+  }
+
+  wake(): void {
+    this.#isDue = true
+    this.#schedule(0)
+    this.#report()
+  }
+
+  async syncNow(): Promise<SyncStatus> {
+    this.#merger.scanner.hint()
+    for (let round = 0; round < MAX_ROUNDS; round++) if ((await this.#run()) !== 'again') break
+    return this.status()
+  }
+
+  async pause(): Promise<void> {
+    const { index } = this.#merger.folder
+    if (index.notes.paused === null) await index.save({ paused: 'by hand' })
+    await this.#halt()
+    this.#report()
+  }
+
+  async resume(): Promise<void> {
+    const { index } = this.#merger.folder
+    if (index.notes.paused === 'mass change') this.#merger.acceptsMassChange = true
+    if (index.notes.paused !== null) await index.save({ paused: null })
+    this.#merger.scanner.hint()
+    this.wake()
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await this.#halt()
+  }
+
+  async #halt(): Promise<void> {
+    clearTimeout(this.#timer)
+    this.#abort.abort()
+    await this.#queue.run(async () => {
+      this.#merger.scanner.close()
+      this.#merger.scanner.hint()
+    })
+  }
+
+  #isIdle(): boolean {
+    return this.#isStopped || this.#merger.folder.index.notes.paused !== null
+  }
+
+  #state(): SyncStatus['state'] {
+    if (this.#merger.folder.index.notes.paused !== null) return 'paused'
+    if (this.#failure !== undefined) return 'failed'
+    if (this.#isRunning || this.#isDue) return 'syncing'
+    return this.#merger.skipped.length > 0 ? 'incomplete' : 'in sync'
+  }
+
+  #report(): void {
+    const state = this.#state()
+    if (state === this.#reported || this.#isStopped) return
+    this.#reported = state
+    this.#options.onState?.(this.status())
+  }
+
+  #onHint(): void {
+    this.#isDue = true
+    this.#firstHintMs ??= performance.now()
+    this.#schedule(Math.min(QUIET_MS, this.#firstHintMs + BUSY_MS - performance.now()))
+    this.#report()
+  }
+
+  /** A running round schedules the next one when it ends. */
+  #schedule(ms: number): void {
+    if (this.#isRunning || this.#isIdle()) return
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => void this.#run(), Math.max(0, ms)).unref()
+  }
+
+  #untilRescanMs(): number {
+    return this.#scannedMs + (this.#merger.scanner.isBlind ? BLIND_RESCAN_MS : RESCAN_MS) - performance.now()
+  }
+
+  #run(): Promise<Outcome | undefined> {
+    return this.#queue.run(async () => {
+      if (this.#isIdle()) return undefined
+      clearTimeout(this.#timer)
+      this.#abort = new AbortController()
+      this.#isRunning = true
+      this.#isDue = false
+      this.#firstHintMs = undefined
+      if (this.#untilRescanMs() <= 0) {
+        this.#scannedMs = performance.now()
+        this.#merger.scanner.hint()
+      }
+      const outcome = await this.#round(this.#abort.signal)
+      this.#isRunning = false
+      this.#isDue ||= outcome === 'again'
+      if (outcome === 'settled') this.#retries = 0
+      if (this.#isDue) this.#schedule(this.#failure === undefined ? QUIET_MS : BUSY_MS)
+      else if (outcome === 'later') this.#schedule(backoffMs(this.#retries++, BUSY_MS, LAST_RETRY_MS))
+      else this.#schedule(this.#untilRescanMs())
+      this.#report()
+      return this.#isDue && outcome === 'settled' ? 'again' : outcome
+    })
+  }
+
+  async #round(signal: AbortSignal): Promise<Outcome> {
+    try {
+      const outcome = await this.#merger.round(signal)
+      if (outcome === 'mass change') await this.#merger.folder.index.save({ paused: outcome })
+      this.#failure = undefined
+      return outcome
+    } catch (error) {
+      if (signal.aborted) return 'again'
+      this.#failure = reasonOf(error)
+      return 'later'
+    }
+  }
+}

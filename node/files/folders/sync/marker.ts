@@ -1,0 +1,34 @@
+import { randomBytes } from 'node:crypto'
+import { mkdir, rmdir, unlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { syncDirectory, writeFileDurable } from '../../../base/storage/files.ts'
+import { readText, realDisk } from './disk.ts'
+import type { Disk } from './disk.ts'
+import { OWN_DIRECTORY } from './names.ts'
+
+const markerFile = (directory: string): string => join(directory, OWN_DIRECTORY, 'id')
+
+/** Creates the directory if it is missing, and gives it a new marker. @returns the marker's id */
+export async function markFolder(directory: string): Promise<string> {
+  const marker = randomBytes(16).toString('hex')
+  await mkdir(directory, { recursive: true })
+  await mkdir(join(directory, OWN_DIRECTORY), { recursive: true, mode: 0o700 })
+  await writeFileDurable(markerFile(directory), marker)
+  await syncDirectory(directory)
+  return marker
+}
+
+/** Removes the marker if it is still this one. A file that a kill left aside stays, with its directory. */
+export async function unmarkFolder(directory: string, marker: string): Promise<void> {
+  if ((await readText(realDisk, markerFile(directory)).catch(() => undefined)) !== marker) return
+  await unlink(markerFile(directory))
+  await rmdir(join(directory, OWN_DIRECTORY)).catch(() => undefined)
+}
+
+/** An unmounted disk looks like an empty folder. Only the marker tells the two apart. */
+export async function checkMarker(disk: Disk, directory: string, marker: string): Promise<void> {
+  if ((await readText(disk, markerFile(directory))) === marker) return
+  throw new Error(
+    `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or remove the folder and join it again`,
+  )
+}

@@ -1,0 +1,143 @@
+import type { Disk } from './disk.ts'
+import { Folder } from './folder.ts'
+import { MassChange } from './mass-change.ts'
+import { IGNORE_FILE } from './names.ts'
+import { plan } from './plan.ts'
+import type { LocalStep, RemoteStep, Step } from './plan.ts'
+import type { Skipped, StoredFile, SyncOptions, Version } from './ports.ts'
+import { Mirror } from './remote.ts'
+import { Scanner } from './scanner.ts'
+import type { Entries } from './sync-index.ts'
+import { Transfer } from './transfer.ts'
+import { same } from './tree.ts'
+import { Writer } from './writer.ts'
+
+/** `again` asks for another round at once, and `later` for one after a pause, because something failed. */
+export type Outcome = 'settled' | 'again' | 'later' | 'mass change'
+
+const LOCAL = new Set(['download', 'remove', 'set aside', 'make directory', 'remove directory'])
+const REMOTE = new Set(['upload', 'copy aside', 'add directory', 'erase'])
+const isLocal = (step: Step): step is LocalStep => LOCAL.has(step.do)
+const isRemote = (step: Step): step is RemoteStep => REMOTE.has(step.do)
+
+/** Runs one round at a time: it scans, reads the head, plans, and carries the plan out. It has no timers. */
+export class Merger {
+  readonly folder: Folder
+  readonly scanner: Scanner
+  version: string | undefined
+  skipped: Skipped[] = []
+  transfer: Transfer | undefined
+  /** While this is set, a mass change goes through. It ends when the changes have been sent. */
+  acceptsMassChange = false
+  readonly #writer: Writer
+  readonly #mirror: Mirror
+  readonly #massChange = new MassChange()
+  readonly #uploaded = new Map<string, StoredFile>()
+  readonly #plan: typeof plan
+
+  /** @param planner - simulations pass one with a planted defect */
+  constructor(options: SyncOptions, disk: Disk, onHint: () => void, planner = plan) {
+    this.folder = new Folder(options, disk, (path) => this.scanner.unwatch(path))
+    this.scanner = new Scanner(this.folder, onHint)
+    this.#writer = new Writer(this.folder)
+    this.#mirror = new Mirror(this.folder.remote, options.store)
+    this.#plan = planner
+  }
+
+  async load(): Promise<void> {
+    await this.folder.index.load()
+    this.folder.unsettleAll()
+  }
+
+  async round(signal: AbortSignal): Promise<Outcome> {
+    const { folder } = this
+    await this.#scan(signal)
+    const head = await folder.options.store.head(signal)
+    const isListed = await this.#mirror.follow(head.root, signal)
+    await this.#meet(head)
+    const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
+    const steps = this.#plan(trees, {
+      paths: folder.unsettled,
+      ignores: this.scanner.ignores,
+      readOnly: folder.options.readOnly(),
+    })
+    folder.unsettled = new Set(steps.map((step) => step.path))
+    if (this.acceptsMassChange) this.#massChange.forget()
+    else if (this.#massChange.isSeenIn(steps, trees, folder.options.now())) return 'mass change'
+    const entries: Entries = steps.filter((step) => step.do === 'record').map((step) => [step.path, step.entry ?? null])
+    if (entries.length > 0) await folder.index.save({ entries })
+    const { hasMore, failures } = await this.#carryOut(steps, head, signal)
+    const skips = steps.filter((step) => step.do === 'skip').map(({ path, reason }) => ({ path, reason }))
+    this.skipped = [...skips, ...Array.from(failures, ([path, reason]) => ({ path, reason }))]
+    this.version = head.id
+    if (hasMore) return 'again'
+    this.acceptsMassChange = false
+    if (this.scanner.hasHints) return 'again'
+    return isListed && failures.size === 0 && this.scanner.unreadable.size === 0 ? 'settled' : 'later'
+  }
+
+  async #scan(signal: AbortSignal): Promise<void> {
+    const { folder, scanner } = this
+    const { index, local } = folder
+    const isRemounted = await folder.locate().catch((error: unknown) => {
+      // The watches end with the disk.
+      scanner.hint()
+      throw error
+    })
+    const { incoming } = index.notes
+    if (isRemounted || this.#writer.needsRecovery || incoming.length > 0) {
+      scanner.hint()
+      await this.#writer.recover()
+    }
+    if (await scanner.scan(signal)) folder.unsettleAll()
+    if (incoming.length === 0) return
+    // The last round ended between writing and recording. What it wrote must not pass for the person's edit.
+    const entries = incoming.filter(([path, entry]) => same(local.get(path), entry ?? undefined))
+    for (const [path] of entries) folder.unsettled.add(path)
+    await index.save({ entries, incoming: [] })
+  }
+
+  /** Brings the base up to date with what the head reveals: a rollback, or the fate of a commit that got no answer. */
+  async #meet(head: Version): Promise<void> {
+    const { index, remote, options } = this.folder
+    const { counters, outgoing } = index.notes
+    if (Object.entries(counters).some(([writer, count]) => (head.counters[writer] ?? 0) < count)) {
+      this.folder.unsettleAll()
+      await index.save({ reset: true, counters: head.counters, outgoing: null })
+    } else if (outgoing !== null && outgoing.parent !== head.id) {
+      const hasLanded = (head.counters[options.store.writer] ?? 0) > outgoing.count
+      const entries: Entries = (hasLanded ? outgoing.entries : []).map(([path, entry]) => [
+        path,
+        outgoing.alone || same(remote.get(path), entry ?? undefined) ? entry : null,
+      ])
+      for (const [path] of entries) this.folder.unsettled.add(path)
+      if (hasLanded) this.#uploaded.clear()
+      await index.save({ entries, counters: head.counters, outgoing: null })
+    } else if (Object.entries(head.counters).some(([writer, count]) => counters[writer] !== count)) {
+      await index.save({ counters: head.counters })
+    }
+  }
+
+  async #carryOut(
+    steps: Step[],
+    head: Version,
+    signal: AbortSignal,
+  ): Promise<{ hasMore: boolean; failures: Map<string, string> }> {
+    const parts = { folder: this.folder, scanner: this.scanner, writer: this.#writer, uploaded: this.#uploaded }
+    const pulls = steps.filter(isLocal)
+    const pushes = steps.filter(isRemote)
+    // New rules come first, so that a device that joins does not send what they exclude.
+    const rules = pulls.filter((step) => step.path === IGNORE_FILE)
+    const hasRules = rules.some((step) => step.do === 'download')
+    const transfer = new Transfer(parts, hasRules ? rules : [...pulls, ...pushes], signal)
+    this.transfer = transfer
+    try {
+      await transfer.pull(hasRules ? rules : pulls)
+      if (hasRules && transfer.failures.size > 0)
+        throw new Error(`${IGNORE_FILE} could not be received: ${[...transfer.failures.values()][0]}`)
+      return { hasMore: hasRules || (await transfer.push(pushes, head)), failures: transfer.failures }
+    } finally {
+      this.transfer = undefined
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import { childOf, nameOf, parentOf } from './tree.ts'
+
+/** This directory holds the marker, and files that are being written or replaced. It is never synced. */
+export const OWN_DIRECTORY = '.kairos-folder'
+export const IGNORE_FILE = '.kairosignore'
+
+export const MAX_FILES = 250_000
+export const MAX_DIRECTORY_ENTRIES = 50_000
+export const MAX_DEPTH = 64
+/** Files and directories together. It bounds the memory that a listing or a disk can take. */
+export const MAX_ENTRIES = 2 * MAX_FILES
+
+export const TOO_MANY_FILES = 'the folder has more than 250,000 files'
+export const TOO_WIDE = 'the directory has more than 50,000 entries'
+export const TOO_DEEP = 'it is more than 64 levels deep'
+
+const MAX_NAME_BYTES = 255
+const CONFLICT = /\.conflict-[\w-]+-[0-9a-f]{8}(-\d+)?(\.[^./]*)?$/
+const NOT_ON_WINDOWS = /[\\:*?"<>|]|[. ]$|~\d|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i
+
+export const isTooDeep = (path: string): boolean => path.split('/').length > MAX_DEPTH
+export const isConflictCopy = (path: string): boolean => CONFLICT.test(path)
+
+/** Also matches the spellings that some disks take for the same name. */
+export const isOwnName = (name: string): boolean =>
+  name.startsWith('.') || !/^[ -~]/.test(name)
+    ? name
+        .normalize('NFKC')
+        .replaceAll(/\p{Cf}/gu, '')
+        .toLowerCase() === OWN_DIRECTORY
+    : false
+
+/** @returns why a listing cannot be used, or undefined if it can */
+export function faultOfListing(names: string[]): string | undefined {
+  if (names.length > MAX_DIRECTORY_ENTRIES) return TOO_WIDE
+  if (new Set(names).size < names.length) return 'its stored listing has a name twice'
+  const isBad = (name: string): boolean =>
+    name === '' || name === '.' || name === '..' || name.includes('/') || name.includes('\0') || !name.isWellFormed()
+  return names.some(isBad) ? 'its stored listing has an invalid name' : undefined
+}
+
+/** @returns why this system must not create the name, or undefined if it may */
+export function faultOfName(name: string): string | undefined {
+  if (isOwnName(name)) return 'the name is reserved'
+  return process.platform === 'win32' && NOT_ON_WINDOWS.test(name) ? 'Windows does not allow the name' : undefined
+}
+
+/** Names a copy such as `report.conflict-laptop-1a2b3c4d.txt`. Attempts after the first add a number. */
+export function conflictPath(path: string, device: string, hash: string, attempt: number): string {
+  const name = nameOf(path)
+  const extension = /(?<=.)\.[^.]{1,16}$/.exec(name)?.[0] ?? ''
+  const label = device.replaceAll(/[^\w-]/g, '_').slice(0, 32) || 'device'
+  const ending = `.conflict-${label}-${hash.slice(0, 8)}${attempt === 0 ? '' : `-${attempt + 1}`}${extension}`
+  const stem = Array.from(name.slice(0, name.length - extension.length))
+  while (Buffer.byteLength(stem.join('') + ending) > MAX_NAME_BYTES) stem.pop()
+  return childOf(parentOf(path), stem.join('') + ending)
+}

@@ -1,0 +1,169 @@
+import type { Ignores } from './ignore.ts'
+import type { StoredFile } from './ports.ts'
+import { childOf, DIRECTORY, nameOf, parentOf, same } from './tree.ts'
+import type { BaseEntry, LocalEntry, LocalFile, RemoteEntry, Tree } from './tree.ts'
+
+export interface Trees {
+  /** What this device and the stored version last had in common. */
+  base: Tree<BaseEntry>
+  local: Tree<LocalEntry>
+  remote: Tree<RemoteEntry>
+}
+
+export interface PlanOptions {
+  /** Every path at which the trees may differ. */
+  paths: Iterable<string>
+  ignores: Ignores
+  readOnly: boolean
+}
+
+/** These steps change the disk. `set aside` renames a file to a conflict copy. */
+export type LocalStep =
+  | { do: 'download'; path: string; file: StoredFile }
+  | { do: 'remove' | 'set aside'; path: string; file: LocalFile }
+  | { do: 'make directory' | 'remove directory'; path: string }
+
+/** These steps change the stored version. `copy aside` keeps a stored file as a conflict copy. */
+export type RemoteStep =
+  | { do: 'upload'; path: string; file: LocalFile }
+  | { do: 'copy aside'; path: string; file: StoredFile }
+  | { do: 'add directory' | 'erase'; path: string }
+
+export type Step =
+  | LocalStep
+  | RemoteStep
+  | { do: 'record'; path: string; entry: BaseEntry | undefined }
+  | { do: 'skip'; path: string; reason: string }
+
+const READ_ONLY = 'it was changed here, but this device may only read the folder'
+
+/** Decides how to merge three trees, and changes none of them. A directory is made before its entries and removed after them. */
+export function plan(trees: Trees, options: PlanOptions): Step[] {
+  const planner = new Planner(trees, options)
+  planner.mergeChildren('')
+  return planner.steps
+}
+
+class Planner {
+  readonly steps: Step[] = []
+  readonly #trees: Trees
+  readonly #options: PlanOptions
+  /** The names to look at in each directory. */
+  readonly #focus = new Map<string, Set<string>>()
+
+  constructor(trees: Trees, options: PlanOptions) {
+    this.#trees = trees
+    this.#options = options
+    for (let path of options.paths) {
+      for (; path !== ''; path = parentOf(path)) {
+        const names = this.#focus.get(parentOf(path)) ?? new Set()
+        if (names.has(nameOf(path))) break
+        this.#focus.set(parentOf(path), names.add(nameOf(path)))
+      }
+    }
+  }
+
+  /** @returns whether any of the names is left after the merge */
+  mergeChildren(path: string, names: Iterable<string> = this.#focus.get(path) ?? []): boolean {
+    let left = false
+    for (const name of names) left = this.#merge(childOf(path, name)) || left
+    return left
+  }
+
+  /** @returns whether the path is left after the merge */
+  #merge(path: string): boolean {
+    const base = this.#trees.base.get(path)
+    const local = this.#trees.local.get(path)
+    const remote = this.#trees.remote.get(path)
+    if (local?.kind === 'ignored' || (remote !== undefined && this.#options.ignores(path, remote.kind !== 'file'))) {
+      // Without a base, nothing that happens while the path is ignored can later pass for a deletion.
+      this.#record(path, undefined)
+      if (local !== undefined && local.kind !== 'ignored') this.#skip(path, 'an ignored entry has the same name')
+      return true
+    }
+    if (local?.kind === 'blocked') return this.#skip(path, local.reason)
+    if (remote?.kind === 'blocked') return this.#skip(path, remote.reason)
+    if (local?.kind === 'directory') {
+      if (remote?.kind !== 'directory') return this.#mergeLocalDirectory(path, base, remote)
+      this.#record(path, DIRECTORY)
+      this.mergeChildren(path)
+      return true
+    }
+    if (remote?.kind === 'directory') return this.#mergeRemoteDirectory(path, base, local)
+    return this.#mergeFile(path, base?.kind === 'file' ? base : undefined, local, remote)
+  }
+
+  #mergeFile(path: string, base?: LocalFile, local?: LocalFile, remote?: StoredFile): boolean {
+    if (same(local, remote)) {
+      this.#record(path, local)
+      return local !== undefined
+    }
+    if (remote === undefined) {
+      if (!same(local, base)) return this.#send({ do: 'upload', path, file: local! })
+      this.steps.push({ do: 'remove', path, file: local! })
+      return false
+    }
+    if (local === undefined && same(remote, base) && !this.#options.readOnly) {
+      this.steps.push({ do: 'erase', path })
+      return false
+    }
+    if (local !== undefined) {
+      const editedHere = local.hash !== base?.hash && local.hash !== remote.hash
+      if (same(remote, base) || (editedHere && remote.hash === base?.hash)) {
+        return this.#send({ do: 'upload', path, file: local })
+      }
+      if (editedHere) this.steps.push({ do: 'set aside', path, file: local })
+    }
+    this.steps.push({ do: 'download', path, file: remote })
+    return true
+  }
+
+  #mergeLocalDirectory(path: string, base: BaseEntry | undefined, remote: StoredFile | undefined): boolean {
+    const start = this.steps.length
+    const left = this.#mergeAll(path, this.#trees.local)
+    if (!left && base?.kind === 'directory') {
+      this.steps.push({ do: 'remove directory', path })
+      if (remote !== undefined) this.steps.push({ do: 'download', path, file: remote })
+      return remote !== undefined
+    }
+    if (this.#options.readOnly) return this.#skip(path, READ_ONLY)
+    this.steps.splice(start, 0, { do: 'add directory', path })
+    if (remote !== undefined && !same(remote, base))
+      this.steps.splice(start, 0, { do: 'copy aside', path, file: remote })
+    return true
+  }
+
+  #mergeRemoteDirectory(path: string, base: BaseEntry | undefined, local: LocalFile | undefined): boolean {
+    const start = this.steps.length
+    const left = this.#mergeAll(path, this.#trees.remote)
+    if (!left && base?.kind === 'directory' && !this.#options.readOnly) {
+      this.steps.push({ do: 'erase', path })
+      return local !== undefined && this.#send({ do: 'upload', path, file: local })
+    }
+    this.steps.splice(start, 0, { do: 'make directory', path })
+    if (local !== undefined)
+      this.steps.splice(start, 0, { do: same(local, base) ? 'remove' : 'set aside', path, file: local })
+    return true
+  }
+
+  #mergeAll(path: string, tree: Tree<LocalEntry> | Tree<RemoteEntry>): boolean {
+    return this.mergeChildren(path, new Set([...tree.children(path).keys(), ...this.#trees.base.children(path).keys()]))
+  }
+
+  #record(path: string, entry: BaseEntry | undefined): void {
+    const base = this.#trees.base.get(path)
+    const restamped = base?.kind === 'file' && entry?.kind === 'file' && base.stamp !== entry.stamp
+    if (restamped || !same(base, entry)) this.steps.push({ do: 'record', path, entry })
+  }
+
+  #send(step: RemoteStep): true {
+    if (this.#options.readOnly) return this.#skip(step.path, READ_ONLY)
+    this.steps.push(step)
+    return true
+  }
+
+  #skip(path: string, reason: string): true {
+    this.steps.push({ do: 'skip', path, reason })
+    return true
+  }
+}

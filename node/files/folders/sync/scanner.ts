@@ -1,0 +1,181 @@
+import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
+import { isAbsence, readText, reasonOf } from './disk.ts'
+import type { Facts } from './disk.ts'
+import type { Folder } from './folder.ts'
+import { parseIgnores } from './ignore.ts'
+import type { Ignores } from './ignore.ts'
+import { IGNORE_FILE, isOwnName, isTooDeep, MAX_DIRECTORY_ENTRIES, MAX_ENTRIES, OWN_DIRECTORY } from './names.ts'
+import { TOO_DEEP, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
+import { childOf, DIRECTORY, nameOf, parentOf } from './tree.ts'
+import type { Blocked, LocalEntry } from './tree.ts'
+
+/** After so many hints the system may have dropped some, so everything is scanned. */
+const MAX_HINTS = 4000
+const MAX_IGNORE_BYTES = 64 * 1024
+
+const blocked = (reason: string): Blocked => ({ kind: 'blocked', reason })
+
+/** Keeps the local tree equal to the disk. It watches each directory, and takes events only as hints where to look. */
+export class Scanner {
+  ignores: Ignores = () => false
+  /** Whether a directory could not be watched, so that only a scan finds its changes. */
+  isBlind = false
+  /** The paths that could not be read. Each scan tries them again. */
+  readonly unreadable = new Set<string>()
+  readonly #folder: Folder
+  readonly #onHint: () => void
+  readonly #watches = new Map<string, () => void>()
+  #hints = new Set<string>()
+  #everything = true
+  #rules = ''
+
+  constructor(folder: Folder, onHint: () => void) {
+    this.#folder = folder
+    this.#onHint = onHint
+  }
+
+  get hasHints(): boolean {
+    return this.#everything || this.#hints.size > 0
+  }
+
+  /** Has the next scan look at a path, or at everything. */
+  hint(path = ''): void {
+    if (path === '' || this.#hints.size >= MAX_HINTS) this.#everything = true
+    else this.#hints.add(path)
+  }
+
+  unwatch(path: string): void {
+    this.#watches.get(path)?.()
+    this.#watches.delete(path)
+  }
+
+  close(): void {
+    for (const path of this.#watches.keys()) this.unwatch(path)
+  }
+
+  /** @returns whether the ignore rules have changed */
+  async scan(signal: AbortSignal): Promise<boolean> {
+    const hints = this.#hints.union(this.unreadable)
+    const everything = this.#everything
+    this.#hints = new Set()
+    this.#everything = false
+    this.unreadable.clear()
+    try {
+      const rules = await this.#readRules()
+      const hasNewRules = rules !== this.#rules
+      if (hasNewRules) this.ignores = parseIgnores(rules)
+      if (everything || hasNewRules) {
+        this.isBlind = false
+        await this.#scanDirectory('', signal)
+      } else {
+        for (const [parent, paths] of Map.groupBy(hints, parentOf)) {
+          if (parent !== '' && this.#folder.local.get(parent)?.kind !== 'directory') continue
+          await this.#scanDirectory(parent, signal, paths.map(nameOf))
+        }
+      }
+      if (this.#folder.local.size > MAX_ENTRIES) throw new Error(TOO_MANY_FILES)
+      await this.#folder.check()
+      this.#rules = rules
+      return hasNewRules
+    } catch (error) {
+      this.#everything = true
+      this.ignores = parseIgnores(this.#rules)
+      throw error
+    }
+  }
+
+  /** Rules that cannot be read stop the sync, because going on would send what they keep private. */
+  async #readRules(): Promise<string> {
+    const file = this.#folder.at(IGNORE_FILE)
+    const facts = await this.#folder.disk.stat(file)
+    if (facts !== undefined && (facts.kind !== 'file' || facts.size > MAX_IGNORE_BYTES)) {
+      throw new Error(`${IGNORE_FILE} must be a regular file of at most 64 KiB`)
+    }
+    return (await readText(this.#folder.disk, file)) ?? ''
+  }
+
+  /** Scans the given names of a directory, or all of them. */
+  async #scanDirectory(path: string, signal: AbortSignal, only?: string[]): Promise<void> {
+    const { disk, local } = this.#folder
+    if (local.size > MAX_ENTRIES) return
+    const directories: string[] = []
+    try {
+      if (only === undefined) this.#watch(path)
+      else await this.#folder.checkDirectories(path)
+      // Only a listing shows how a name is spelled: a disk that folds case finds a file under any spelling.
+      const listing = await disk.list(this.#folder.at(path))
+      if (path === '') listing.delete(OWN_DIRECTORY)
+      if (listing.size > MAX_DIRECTORY_ENTRIES) throw new Error(TOO_WIDE)
+      const known = local.children(path)
+      const names = only ?? [...new Set([...listing.keys(), ...known.keys()])]
+      await inParallel(names, async (name) => {
+        signal.throwIfAborted()
+        const child = childOf(path, name)
+        const isValid = listing.get(name)
+        const entry = isValid === undefined ? undefined : await this.#look(child, isValid, signal)
+        local.set(child, entry)
+        if (entry?.kind === 'directory') directories.push(child)
+      })
+      if (path !== '') await this.#folder.checkDirectory(path)
+    } catch (error) {
+      if (path === '' || signal.aborted) throw error
+      local.set(path, this.#failed(path, error))
+      return
+    }
+    for (const directory of directories) await this.#scanDirectory(directory, signal)
+  }
+
+  async #look(path: string, isValid: boolean, signal: AbortSignal): Promise<LocalEntry | undefined> {
+    if (isOwnName(nameOf(path)) || (!isValid && this.ignores(path, false))) return { kind: 'ignored' }
+    if (!isValid) return blocked('its name is not valid UTF-8')
+    try {
+      const facts = await this.#folder.disk.stat(this.#folder.at(path))
+      if (facts === undefined) return undefined
+      if (this.ignores(path, facts.kind === 'directory')) return { kind: 'ignored' }
+      if (isTooDeep(path)) return blocked(TOO_DEEP)
+      if (facts.kind === 'link') return blocked('it is a symbolic link')
+      if (facts.kind === 'special') return blocked('it is not a regular file')
+      if (facts.kind === 'file') return await this.#lookAtFile(path, facts, signal)
+      return facts.dev === this.#folder.dev ? DIRECTORY : blocked('another disk is mounted there')
+    } catch (error) {
+      signal.throwIfAborted()
+      return this.#failed(path, error)
+    }
+  }
+
+  async #lookAtFile(path: string, facts: Facts, signal: AbortSignal): Promise<LocalEntry> {
+    const { disk, local, index, options, keepsModes } = this.#folder
+    const base = index.base.get(path)
+    const current = stampOf(facts)
+    for (const known of [base, local.get(path)]) if (known?.kind === 'file' && known.stamp === current) return known
+    const stamp = trustedStamp(facts, options.now())
+    const hash = await hashOf(readUnchanged(disk, this.#folder.at(path), facts, signal))
+    const executable = keepsModes ? (facts.mode & 0o100) !== 0 : base?.kind === 'file' && base.executable
+    return { kind: 'file', hash, size: facts.size, executable, stamp }
+  }
+
+  #failed(path: string, error: unknown): Blocked {
+    if (error instanceof Changed || isAbsence(error)) this.hint(path)
+    else this.unreadable.add(path)
+    return blocked(reasonOf(error))
+  }
+
+  /** Always makes a new watch, because a directory of the same name and inode may be a new one. */
+  #watch(path: string): void {
+    const endOld = this.#watches.get(path)
+    this.#watches.delete(path)
+    try {
+      const end = this.#folder.disk.watch(this.#folder.at(path), (name, contentOnly) => {
+        const child = name === undefined ? path : childOf(path, name)
+        if (child === OWN_DIRECTORY && contentOnly) return
+        if (contentOnly && this.#folder.local.get(child)?.kind === 'ignored') return
+        this.hint(child)
+        this.#onHint()
+      })
+      this.#watches.set(path, end)
+    } catch (error) {
+      if (!isAbsence(error)) this.isBlind = true
+    }
+    endOld?.()
+  }
+}

@@ -1,0 +1,99 @@
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { readText } from './disk.ts'
+import type { Disk } from './disk.ts'
+import { Tree } from './tree.ts'
+import type { BaseEntry } from './tree.ts'
+
+export type Entries = Array<[path: string, entry: BaseEntry | null]>
+
+interface Notes {
+  /** The highest counters that the base has seen. */
+  counters: Record<string, number>
+  paused: 'by hand' | 'mass change' | null
+  /** What is about to be written to the disk. */
+  incoming: Entries
+  /** The commit whose outcome is not known yet. It is `alone` if no earlier commit can still take its place. */
+  outgoing: { parent: string; count: number; alone: boolean; entries: Entries } | null
+}
+
+type Update = Partial<Notes> & { entries?: Entries; reset?: true }
+
+const FORMAT = 1
+const LINE_ENTRIES = 2000
+
+const checksum = (json: string): string => crc32(json).toString(16).padStart(8, '0')
+
+function lineOf(value: object): string {
+  const json = JSON.stringify(value)
+  return `${checksum(json)} ${json}\n`
+}
+
+/**
+ * Keeps the last synced version in a log of checksummed lines. A kill can tear only the last line, which is dropped. Any
+ * other damage empties the base, and a merge without a base deletes and overwrites nothing.
+ */
+export class SyncIndex {
+  readonly base = new Tree<BaseEntry>()
+  readonly notes: Notes = { counters: {}, paused: null, incoming: [], outgoing: null }
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #header: string
+  readonly #queue = new Semaphore(1)
+  /** How many entries the log holds. It is infinite if the log must be written anew before anything is appended. */
+  #logged = Infinity
+
+  constructor(disk: Disk, directory: string, marker: string) {
+    this.#disk = disk
+    this.#directory = directory
+    this.#header = lineOf({ format: FORMAT, marker })
+  }
+
+  async load(): Promise<void> {
+    const text = await readText(this.#disk, join(this.#directory, 'index'))
+    if (text?.startsWith(this.#header) !== true) return
+    const lines = text.slice(this.#header.length).split('\n')
+    const isTorn = lines.pop() !== ''
+    if (!lines.every((line) => line.slice(0, 8) === checksum(line.slice(9)))) return
+    if (!isTorn) this.#logged = 0
+    for (const line of lines) this.#apply(JSON.parse(line.slice(9)) as Update)
+  }
+
+  /** Makes an update durable, and only then applies it. */
+  save(update: Update): Promise<void> {
+    return this.#queue.run(async () => {
+      if (this.#logged > 3 * this.base.size + LINE_ENTRIES) await this.#rewrite()
+      const logged = this.#logged
+      this.#logged = Infinity
+      await this.#disk.append(join(this.#directory, 'index'), lineOf(update))
+      this.#logged = logged
+      this.#apply(update)
+    })
+  }
+
+  #apply({ entries = [], reset, ...notes }: Update): void {
+    if (reset === true) this.base.clear()
+    for (const [path, entry] of entries) this.base.set(path, entry ?? undefined)
+    Object.assign(this.notes, notes)
+    this.#logged += 1 + entries.length + (notes.incoming?.length ?? 0) + (notes.outgoing?.entries.length ?? 0)
+  }
+
+  async #rewrite(): Promise<void> {
+    const temporary = join(this.#directory, 'index.new')
+    if ((await this.#disk.stat(temporary)) !== undefined) await this.#disk.unlink(temporary)
+    await this.#disk.create(temporary, this.#lines(), { mode: 0o600 })
+    await this.#disk.rename(temporary, join(this.#directory, 'index'))
+    await this.#disk.flushDirectory(this.#directory)
+    this.#logged = this.base.size
+  }
+
+  *#lines(): Generator<Uint8Array> {
+    yield Buffer.from(this.#header + lineOf(this.notes))
+    const entries: Entries = []
+    for (const entry of this.base.entries()) {
+      if (entries.push(entry) === LINE_ENTRIES) yield Buffer.from(lineOf({ entries: entries.splice(0) }))
+    }
+    yield Buffer.from(lineOf({ entries }))
+  }
+}

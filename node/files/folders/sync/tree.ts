@@ -1,0 +1,91 @@
+import type { StoredDirectory, StoredFile } from './ports.ts'
+
+export interface LocalFile {
+  kind: 'file'
+  hash: string
+  size: number
+  executable: boolean
+  /** The size, inode and times at which the hash was true. It is empty if the file must be hashed again. */
+  stamp: string
+}
+
+/** An entry that cannot be synced. Neither it nor anything below it counts as deleted. */
+export interface Blocked {
+  kind: 'blocked'
+  reason: string
+}
+
+export const DIRECTORY = { kind: 'directory' } as const
+
+export type BaseEntry = LocalFile | typeof DIRECTORY
+export type LocalEntry = BaseEntry | Blocked | { kind: 'ignored' }
+export type RemoteEntry = StoredFile | StoredDirectory | Blocked
+export type AnyEntry = LocalEntry | RemoteEntry | undefined
+
+export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')))
+export const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
+export const childOf = (parent: string, name: string): string => (parent === '' ? name : `${parent}/${name}`)
+
+/** Compares content and the executable bit. Times never count. */
+export function same(a: AnyEntry, b: AnyEntry): boolean {
+  if (a?.kind === 'file' && b?.kind === 'file') return a.hash === b.hash && a.executable === b.executable
+  return a?.kind === b?.kind
+}
+
+const EMPTY: ReadonlyMap<string, never> = new Map<string, never>()
+
+/** Holds entries by path. The top directory has the empty path and no entry. */
+export class Tree<Entry extends NonNullable<AnyEntry>> {
+  readonly #directories = new Map<string, Map<string, Entry>>()
+  readonly #onChange: ((path: string, entry: Entry | undefined) => void) | undefined
+  size = 0
+  files = 0
+  bytes = 0
+
+  constructor(onChange?: (path: string, entry: Entry | undefined) => void) {
+    this.#onChange = onChange
+  }
+
+  get(path: string): Entry | undefined {
+    return this.#directories.get(parentOf(path))?.get(nameOf(path))
+  }
+
+  children(path: string): ReadonlyMap<string, Entry> {
+    return this.#directories.get(path) ?? EMPTY
+  }
+
+  /** Anything but a directory also removes what was below the path. */
+  set(path: string, entry: Entry | undefined): void {
+    if (entry?.kind !== 'directory') {
+      for (const name of this.children(path).keys()) this.set(childOf(path, name), undefined)
+    }
+    const old = this.get(path)
+    if (old === entry) return
+    const parent = parentOf(path)
+    const siblings = this.#directories.get(parent) ?? new Map<string, Entry>()
+    if (entry === undefined) siblings.delete(nameOf(path))
+    else siblings.set(nameOf(path), entry)
+    if (siblings.size === 0) this.#directories.delete(parent)
+    else this.#directories.set(parent, siblings)
+    this.#count(old, -1)
+    this.#count(entry, 1)
+    this.#onChange?.(path, entry)
+  }
+
+  *entries(): Generator<[string, Entry]> {
+    for (const [parent, children] of this.#directories) {
+      for (const [name, entry] of children) yield [childOf(parent, name), entry]
+    }
+  }
+
+  clear(): void {
+    for (const [path] of this.entries()) this.set(path, undefined)
+  }
+
+  #count(entry: AnyEntry, sign: number): void {
+    if (entry !== undefined) this.size += sign
+    if (entry?.kind !== 'file') return
+    this.files += sign
+    this.bytes += sign * entry.size
+  }
+}

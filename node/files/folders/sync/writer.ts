@@ -1,0 +1,201 @@
+import { createHash } from 'node:crypto'
+import { Changed, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
+import { codeOf, isAbsence, moveUnlessTaken } from './disk.ts'
+import type { Facts } from './disk.ts'
+import type { Folder } from './folder.ts'
+import { conflictPath } from './names.ts'
+import type { StoredFile } from './ports.ts'
+import { nameOf, parentOf } from './tree.ts'
+import type { LocalFile } from './tree.ts'
+
+const NEW = 'new-'
+const OLD = 'old-'
+
+const keyOf = (path: string): string => createHash('sha256').update(path).digest('hex').slice(0, 32)
+
+/**
+ * Changes the person's files. A new file is written and flushed in the folder's own directory, and then linked into
+ * place. An old file is moved there, and is deleted only if it still has the content that was synced.
+ */
+export class Writer {
+  /** Whether the folder's own directory may hold files that a kill or an error left behind. */
+  needsRecovery = true
+  readonly #folder: Folder
+
+  constructor(folder: Folder) {
+    this.#folder = folder
+  }
+
+  /** Puts back what was moved aside, deletes half-written files, and learns what the disk can store. */
+  async recover(): Promise<void> {
+    const { disk, index } = this.#folder
+    const paths = new Map(index.notes.incoming.map(([path]) => [OLD + keyOf(path), path]))
+    for (const name of (await disk.list(this.#folder.own())).keys()) {
+      if (name.startsWith(NEW)) await disk.unlink(this.#folder.own(name))
+      if (!name.startsWith(OLD)) continue
+      const path = paths.get(name)
+      const base = path === undefined ? undefined : index.base.get(path)
+      await this.#dispose(this.#folder.own(name), path, base?.kind === 'file' ? base.hash : undefined, false)
+    }
+    await this.#probe()
+    this.needsRecovery = false
+  }
+
+  async download(path: string, file: StoredFile, old: LocalFile | undefined, signal: AbortSignal): Promise<LocalFile> {
+    const { disk, options } = this.#folder
+    const temporary = this.#folder.own(NEW + keyOf(path))
+    const before = old === undefined ? await this.#checkFree(path) : await this.#checkUnchanged(path, old)
+    // A replaced file keeps its permissions, so that a private file stays private.
+    const plain = (before?.mode ?? 0o666) & 0o666
+    const mode = file.executable ? plain | 0o100 | ((plain & 0o044) >> 2) : plain
+    try {
+      const content = verified(options.store.read(file, signal), file)
+      await disk.create(temporary, content, { mode, exact: before !== undefined, mtimeMs: file.mtimeMs })
+      const written = await disk.stat(temporary)
+      const place = async (): Promise<void> => {
+        if (!(await moveUnlessTaken(disk, temporary, this.#folder.at(path)))) throw new Changed()
+      }
+      await this.#folder.checkDirectories(parentOf(path))
+      await (old === undefined ? place() : this.#replace(path, old, before!, place))
+      const after = await disk.stat(this.#folder.at(path))
+      const isOurs = after !== undefined && after.ino === written?.ino && after.mtimeMs === written.mtimeMs
+      const stamp = isOurs && after.size === file.size ? trustedStamp(after, options.now()) : ''
+      return { kind: 'file', hash: file.hash, size: file.size, executable: file.executable, stamp }
+    } catch (error) {
+      await disk.unlink(temporary).catch((failure: unknown) => (this.needsRecovery ||= !isAbsence(failure)))
+      throw error
+    }
+  }
+
+  async remove(path: string, old: LocalFile): Promise<void> {
+    await this.#replace(path, old, await this.#checkUnchanged(path, old))
+  }
+
+  /** Renames a file to a conflict copy. @returns the path of the copy */
+  async setAside(path: string, old: LocalFile): Promise<string> {
+    await this.#checkUnchanged(path, old)
+    // A link and an unlink would lose a file that an editor saves between the two.
+    for (let attempt = 0; ; attempt++) {
+      const copy = conflictPath(path, this.#folder.options.device, old.hash, attempt)
+      if (this.#isKnown(copy) || (await this.#folder.disk.stat(this.#folder.at(copy))) !== undefined) continue
+      await this.#folder.disk.rename(this.#folder.at(path), this.#folder.at(copy))
+      return copy
+    }
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    await this.#checkFree(path)
+    await this.#folder.disk.mkdir(this.#folder.at(path))
+  }
+
+  async removeDirectory(path: string): Promise<void> {
+    await this.#folder.checkDirectories(path)
+    await this.#folder.disk.rmdir(this.#folder.at(path)).catch((error: unknown) => {
+      const isNews = codeOf(error) === 'ENOTEMPTY' && this.#folder.local.children(path).size === 0
+      throw isNews ? new Changed() : error
+    })
+  }
+
+  #isKnown(path: string): boolean {
+    return this.#folder.remote.get(path) !== undefined || this.#folder.index.base.get(path) !== undefined
+  }
+
+  async #checkFree(path: string): Promise<undefined> {
+    const { disk, decomposes } = this.#folder
+    const name = nameOf(path)
+    if (decomposes && name !== name.normalize('NFD'))
+      throw new Error('this disk would change the Unicode form of the name')
+    await this.#folder.checkDirectories(parentOf(path))
+    if ((await disk.stat(this.#folder.at(path))) === undefined) return undefined
+    if ((await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
+    throw new Error('this disk cannot tell the name from another one in its directory')
+  }
+
+  async #checkUnchanged(path: string, old: LocalFile): Promise<Facts> {
+    const { disk } = this.#folder
+    await this.#folder.checkDirectories(parentOf(path))
+    const facts = await disk.stat(this.#folder.at(path))
+    if (facts?.kind !== 'file') throw new Changed()
+    if (stampOf(facts) === old.stamp) return facts
+    if (old.stamp !== '' || (await hashOf(readUnchanged(disk, this.#folder.at(path), facts))) !== old.hash)
+      throw new Changed()
+    return facts
+  }
+
+  /** Moves the old file aside, and lets `place` fill its path. Without `place`, the file is removed. */
+  async #replace(path: string, old: LocalFile, before: Facts, place?: () => Promise<void>): Promise<void> {
+    const { disk } = this.#folder
+    const aside = this.#folder.own(OLD + keyOf(path))
+    const now = await disk.stat(this.#folder.at(path))
+    if (now === undefined || stampOf(now) !== stampOf(before)) throw new Changed()
+    await disk.rename(this.#folder.at(path), aside)
+    let wasSynced = false
+    try {
+      await place?.()
+    } finally {
+      wasSynced = await this.#dispose(aside, path, old.hash, place === undefined).catch((error: unknown) => {
+        this.needsRecovery = true
+        throw error
+      })
+    }
+    if (!wasSynced && place === undefined) throw new Changed()
+  }
+
+  /**
+   * Deletes a file that was moved aside, if it has the synced content and its path is filled or meant to be empty.
+   * Otherwise the file returns to its path, or becomes a conflict copy. @returns whether it was deleted
+   */
+  async #dispose(
+    aside: string,
+    path: string | undefined,
+    synced: string | undefined,
+    isRemoval: boolean,
+  ): Promise<boolean> {
+    const { disk, options } = this.#folder
+    const facts = await disk.stat(aside)
+    const hash =
+      facts?.kind === 'file' ? await hashOf(readUnchanged(disk, aside, facts)).catch(() => undefined) : undefined
+    const isReachable =
+      path !== undefined &&
+      (await this.#folder.checkDirectories(parentOf(path)).then(
+        () => true,
+        () => false,
+      ))
+    if (hash !== undefined && hash === synced) {
+      if (isRemoval || !isReachable || (await disk.stat(this.#folder.at(path))) !== undefined) {
+        await disk.unlink(aside)
+        return true
+      }
+    }
+    let target = isReachable ? path : undefined
+    for (
+      let attempt = 0;
+      target === undefined || !(await moveUnlessTaken(disk, aside, this.#folder.at(target)));
+      attempt++
+    ) {
+      target = conflictPath(
+        isReachable ? path : nameOf(path ?? 'recovered'),
+        options.device,
+        hash ?? keyOf(aside),
+        attempt,
+      )
+    }
+    await disk.flushDirectory(this.#folder.at(parentOf(target)))
+    return false
+  }
+
+  async #probe(): Promise<void> {
+    const { disk } = this.#folder
+    const name = `${NEW}\u00E9`
+    try {
+      await disk.create(this.#folder.own(name), [], { mode: 0o700, exact: true })
+    } catch {
+      // A disk that is full or read-only can still send its files.
+      return
+    }
+    const [probe, marker] = await Promise.all([disk.stat(this.#folder.own(name)), disk.stat(this.#folder.own('id'))])
+    this.#folder.keepsModes = (((probe?.mode ?? 0) ^ (marker?.mode ?? 0)) & 0o100) !== 0
+    this.#folder.decomposes = !(await disk.list(this.#folder.own())).has(name)
+    await disk.unlink(this.#folder.own(name))
+  }
+}
