@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict'
+import { hash, randomBytes } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { generateKeyPair } from '@libp2p/crypto/keys'
+import * as format from '../../../../node/files/folders/format/index.ts'
+import { decodeListing } from '../../../../node/files/folders/format/listing.ts'
+import { getDirectory, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
+import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+
+const { checkSuccessor, identityOf, openAsNode, readVersion, Tree, writeAccess, writeVersion } = format
+const INVALID = { code: 'E_FOLDER_INVALID' }
+
+/** A folder in memory, with an owner, a writer and a reader. */
+async function folder() {
+  const stored = new Map<string, Uint8Array>()
+  const get = async (cid) => stored.get(String(cid))!
+  const put = async (cid, bytes) => void stored.set(String(cid), bytes)
+  const roles = ['owner', 'writer', 'reader'] as const
+  const [owner, writer, reader] = await Promise.all(roles.map(() => generateKeyPair('Ed25519')))
+  const members = [owner, writer, reader].map((key, at) => ({ peerId: peerIdOf(key.publicKey.raw), role: roles[at] }))
+  const recovery = identityOf()
+  const keyring = { name: 'photos', identities: [identityOf()] }
+  const none = { lists: [], hashes: [], recovery: recovery.recipient }
+  const access = await writeAccess(put, await format.signingKeyOf(recovery), none, members, keyring)
+  const tree = new Tree({ get, put }, keyring)
+  const first = await writeVersion(put, owner, { access, tree: await tree.change(undefined, []), counters: {}, at: 1 })
+  const file = async (text: string) => {
+    const pieces = await format.writePieces(put, keyring, Readable.from([Buffer.from(text)]))
+    return { kind: 'file', pieces, size: text.length, mtimeMs: 5, executable: false, hash: hash('sha256', text) }
+  }
+  const paths = async (cid: string, prefix = ''): Promise<string[]> => {
+    const below = (await tree.list(cid)).map(async ([name, entry]) =>
+      entry.kind === 'file' ? [prefix + name] : [`${prefix}${name}/`, ...(await paths(entry.cid, `${prefix}${name}/`))],
+    )
+    return (await Promise.all(below)).flat().sort()
+  }
+  return { stored, get, put, owner, writer, reader, members, recovery, keyring, access, tree, first, file, paths }
+}
+
+describe('the versions of a folder', () => {
+  it('open with the recovery key and with each listed node’s key, and with no other', async () => {
+    const { get, first, reader, recovery } = await folder()
+    const { access } = await readVersion(get, first.cid, first.id)
+    assert.equal((await format.openKeyring(get, access, recovery)).name, 'photos')
+    assert.equal((await openAsNode(get, access, reader)).name, 'photos')
+    await assert.rejects(format.openKeyring(get, access, identityOf()), { code: 'E_FOLDER_KEY' })
+    await assert.rejects(openAsNode(get, access, await generateKeyPair('Ed25519')), { code: 'E_FOLDER_DENIED' })
+  })
+
+  it('are refused with a reader’s signature, an exchanged tree, or the id of another folder', async () => {
+    const { get, put, first, reader } = await folder()
+    await assert.rejects(readVersion(get, (await writeVersion(put, reader, first)).cid), { code: 'E_FOLDER_DENIED' })
+    const exchanged = (await getDirectory(get, first.cid)).set('tree', await putFile(put, Buffer.from('other')))
+    await assert.rejects(readVersion(get, await putDirectory(put, exchanged)), INVALID)
+    await assert.rejects(readVersion(get, first.cid, '0'.repeat(64)), INVALID)
+  })
+
+  it('accept a new access list only from an owner, and never go back to an older or forked one', async () => {
+    const { put, first, access, owner, writer, members, keyring } = await folder()
+    await assert.rejects(writeAccess(put, writer, access, members, keyring), INVALID)
+    const next = async (parent) =>
+      writeVersion(put, owner, { ...parent, access: await writeAccess(put, owner, access, [members[0]], keyring) })
+    const second = await next(first)
+    checkSuccessor(first, second)
+    for (const bad of [first, second, await next(second), await writeVersion(put, writer, { ...second, access })])
+      assert.throws(() => checkSuccessor(second, bad), INVALID)
+  })
+})
+
+describe('the tree of a folder', () => {
+  it('applies changes in order, keeps odd names, and stores no name or content in the clear', async () => {
+    const { stored, tree, file, paths } = await folder()
+    const entry = await file('planted content')
+    const odd = ' planted\\n name\n'
+    const set = (path: string) => ({ path, entry })
+    const remove = (path: string) => ({ path, entry: undefined })
+    const directory = (path: string) => ({ path, entry: { kind: 'directory' } })
+    const one = await tree.change(undefined, ['a/b/c', 'a/d', 'e/f', 'g', 'h', odd].map(set))
+    const changes = [remove('a'), set('a/x'), directory('e'), directory('g'), remove('h/i'), remove('no/such')]
+    assert.deepEqual(await paths(await tree.change(one, changes)), [odd, 'a/', 'a/x', 'e/', 'e/f', 'g/', 'h'])
+    assert.ok(!Buffer.concat([...stored.values()]).includes('planted'))
+    await assert.rejects(tree.change(one, [set('a/../b')]), INVALID)
+    await assert.rejects(tree.change(one, [set(`${'a/'.repeat(64)}b`)]), { code: 'E_FOLDER_LIMIT' })
+  })
+
+  it('rewrites less than 64 KiB for one edit in a wide directory', async () => {
+    const { stored, tree, file, paths } = await folder()
+    const entry = await file('old')
+    const names = Array.from({ length: 3000 }, (_, index) => `file-${index}`)
+    const wide = await tree.change(
+      undefined,
+      names.map((path) => ({ path, entry })),
+    )
+    const before = stored.size
+    const edited = await tree.change(wide, [{ path: 'file-7', entry: await file('new') }])
+    assert.ok(Buffer.concat([...stored.values()].slice(before)).length < 65_536)
+    assert.deepEqual(await paths(edited), names.toSorted())
+    const removals = names.slice(1).map((path) => ({ path, entry: undefined }))
+    assert.deepEqual(await paths(await tree.change(edited, removals)), ['file-0'])
+  })
+
+  it('refuses a listing with a parent directory, a separator or a name twice', () => {
+    const lines = (...names: string[]) => Buffer.from(names.map((name) => `directory/bafy/${name}/0\n`).join(''))
+    assert.equal(decodeListing(lines('a', 'b')).entries.size, 2)
+    for (const names of [['..'], ['.'], ['a/b'], ['a\0'], ['a', 'a']])
+      assert.throws(() => decodeListing(lines(...names)), INVALID)
+  })
+
+  it('keeps the unchanged pieces of a large file', async () => {
+    const { get, put, keyring } = await folder()
+    const plain = randomBytes(16 * 1_048_576 + 10)
+    const before = await format.writePieces(put, keyring, Readable.from([plain]))
+    plain[plain.length - 1] ^= 1
+    const after = await format.writePieces(put, keyring, Readable.from([plain]), before)
+    assert.deepEqual(
+      after.map(({ cid }, index) => cid === before[index].cid),
+      [true, false],
+    )
+    assert.ok(Buffer.concat(await Array.fromAsync(format.readPieces(get, keyring, after))).equals(plain))
+  })
+})
