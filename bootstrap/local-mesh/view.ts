@@ -25,6 +25,7 @@ const HEAD = [
 export const LEGEND = [
   'COLLAPSED: the signal follows its rhythm. open: not yet, or no longer.',
   'ALARM: the chance that this is noise. A dissenter is out of phase.',
+  'MESH collapses when two thirds agree. Its |T|² is the mean of all.',
 ]
 
 /** One row a node, then the mesh's own value, who leads the cells, and the chain; no line is over 80 columns. */
@@ -119,7 +120,9 @@ export class Changes {
     yield* this.#agreed(mesh)
     const global = globalOf(mesh)
     if (global === undefined) return
-    yield* this.#flip('MESH', global)
+    // The mesh collapses when enough weight agrees. Its |T|² is a mean that includes dissenters and silent nodes.
+    if (this.#changed('MESH', global.collapsed))
+      yield `MESH ${global.collapsed ? 'collapsed' : 'broke'} at ${Math.round(global.weightAgreeing * 100)} % of the weight in agreement (it needs two thirds)`
     for (const { node } of mesh.running) {
       const dissents = global.dissenters.includes(node.name)
       if (!this.#changed(`dissent ${node.name}`, dissents)) continue
@@ -144,7 +147,7 @@ export class Changes {
     const { height, collapsed, magnitudeSquared } = chainOf(running) ?? {}
     if (height === undefined || !this.#changed('record', collapsed === true)) return
     const what = collapsed === true ? 'has collapsed' : 'has broken'
-    yield `epoch ${height}: agreed that the mesh ${what}, |T|² ${magnitudeSquared?.toFixed(3) ?? '-'}`
+    yield `epoch ${height}: agreed that the mesh ${what}, mean |T|² ${magnitudeSquared?.toFixed(3) ?? '-'}`
   }
 
   *#flip(

@@ -39,15 +39,10 @@ export function untilBegin({ epochMs, idleEpochMs }: Pace, waitedMs: number, isB
 
 /** A height begins at most this much later than its pace allows while the application is incomplete. */
 const COMPLETION_MS = 2000
-/** The pause between two checks grows with the delay, because a missing report is usually about to arrive. */
-const MIN_COMPLETION_LOOK_MS = 2
-const MAX_COMPLETION_LOOK_MS = 20
 
-/** @returns the time in ms until an incomplete application is asked again; 0 when the wait is over */
+/** @returns the time in ms that an incomplete application is still awaited; it ends the wait through `look` */
 export function untilComplete({ epochMs }: Pace, waitedMs: number): number {
-  const lateMs = waitedMs - epochMs
-  const lookMs = Math.max(MIN_COMPLETION_LOOK_MS, Math.min(Math.floor(lateMs / 4), MAX_COMPLETION_LOOK_MS))
-  return Math.max(0, Math.min(lookMs, COMPLETION_MS - lateMs))
+  return Math.max(0, epochMs + COMPLETION_MS - waitedMs)
 }
 
 /** The engine's timers of one height. */

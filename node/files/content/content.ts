@@ -19,6 +19,7 @@ import type {
   WalkEntry,
   YieldingContent,
 } from './types.ts'
+import type { PutOptions } from './blocks/index.ts'
 import type { AddRow, LsRow, StatDocument } from './schemas.ts'
 import { addEntries } from './add.ts'
 import { importCar } from './import-car.ts'
@@ -212,7 +213,7 @@ class ContentService implements Content {
     if (last !== undefined) this.#init.provide?.(last)
   }
 
-  async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void> {
+  async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void> {
     this.#running()
     await lease.add(cid)
     await this.#store.put(cid, bytes, options)

@@ -6,6 +6,7 @@ import type { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { MemberPorts } from './block-service.ts'
+import type { PutOptions } from './blocks/index.ts'
 import type { BuiltRoots } from './built.ts'
 import type { GetBlock } from './dag.ts'
 import type { FetchOptions } from './fetcher.ts'
@@ -83,7 +84,7 @@ export interface Content extends Service, ContentOperations {
     hooks?: AddHooks,
   ): AsyncGenerator<AddRow>
   /** A block that was made here; durable, and held by the lease, when it resolves. @throws {CodedError} E_QUOTA */
-  put(cid: CID, bytes: Uint8Array, lease: Lease, options?: { makeRoom?: boolean }): Promise<void>
+  put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void>
   /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
   yieldRoom(content: YieldingContent): void
   /** CID of `CID[/path]`; what is on the way is fetched. */

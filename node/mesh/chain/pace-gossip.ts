@@ -1,5 +1,5 @@
 import { isQuiet } from '../../../consensus/chain/pace.ts'
-import { paceCodec, paceTopic } from '../../../protocols/pace/index.ts'
+import { paceCodec, paceTopic, type PaceMessage } from '../../../protocols/pace/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -11,21 +11,31 @@ const BUDGET = { ratePerSecond: 50, burst: 100 }
 
 /** Connects the chain's pace to its gossip topic, as soon as the chain is quiet. */
 export function create(node: EarlyContext): RunningFeature {
-  const { mesh, network, config, membership, log } = node
+  const { mesh, network, membership, log } = node
   const topic = paceTopic(membership.meshId)
   let hasJoined = false
+  let isStopped = false
+  let isListening = false
   let unsubscribe = (): void => undefined
 
   function join(): void {
-    if (hasJoined || config.power === 'low' || !isQuiet(mesh.state.policy)) return
+    if (hasJoined || !isQuiet(mesh.state.policy)) return
     hasJoined = true
-    network.pubsub.subscribe(topic)
-    mesh.pace.connect((message) => {
-      if (network.libp2p.getPeers().length === 0) return
-      network
-        .publish(topic, paceCodec.encode(message))
-        .catch((error) => log.forComponent('kairos:mesh').debug('message not sent', { topic, code: codeOf(error) }))
-    })
+    mesh.pace.connect(send, listen)
+  }
+
+  function send(message: PaceMessage): void {
+    if (network.libp2p.getPeers().length === 0) return
+    network
+      .publish(topic, paceCodec.encode(message))
+      .catch((error) => log.forComponent('kairos:mesh').debug('message not sent', { topic, code: codeOf(error) }))
+  }
+
+  function listen(isWanted: boolean): void {
+    if (isStopped || isWanted === isListening) return
+    isListening = isWanted
+    if (isWanted) network.pubsub.subscribe(topic)
+    else network.pubsub.unsubscribe(topic)
   }
 
   return {
@@ -34,7 +44,10 @@ export function create(node: EarlyContext): RunningFeature {
       unsubscribe = mesh.onFinal(join)
       join()
     },
-    stop: async () => unsubscribe(),
+    async stop() {
+      isStopped = true
+      unsubscribe()
+    },
   }
 }
 

@@ -19,6 +19,8 @@ export interface ChainPaceInit {
   onWanted: (height: number) => void
   /** Called when a validator has a later final epoch than this node. */
   onBehind: (height: number) => void
+  /** The time between two looks at the chain, on a node in low power. */
+  pollMs?: number | undefined
 }
 
 /** Asks a quiet chain for the epochs that something waits for, and tells its silence from a halt (protocols/pace/spec.md). */
@@ -29,6 +31,7 @@ export class ChainPace {
   readonly #beats = new Map<string, number>()
   /** Undefined while this node does not take part in the topic. */
   #send: ((message: PaceMessage) => void) | undefined
+  #listen: ((isWanted: boolean) => void) | undefined
   #lastWake = { height: 0, at: -Infinity }
   #aliveAt: number
   /** The keys of the last validator set from which a quorum of heartbeats came. */
@@ -43,7 +46,7 @@ export class ChainPace {
 
   /** How long the chain has given no sign of life here, neither an epoch nor a quorum of heartbeats. */
   get silenceMs(): number {
-    return this.#init.clock.now() - this.#aliveAt
+    return Math.max(0, this.#init.clock.now() - this.#aliveAt - this.#deafMs)
   }
 
   /** The longest time between two signs of life of a healthy chain. */
@@ -52,15 +55,22 @@ export class ChainPace {
     return this.#expectsHeartbeats ? pulseMs(policy) : policy.idleEpochMs
   }
 
-  /** Call it when the node has subscribed to the topic. */
-  connect(send: (message: PaceMessage) => void): void {
+  /**
+   * Call it when the node takes part in the topic.
+   *
+   * @param listen - subscribes to the topic, or leaves it. A node in low power listens only when it needs a sign of life.
+   */
+  connect(send: (message: PaceMessage) => void, listen: (isWanted: boolean) => void): void {
     this.#send = send
+    this.#listen = listen
+    this.#adjustListening()
   }
 
   /** Call it at the start, and after each final epoch. */
   enter(): void {
     this.#aliveAt = this.#init.clock.now()
     this.#beats.clear()
+    this.#adjustListening()
     this.#pulseLater()
   }
 
@@ -122,6 +132,18 @@ export class ChainPace {
     if (at === -Infinity) return
     this.#aliveAt = Math.max(this.#aliveAt, at)
     this.#beatingSet = this.#setName
+    this.#adjustListening()
+  }
+
+  /** After a sign of life, a node in low power does not listen for this long. That time does not count as silence. */
+  get #deafMs(): number {
+    const { pollMs, state } = this.#init
+    const { policy } = state()
+    return pollMs === undefined || !isQuiet(policy) ? 0 : pollMs + pulseMs(policy) / 2
+  }
+
+  #adjustListening(): void {
+    this.#listen?.(this.#init.pollMs === undefined || this.silenceMs > 0)
   }
 
   get #setName(): string {
@@ -146,12 +168,15 @@ export class ChainPace {
     const { self, isIdle } = this.#init
     const state = this.#init.state()
     this.#pulseLater()
+    this.#adjustListening()
     const isValidator = isIdle()
     if (isValidator) {
       this.#takeHeartbeat(self)
       this.#send?.({ type: 'heartbeat', height: state.height })
     }
-    const isInDoubt = this.#expectsHeartbeats && this.silenceMs > 1.5 * pulseMs(state.policy)
+    // A node in low power may have begun to listen up to a pulse late.
+    const pulses = this.#init.pollMs === undefined ? 1.5 : 2.25
+    const isInDoubt = this.#expectsHeartbeats && this.silenceMs > pulses * pulseMs(state.policy)
     if (isInDoubt || (isValidator && awaitsMotions(state)) || [...this.#needs].some((isWaiting) => isWaiting()))
       this.wake()
   }

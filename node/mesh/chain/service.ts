@@ -85,7 +85,8 @@ export class NodeMesh implements MeshService {
         this.#record.application.awaited = height
         this.#validating?.look()
       },
-      onBehind: (height) => this.#follow?.behind(height + 1),
+      onBehind: (height) => (init.pollMs === undefined ? this.#follow?.behind(height + 1) : this.#follow?.look()),
+      pollMs: init.pollMs,
     })
     this.#reports = new ReportFetch({
       reports: () => this.#record.application.reports,
@@ -314,10 +315,13 @@ export class NodeMesh implements MeshService {
     const code = this.#record.application.reports.put(envelope, counted)
     // Count these, because each one uses up part of its author's budget.
     if (code === 'E_REPORT_EPOCH') this.#tally.refused(code)
+    this.#validating?.look()
   }
 
   readonly onSummary: MeshService['onSummary'] = (envelope, summary) => {
-    if (this.#validating !== undefined) this.#record.application.reports.put(envelope, asReport(summary))
+    if (this.#validating === undefined) return
+    this.#record.application.reports.put(envelope, asReport(summary))
+    this.#validating.look()
   }
 
   readonly wholeEpoch: MeshService['wholeEpoch'] = (height) => this.#reader.whole(height)

@@ -72,6 +72,7 @@ function portsOf({ record, validating, attester, reports }: MeshWireInit): BftPo
     report(_peer, _epoch, envelope) {
       const verdict = verdictOf(application.reports.put(envelope))
       reports.arrived()
+      validating()?.look()
       return verdict
     },
     readReports: (epoch, digests) => application.reports.read(epoch, digests),

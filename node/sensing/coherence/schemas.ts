@@ -30,6 +30,14 @@ export const globalCoherence = z
     dissenters: z.array(z.string()).describe('Names of the nodes whose reports count and disagree with the mesh'),
     rhythm: z.number().exactOptional().describe('The ω whose reports count, in rad/s'),
     otherRhythm: z.array(z.string()).exactOptional().describe('Names of the nodes that count as zero for their ω'),
+    asOf: z
+      .object({ epoch: count, time: z.string() })
+      .exactOptional()
+      .describe('The epoch that these values come from, on a node that does not hear the summaries as they are sent'),
+    isFalseAlarmUnknown: z
+      .literal(true)
+      .exactOptional()
+      .describe('The epoch came without its summaries, so `falseAlarm` is only the upper bound 1'),
   })
   .meta({ id: 'GlobalCoherence' })
 export type GlobalCoherence = z.output<typeof globalCoherence>

@@ -9,10 +9,12 @@ export function coherenceText(value: CoherenceValue): string {
 export function globalText(value: GlobalCoherence): string {
   const { magnitudeSquared, collapsed, weightReporting, weightAgreeing, dissenters, falseAlarm } = value
   const dissent = dissenters.length === 0 ? '' : `, dissent: ${dissenters.join(', ')}`
-  const { otherRhythm = [] } = value
+  const { otherRhythm = [], asOf } = value
   const apart = otherRhythm.length === 0 ? '' : `, on another rhythm: ${otherRhythm.join(', ')}`
+  const alarm = value.isFalseAlarmUnknown ? 'a full node shows the false-alarm rate' : chance(falseAlarm)
+  const since = asOf === undefined ? '' : `, as of epoch ${asOf.epoch} at ${asOf.time.replace(/\.\d+Z$/, 'Z')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`
-  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}${apart}; ${chance(falseAlarm)})`
+  return `|T|² ${magnitudeSquared.toFixed(3)}${collapsed ? ', collapsed' : ''} (${weights}${dissent}${apart}; ${alarm})${since}`
 }
 
 /** Chance that noise alone looks like this. */

@@ -37,6 +37,7 @@ export class Reporting {
 
   take(bytes: Uint8Array): void {
     this.#life.application.reports.put(bytes)
+    this.#life.mesh?.look()
   }
 
   give(to: MeshNode, epoch: number, digests: readonly Uint8Array[]): void {

@@ -122,9 +122,9 @@ describe('local mesh, without processes', () => {
     expect(lines).to.deep.equal([
       [],
       [],
-      ['epoch 1234: agreed that the mesh has collapsed, |T|² 0.953'],
+      ['epoch 1234: agreed that the mesh has collapsed, mean |T|² 0.953'],
       [],
-      ['epoch 1234: agreed that the mesh has broken, |T|² 0.850'],
+      ['epoch 1234: agreed that the mesh has broken, mean |T|² 0.850'],
     ])
   })
 

@@ -44,6 +44,8 @@ export interface Change {
   bytes?: Uint8Array
   /** The checksum of the file, if it has just been written. */
   checksum?: Uint8Array
+  /** The change need not be synced, because a later commit will do that. */
+  isDeferred?: boolean
 }
 
 /**
@@ -144,13 +146,17 @@ export class BlockIndex {
     onAccepted?.()
     const totals = changes.reduce(counted, this.#totals)
     this.#totals = totals
+    const sync = changes.length === 0 || changes.some(({ isDeferred }) => isDeferred !== true)
     try {
-      await opened.database.batch([
-        { sublevel: opened.rows, writes: changes.map(rowWrite) },
-        { sublevel: opened.packed, writes: changes.flatMap(packedWrite) },
-        { sublevel: opened.checksums, writes: changes.flatMap(checksumWrite) },
-        { sublevel: opened.meta, writes: [totalsWrite(totals)] },
-      ])
+      await opened.database.batch(
+        [
+          { sublevel: opened.rows, writes: changes.map(rowWrite) },
+          { sublevel: opened.packed, writes: changes.flatMap(packedWrite) },
+          { sublevel: opened.checksums, writes: changes.flatMap(checksumWrite) },
+          { sublevel: opened.meta, writes: [totalsWrite(totals)] },
+        ],
+        { sync },
+      )
       this.#durable = totals
     } catch (error) {
       // All later writes fail too.

@@ -43,6 +43,7 @@ export interface BlockStoreInit {
 type Check = 'hash' | 'checksum'
 
 interface Keeping {
+  isDeferred: boolean
   /** A row whose file is gone. */
   known: Row | undefined
   /** Ends the claim on the quota. */
@@ -66,6 +67,8 @@ export class BlockStorage {
   #adopting: Promise<void> | undefined
   #isAdopted = false
   /** Bytes of blocks that are being written and not yet counted by the index. */
+  /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
+  readonly #deferred = { written: 0, synced: 0 }
   #claimed = 0
   #failed: CodedError | undefined
 
@@ -132,8 +135,8 @@ export class BlockStorage {
     return this.#opened().list(after, limit)
   }
 
-  async put(cid: CID, bytes: Uint8Array): Promise<void> {
-    await this.#write([cid], () => this.#store(cid, bytes))
+  async put(cid: CID, bytes: Uint8Array, isDeferred = false): Promise<void> {
+    await this.#write([cid], () => this.#store(cid, bytes, isDeferred))
   }
 
   /** @param check - with `checksum`, a file that matches its stored checksum is not hashed */
@@ -181,40 +184,50 @@ export class BlockStorage {
     this.#init.onFatal?.(error)
   }
 
-  async #store(cid: CID, bytes: Uint8Array): Promise<void> {
+  async #store(cid: CID, bytes: Uint8Array, isDeferred: boolean): Promise<void> {
     const recent = this.#recent.get(textOf(cid.multihash))
-    if (recent !== undefined) return this.#learn(cid, recent)
+    if (recent !== undefined) return this.#reuse(cid, recent, isDeferred)
     const known = await this.#row(cid.multihash)
     if (known !== undefined && (known.packed || (await this.#files.sizeOf(cid.multihash)) === known.bytes)) {
-      return this.#learn(cid, known)
+      return this.#reuse(cid, known, isDeferred)
     }
     const release = this.#claim(bytes.byteLength)
     try {
-      await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release }))
+      await this.#room.write(bytes.byteLength, () => this.#keep(cid, bytes, { known, release, isDeferred }))
     } finally {
       release()
     }
     this.#init.onStored(cid)
   }
 
-  async #keep({ multihash, code }: CID, bytes: Uint8Array, { known, release }: Keeping): Promise<void> {
+  async #keep({ multihash, code }: CID, bytes: Uint8Array, { known, release, isDeferred }: Keeping): Promise<void> {
     const packed = bytes.byteLength < PACKED_BELOW_BYTES
     const row = { bytes: bytes.byteLength, packed, codecs: [code] }
     const change = {
       key: multihash.bytes,
       row,
       before: known,
-      ...(packed ? { bytes } : { checksum: checksumOf(bytes) }),
+      ...(packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }),
     }
     if (!packed) await this.#files.write(multihash, bytes)
     try {
       await this.#opened().commit([change], release)
+      if (isDeferred) this.#deferred.written += 1
       this.#recent.set(textOf(multihash), row)
     } catch (error) {
       // The row may or may not exist. The next start checks, and until then the files are consulted.
       this.#isAdopted = false
       throw error
     }
+  }
+
+  /** The stored copy may not be synced yet, and this caller may depend on it. */
+  async #reuse(cid: CID, row: Row, isDeferred: boolean): Promise<void> {
+    await this.#learn(cid, row)
+    const { written, synced } = this.#deferred
+    if (isDeferred || written === synced) return
+    await this.#opened().commit([])
+    this.#deferred.synced = Math.max(written, this.#deferred.synced)
   }
 
   async #learn(cid: CID, row: Row): Promise<void> {

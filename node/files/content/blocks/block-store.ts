@@ -18,6 +18,13 @@ export interface ListedBlock {
   bytes: number
 }
 
+export interface PutOptions {
+  /** A full store first makes room, unless this is false. */
+  makeRoom?: boolean
+  /** A small block is synced only with the next ordinary put. The caller must put it again after a crash. */
+  isDeferred?: boolean
+}
+
 type Bytes = Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /** The limit on bytes that are being written. Further writers wait. */
@@ -100,11 +107,11 @@ export class BlockStore implements Blockstore {
   }
 
   /**
-   * Resolves when the block survives a power cut. A full store first makes room, unless `makeRoom` is false.
+   * Resolves when the block survives a power cut, unless it is deferred.
    *
    * @throws {CodedError} E_BLOCK_TOO_LARGE, E_QUOTA, E_HASH_UNSUPPORTED, E_DISK_FULL, E_STORAGE_*
    */
-  async put(cid: CID, value: Bytes, options?: AbortOptions & { makeRoom?: boolean }): Promise<CID> {
+  async put(cid: CID, value: Bytes, options?: AbortOptions & PutOptions): Promise<CID> {
     options?.signal?.throwIfAborted()
     const bytes = value instanceof Uint8Array ? value : await collect(value)
     const { maxBlockBytes } = this.#init
@@ -112,7 +119,8 @@ export class BlockStore implements Blockstore {
     if (isIdentity(cid)) return cid
     requireCheckable(cid)
     const makeRoom = options?.makeRoom === false ? undefined : this.#init.makeRoom
-    await withRoom(() => this.#inOrder(bytes.byteLength, () => this.#shelf.put(cid, bytes)), makeRoom, options?.signal)
+    const put = (): Promise<void> => this.#shelf.put(cid, bytes, options?.isDeferred)
+    await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
     return cid
   }
 

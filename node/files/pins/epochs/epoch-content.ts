@@ -48,7 +48,8 @@ interface Segment {
 
 /**
  * Stores final epochs as content: each header and list under its CID, and one root per 256 epochs, which the cell's
- * leader pins. This happens after an epoch is final, so a failure here does not delay the chain.
+ * leader pins. This happens after an epoch is final, so a failure here does not delay the chain. An epoch can be
+ * fetched at once, but only the root is synced: a restart stores the last two segments again.
  *
  * This content is a convenience, because the chain has its own store. It therefore stays within a budget, gives way to
  * users' content, and deletes its own blocks when they are unpinned.
@@ -162,7 +163,7 @@ export class EpochContent implements Service {
     if (segment === undefined) return
     const blocks = blocksOf(epoch)
     segment.headers.push(blocks[0].cid)
-    await this.#store(segment, blocks)
+    await this.#store(segment, blocks, true)
     if (height < to || this.#segment !== segment) return
     const root = rootOf(mesh.state.mesh, segment, segment.headers)
     await this.#store(segment, [root])
@@ -170,14 +171,14 @@ export class EpochContent implements Service {
     if (this.#segment === segment) this.#completed(segment)
   }
 
-  async #store(segment: Segment, blocks: readonly Block[]): Promise<void> {
+  async #store(segment: Segment, blocks: readonly Block[], isDeferred = false): Promise<void> {
     const { content, mesh, budgetBytes } = this.#init
     segment.bytes += blocks.reduce((sum, { bytes }) => sum + bytes.byteLength, 0)
     if (mesh.keep > 0 && this.#pinnedBytes + this.#leasedBytes() > budgetBytes) await this.#keepBudget()
     // The header comes first, so that it leads to every block of an abandoned segment.
     const [first, ...others] = blocks
     const put = ({ cid, bytes }: Block): Promise<void> =>
-      content.put(cid, bytes, segment.lease, { makeRoom: mesh.keep === 0 })
+      content.put(cid, bytes, segment.lease, { makeRoom: mesh.keep === 0, isDeferred })
     await put(first!)
     await Promise.all(others.map(put))
   }

@@ -104,9 +104,11 @@ export class SummaryView {
 
   global(): GlobalCoherence {
     const final = this.#final
-    const isThin = final !== undefined && this.#cells.size === 0 && final.staleAt >= this.#init.now()
     const { global } = this.#weigh()
-    return isThin ? { ...global, ...valueIn(final.header) } : global
+    if (final === undefined || final.staleAt < this.#init.now()) return global
+    const { header } = final
+    const asOf = { epoch: header.height, time: new Date(header.time).toISOString() }
+    return { ...global, ...(this.#cells.size === 0 && valueIn(header)), asOf }
   }
 
   cells(): CellRow[] {
@@ -200,7 +202,8 @@ function namesOf(sites: readonly WeightedSite[], nameOf: SummaryViewInit['nameOf
 function valueIn({ t, median, decision }: EpochHeader): Partial<GlobalCoherence> {
   const { collapsed, reportingWeight, agreeingWeight, totalWeight } = decision
   const weights = { weightReporting: reportingWeight / totalWeight, weightAgreeing: agreeingWeight / totalWeight }
-  return totalWeight === 0 ? {} : { ...pointOf(t), median: pointOf(median).t, collapsed, ...weights }
+  if (reportingWeight === 0) return {}
+  return { ...pointOf(t), median: pointOf(median).t, collapsed, ...weights, isFalseAlarmUnknown: true }
 }
 
 function pointOf([re, im]: ComplexQ30): Pick<GlobalCoherence, 't' | 'magnitudeSquared'> {

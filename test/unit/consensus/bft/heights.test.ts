@@ -56,20 +56,20 @@ describe('mesh driver: one height after another', () => {
     await node.clock.pass(1500)
     expect(started(node), 'a proposal does not end this wait').to.deep.equal([1, 2])
     node.application.isIncomplete = false
-    await node.clock.pass(20)
+    node.mesh.look()
+    await settle()
     expect(started(node)).to.deep.equal([1, 2, 3])
   })
 
-  it('begins almost at once when the application is complete only a little late', async () => {
+  it('keeps waiting when a look finds the application still incomplete', async () => {
     node.pace = { epochMs: 1000, idleEpochMs: 1000 }
     await begin()
     node.application.isIncomplete = true
     await decideHere(1)
     await node.clock.pass(1001)
+    node.mesh.look()
+    await settle()
     expect(started(node)).to.deep.equal([1])
-    node.application.isIncomplete = false
-    await node.clock.pass(2)
-    expect(started(node)).to.deep.equal([1, 2])
   })
 
   it('a proposal of the next height by its proposer ends the wait, and the engine gets it', async () => {

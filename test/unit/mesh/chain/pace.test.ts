@@ -15,7 +15,12 @@ const withPolicy = (state: MeshState, policy: object): MeshState => ({
 })
 
 describe('the pace of a quiet chain', () => {
-  function scene({ version = 3 as 2 | 3, policy = QUIET, isIdle = true } = {}) {
+  function scene({
+    version = 3 as 2 | 3,
+    policy = QUIET,
+    isIdle = true,
+    pollMs = undefined as number | undefined,
+  } = {}) {
     const state = withPolicy(new TestMesh({ a: 1, b: 1, c: 1, d: 1 }, {}, version).state, policy)
     const [self, ...others] = state.validators.map(({ key }) => key)
     const [clock, sent, behind] = [new VirtualClock(), [] as PaceMessage[], [] as number[]]
@@ -26,16 +31,23 @@ describe('the pace of a quiet chain', () => {
       isIdle: () => isIdle,
       onWanted: () => undefined,
       onBehind: (height) => behind.push(height),
+      pollMs,
     })
-    pace.connect((message) => sent.push(message))
+    let isListening = false
+    pace.connect(
+      (message) => sent.push(message),
+      (isWanted) => (isListening = isWanted),
+    )
     pace.enter()
+    const heard = { pulses: 0 }
     async function pulses(count: number, beating: readonly Uint8Array[]): Promise<void> {
       for (let at = 0; at < count; at++) {
         await clock.pass(PULSE_MS)
-        for (const key of beating) pace.receive(key, { type: 'heartbeat', height: 0 })
+        heard.pulses += Number(isListening)
+        for (const key of isListening ? beating : []) pace.receive(key, { type: 'heartbeat', height: 0 })
       }
     }
-    return { pace, others, clock, sent, behind, pulses, wakes: () => sent.filter(({ type }) => type === 'wake') }
+    return { pace, heard, others, clock, sent, behind, pulses, wakes: () => sent.filter(({ type }) => type === 'wake') }
   }
 
   it('counts the heartbeats of a quorum as a sign of life, and asks for no epoch', async () => {
@@ -48,6 +60,14 @@ describe('the pace of a quiet chain', () => {
     const { pace, others, pulses, wakes } = scene()
     await pulses(2, others.slice(0, 1))
     expect([pace.silenceMs, wakes()]).to.deep.equal([2 * PULSE_MS, [{ type: 'wake', height: 1 }]])
+  })
+
+  it('listens once a minute in low power, and counts the silence from then on', async () => {
+    const { pace, heard, others, pulses, wakes } = scene({ isIdle: false, pollMs: 60_000 })
+    await pulses(21, others)
+    expect([heard.pulses, pace.silenceMs, pace.signEveryMs, wakes()]).to.deep.equal([3, 0, PULSE_MS, []])
+    await pulses(13, [])
+    expect(pace.silenceMs).to.equal(6.5 * PULSE_MS)
   })
 
   it('sends no heartbeat while this validator is deciding an epoch', async () => {

@@ -138,6 +138,16 @@ describe('BlockStore', () => {
     })
   }
 
+  it('has a deferred block at once, and after it is put again and the store is reopened', async () => {
+    const [store, block] = [await openStore(), await blockOf(randomBytes(SMALL))]
+    await store.put(block.cid, block.bytes, { isDeferred: true })
+    expect(await holds(store, block)).to.equal(true)
+    await store.put(block.cid, block.bytes)
+    await store.close()
+    const reopened = await openStore()
+    expect([await holds(reopened, block), await reopened.usedBytes()]).to.deep.equal([true, SMALL])
+  })
+
   it('takes a block of 2 MiB and one of no bytes, and refuses one byte more', async () => {
     const store = await openStore()
     for (const block of [...(await randomBlocks(1, MAX_BLOCK_BYTES)), await blockOf(new Uint8Array())]) {
