@@ -14,7 +14,9 @@ import { heldAgainst, type Figure, type Report } from './figure.ts'
 const BASELINE = 'e8906e12'
 /** `BENCH_EPOCHS` sets how many epochs are watched under load. It takes 100 to tell 99 % from 100 %. */
 const EPOCHS = Number(process.env['BENCH_EPOCHS'] ?? 100)
+const BEFORE_SUMMARIES = '754b92c'
 const SETTLE_MS = 3000
+const SETTLED_MS = 110_000
 const CPU_MS = 8000
 const READY_MS = 280_000
 const SITES = NODES.filter(({ column }) => column !== null).length
@@ -39,11 +41,29 @@ export async function benchEpochs(): Promise<Report> {
   }
 }
 
+/** Measures the local mesh two minutes after its start, against the last release without summaries. */
+export async function settledMeshFigures(): Promise<Figure[]> {
+  const folder = await mkdtemp(join(tmpdir(), 'kairos-epochs-'))
+  const settled = async (mesh: string): Promise<Figure> => {
+    await delay(SETTLED_MS)
+    return { ...(await cpuOf(mesh)), name: 'local mesh: CPU two minutes after its start' }
+  }
+  try {
+    const sources = await baselineIn(join(folder, 'sources'), BEFORE_SUMMARIES)
+    const before = sources === undefined ? undefined : await withMesh(sources, join(folder, 'before'), settled)
+    const baseline = before && { ...before, name: `${before.name}, at commit ${BEFORE_SUMMARIES}` }
+    const now = heldAgainst(await withMesh(ROOT, join(folder, 'now'), settled), baseline, '≤', 0.5)
+    return baseline === undefined ? [now] : [now, baseline]
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
 /** @returns undefined if the history does not reach back to the baseline */
-async function baselineIn(sources: string): Promise<string | undefined> {
+async function baselineIn(sources: string, commit = BASELINE): Promise<string | undefined> {
   await mkdir(sources)
   try {
-    const input = execFileSync('git', ['archive', BASELINE], { cwd: ROOT, maxBuffer: 2 ** 29, stdio: 'pipe' })
+    const input = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 29, stdio: 'pipe' })
     execFileSync('tar', ['-x', '-C', sources], { input })
   } catch {
     return undefined

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { canCutPower } from '../helpers/cell-power.ts'
 import { BIN, cleanEnv } from '../helpers/kairos.ts'
 import { LONGEST_START_MS, pidOf, Stage } from '../helpers/processes.ts'
+import { settledMeshFigures } from './epochs.ts'
 import type { Figure, Report } from './figure.ts'
 
 const DAY_MS = 86_400_000
@@ -22,8 +23,13 @@ interface Counts {
   syncs: string[]
 }
 
-/** A lone node without a signal, in a new mesh. The counts of one window are scaled to a day. */
 export async function benchIdle(): Promise<Report> {
+  const { figures, remarks } = await loneNode()
+  return { figures: [...figures, ...(await settledMeshFigures())], remarks }
+}
+
+/** A lone node without a signal, in a new mesh. The counts of one window are scaled to a day. */
+async function loneNode(): Promise<Report> {
   if (!canCutPower()) throw new Error('this benchmark counts syncs with strace: install it, and allow it to trace')
   const stage = await Stage.open()
   try {

@@ -146,8 +146,29 @@ class Crowd {
     }
     const [init, at] = [{ world, cell, peer, tell, publish }, cell.members.indexOf(peer)]
     if (cell.isLying) return at === 0 ? lyingOperator(init) : silentMember(init)
-    if (at >= (world.options.stolen ?? 0)) return honestMember(init)
+    if (at >= (world.options.stolen ?? 0)) return this.#watch(honestMember(init))
     return at === 0 ? new Thief(init) : silentMember(init)
+  }
+
+  #watch(member: Member): Member {
+    const { options, time, watched } = this.#world
+    const { onInput } = options
+    if (onInput === undefined || member.peer !== watched) return member
+    return {
+      ...member,
+      report(bytes) {
+        onInput({ type: 'report', at: time.now, bytes })
+        member.report(bytes)
+      },
+      receive(from, message) {
+        onInput({ type: 'cell', at: time.now, from: from.key, bytes: cellMessageCodec.encode(message) })
+        member.receive(from, message)
+      },
+      summary(summary, bytes) {
+        onInput({ type: 'summary', at: time.now, bytes })
+        member.summary(summary, bytes)
+      },
+    }
   }
 
   /** A node's gossip would drop most forgeries. Here they all reach the validators' pools, which must refuse them. */
