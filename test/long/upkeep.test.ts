@@ -21,6 +21,7 @@ describe('stops, faults and low power in a cell of three', function () {
   })
 
   it('hands the chain over before its only validator stops, and lets nobody else stop meanwhile', async () => {
+    await did('a', 'validators', 'move', 'policy', 'idleEpochMs=2s')
     expect(await did('b', 'stable', '--without', 'a', '--wait')).to.include('other members vote on epochs')
     await cell().end('a')
     const stoppedAt = await height('b')

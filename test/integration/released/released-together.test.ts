@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import type { CellDocument, EpochRow, PinListDocument, QueryRow } from '../../../node/operations.ts'
+import type { CellDocument, EpochRow, PinListDocument, QueryRow, ValidatorsDocument } from '../../../node/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { document, eventually, LONGEST_START_MS, Stage, type RunningProcess } from '../../helpers/processes.ts'
 import { RELEASES } from '../../helpers/releases.ts'
@@ -195,6 +195,21 @@ for (const release of RELEASES) {
         const { stderr } = await stage.kairos('late', ['join', ticket, '--name', 'late', ...PROFILE], binOf('old'))
         expect(stderr).to.include('E_VERSION_UNSUPPORTED')
         await stage.did('late', ['join', ticket, '--name', 'late', ...PROFILE])
+      })
+
+    if (knowsVersion5)
+      it('decide epochs in a quiet chain whose validator is the old node', async () => {
+        type Status = { chain: { role: string; problem: unknown } }
+        const chainOf = async (node: string) => (await read<Status>(node, 'status')).chain
+        for (const idleEpochMs of [3_600_000, 7_200_000]) {
+          await did('new', 'validators', 'move', 'policy', `idleEpochMs=${idleEpochMs}`)
+          for (const node of ['old', 'new'])
+            await eventually(`the policy holds at ${node}`, async () => {
+              return (await read<ValidatorsDocument>(node, 'validators')).policy.idleEpochMs === idleEpochMs
+            })
+        }
+        expect(await chainOf('old')).to.include({ role: 'validator', problem: null })
+        expect(await chainOf('new')).to.include({ problem: null })
       })
 
     if (knowsVersion5)

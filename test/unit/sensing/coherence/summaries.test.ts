@@ -4,6 +4,7 @@ import { summariesIn } from '../../../../consensus/chain/summary.ts'
 import type { ComplexQ30 } from '../../../../consensus/chain/types.ts'
 import { hex } from '../../../../consensus/chain/index.ts'
 import { CellRoster } from '../../../../node/sensing/coherence/summaries/roster.ts'
+import { globalText } from '../../../../node/sensing/coherence/text.ts'
 import { SummaryView } from '../../../../node/sensing/coherence/summaries/view.ts'
 import { TestMesh, TestNode } from '../../consensus/chain/mesh.ts'
 
@@ -93,6 +94,7 @@ describe('the live value from summaries', () => {
     view.putFinal(header, [])
     now = mesh.state.policy.idleEpochMs
     expect(view.global()).to.deep.include({ t: header.t.map((part) => part / ONE), collapsed: true })
+    expect(globalText(view.global())).to.include(`shows the false-alarm rate), as of epoch ${header.height} at 20`)
     now *= 2
     expect(view.global()).to.include({ weightReporting: 0, collapsed: false })
   })

@@ -226,9 +226,11 @@ function phase({ status: { global } }: Known): TemplateResult {
     '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}',
     agree,
     decimal(magnitudeSquared, 2),
-    chance(falseAlarm),
+    global.isFalseAlarmUnknown ? t('not known on this node') : chance(falseAlarm),
   )
-  return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), figures)
+  const { asOf } = global
+  const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, new Date(asOf.time).toLocaleTimeString())
+  return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), since ? `${since} ${figures}` : figures)
 }
 
 function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError | undefined): TemplateResult {
