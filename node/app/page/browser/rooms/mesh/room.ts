@@ -8,7 +8,7 @@ import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
 import type { PinStatus } from '../../../../../files/pins/schemas.ts'
 import type { showStatus } from '../../../../../ops/status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
-import { chance, count, decimal, milliseconds } from '../../format.ts'
+import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problemOfPart, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
@@ -229,7 +229,7 @@ function phase({ status: { global } }: Known): TemplateResult {
     global.isFalseAlarmUnknown ? t('not known on this node') : chance(falseAlarm),
   )
   const { asOf } = global
-  const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, new Date(asOf.time).toLocaleTimeString())
+  const since = asOf && t('As of epoch {0}, at {1}.', asOf.epoch, shortTime(Date.parse(asOf.time) / 1000, 1))
   return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), since ? `${since} ${figures}` : figures)
 }
 
