@@ -35,8 +35,18 @@ async function latencies(): Promise<Figure[]> {
   const among = `among 1000 nodes with links of ${LINK_MS} ms`
   const finalMs = Math.max(slowestMs, PERIOD_MS) - LINK_MS + 2 * HOPS_OF_ROUND * LINK_MS
   return [
-    { name: `simulated: from an epoch to the last summary for the next, ${among}`, value: slowestMs, unit: 'ms', target: '≤ 1000' },
-    { name: `derived: from a report to the final epoch that counts it, beyond the interval, ${among}`, value: finalMs, unit: 'ms', target: '≤ 1000' },
+    {
+      name: `simulated: from an epoch to the last summary for the next, ${among}`,
+      value: slowestMs,
+      unit: 'ms',
+      target: '≤ 1000',
+    },
+    {
+      name: `derived: from a report to the final epoch that counts it, beyond the interval, ${among}`,
+      value: finalMs,
+      unit: 'ms',
+      target: '≤ 1000',
+    },
   ]
 }
 
@@ -52,7 +62,10 @@ async function fedFigures(): Promise<Figure[]> {
     for (const role of ['validator', 'site']) {
       const command = [join(import.meta.dirname, 'scale-replay.ts'), folder, role]
       const { cpu, rssMb } = JSON.parse((await promisify(execFile)(process.execPath, command)).stdout)
-      const [name, isValidator] = [`measured without a network: a ${role} among ${OPTIONS.sites} nodes`, role !== 'site']
+      const [name, isValidator] = [
+        `measured without a network: a ${role} among ${OPTIONS.sites} nodes`,
+        role !== 'site',
+      ]
       figures.push({ name: `${name}, CPU`, value: cpu, unit: '% of a core', ...(isValidator && { target: '≤ 50' }) })
       if (isValidator) figures.push({ name: `${name}, RSS`, value: rssMb, unit: 'MB', target: '≤ 400' })
     }

@@ -16,7 +16,9 @@ import { CREATED, CrowdWorld, PERIOD_MS, type CrowdOptions, type Input } from '.
 const WARM_EPOCHS = 2
 
 const [folder, role] = process.argv.slice(2) as [string, string]
-const { options, inputs }: { options: CrowdOptions; inputs: Input[] } = deserialize(await readFile(join(folder, 'inputs')))
+const { options, inputs }: { options: CrowdOptions; inputs: Input[] } = deserialize(
+  await readFile(join(folder, 'inputs')),
+)
 const world = new CrowdWorld(options)
 const [peer, ports, isValidator] = [world.watched, createEpochPorts(world.mesh), role === 'validator']
 const cell = world.cells.find(({ members }) => members.includes(peer))!

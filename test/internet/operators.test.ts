@@ -25,7 +25,10 @@ describe('four operators of whom three are hidden', () => {
           await writeFile(`${host.path}.json`, entry)
         }),
       )
-      await writeFile(genesis, await server.did(['genesis', 'create', '--idle-epoch', '10s', ...founders.map(({ path }) => `${path}.json`)]))
+      await writeFile(
+        genesis,
+        await server.did(['genesis', 'create', '--idle-epoch', '10s', ...founders.map(({ path }) => `${path}.json`)]),
+      )
       await Promise.all(founders.map((host) => host.did(['init', '--genesis', genesis, '--profile', 'server'])))
       await server.start()
       const bootstrap = `/ip4/${server.address}/tcp/18789/p2p/${await peerIdOf(server)}`

@@ -14,7 +14,9 @@ describe('the page, for people of other languages and for who stays long', () =>
     stage = await Stage.open()
     // Founded 20 days ago: what its genesis says is no longer worth anything.
     const env = clockOff(-20 * 24 * 60)
-    await kairos(['--path', stage.path('one'), 'init', '--name', 'one', '--idle-epoch', '2s', '--profile', 'test'], { env })
+    await kairos(['--path', stage.path('one'), 'init', '--name', 'one', '--idle-epoch', '2s', '--profile', 'test'], {
+      env,
+    })
     await (await stage.runApart('one', [], { env })).stop()
     const now = Date.now()
     await stage.run('one')
