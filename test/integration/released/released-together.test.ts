@@ -202,7 +202,7 @@ for (const release of RELEASES) {
         type Status = { chain: { role: string; problem: unknown } }
         const chainOf = async (node: string) => (await read<Status>(node, 'status')).chain
         for (const idleEpochMs of [3_600_000, 7_200_000]) {
-          await did('new', 'validators', 'move', 'policy', `idleEpochMs=${idleEpochMs}`)
+          await did('old', 'validators', 'move', 'policy', `idleEpochMs=${idleEpochMs}`)
           for (const node of ['old', 'new'])
             await eventually(`the policy holds at ${node}`, async () => {
               return (await read<ValidatorsDocument>(node, 'validators')).policy.idleEpochMs === idleEpochMs
