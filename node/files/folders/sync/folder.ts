@@ -5,8 +5,8 @@ import { checkMarker } from './marker.ts'
 import { isConflictCopy, OWN_DIRECTORY } from './names.ts'
 import type { SyncOptions } from './ports.ts'
 import { SyncIndex } from './sync-index.ts'
-import { parentOf, Tree } from './tree.ts'
-import type { LocalEntry, RemoteEntry } from './tree.ts'
+import { childOf, parentOf, Tree } from './tree.ts'
+import type { AnyEntry, LocalEntry, RemoteEntry } from './tree.ts'
 
 /** What the scanner, the writer and the merger share about one folder. */
 export class Folder {
@@ -30,9 +30,9 @@ export class Folder {
     this.disk = disk
     this.#root = options.directory
     this.index = new SyncIndex(disk, options.stateDirectory, options.marker)
-    this.remote = new Tree((path) => this.unsettled.add(path))
-    this.local = new Tree((path, entry) => {
-      this.unsettled.add(path)
+    this.remote = new Tree((path, entry, old) => this.#changed(path, entry, old))
+    this.local = new Tree((path, entry, old) => {
+      this.#changed(path, entry, old)
       if (entry?.kind !== 'directory') onNoDirectory(path)
       if (entry?.kind === 'file' && isConflictCopy(path)) this.conflicts.add(path)
       else this.conflicts.delete(path)
@@ -70,6 +70,20 @@ export class Folder {
   /** Also checks the directories above the path, so that nothing is read or written through a link. */
   async checkDirectories(path: string): Promise<void> {
     for (; path !== ''; path = parentOf(path)) await this.checkDirectory(path)
+  }
+
+  #changed(path: string, entry: AnyEntry, old: AnyEntry): void {
+    this.unsettled.add(path)
+    // The planner does not look below a blocked or ignored path, so it may have missed changes there.
+    if (entry?.kind !== 'directory' || (old?.kind !== 'blocked' && old?.kind !== 'ignored')) return
+    for (const tree of [this.index.base, this.local, this.remote]) this.#unsettleBelow(tree, path)
+  }
+
+  #unsettleBelow(tree: Pick<Tree<NonNullable<AnyEntry>>, 'children'>, path: string): void {
+    for (const name of tree.children(path).keys()) {
+      this.unsettled.add(childOf(path, name))
+      this.#unsettleBelow(tree, childOf(path, name))
+    }
   }
 
   unsettleAll(): void {

@@ -119,7 +119,7 @@ class Loop implements FolderSync {
 
   #state(): SyncStatus['state'] {
     if (this.#merger.folder.index.notes.paused !== null) return 'paused'
-    if (this.#failure !== undefined) return 'failed'
+    if (this.#failure !== undefined && this.#merger.transfer === undefined) return 'failed'
     if (this.#isRunning || this.#isDue) return 'syncing'
     return this.#merger.skipped.length > 0 ? 'incomplete' : 'in sync'
   }

@@ -37,12 +37,12 @@ const EMPTY: ReadonlyMap<string, never> = new Map<string, never>()
 /** Holds entries by path. The top directory has the empty path and no entry. */
 export class Tree<Entry extends NonNullable<AnyEntry>> {
   readonly #directories = new Map<string, Map<string, Entry>>()
-  readonly #onChange: ((path: string, entry: Entry | undefined) => void) | undefined
+  readonly #onChange: ((path: string, entry: Entry | undefined, old: Entry | undefined) => void) | undefined
   size = 0
   files = 0
   bytes = 0
 
-  constructor(onChange?: (path: string, entry: Entry | undefined) => void) {
+  constructor(onChange?: (path: string, entry: Entry | undefined, old: Entry | undefined) => void) {
     this.#onChange = onChange
   }
 
@@ -69,7 +69,7 @@ export class Tree<Entry extends NonNullable<AnyEntry>> {
     else this.#directories.set(parent, siblings)
     this.#count(old, -1)
     this.#count(entry, 1)
-    this.#onChange?.(path, entry)
+    this.#onChange?.(path, entry, old)
   }
 
   *entries(): Generator<[string, Entry]> {

@@ -1,0 +1,111 @@
+import { expect } from 'chai'
+import * as fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { extract } from '../../../../node/files/folders/sync/extract.ts'
+import { startSync } from '../../../../node/files/folders/sync/loop.ts'
+import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
+import type { FolderSync } from '../../../../node/files/folders/sync/ports.ts'
+import { MemoryVersions } from '../../../helpers/folder-devices.ts'
+import { until } from '../../../helpers/until.ts'
+
+describe('the sync loop on a real disk', function () {
+  this.timeout(120_000)
+  let root: string
+  let versions: MemoryVersions
+  let loops: FolderSync[]
+  let markers: Record<string, string>
+  const at = (path: string) => join(root, path)
+  const read = (path: string) => fs.readFileSync(at(path), 'utf8')
+  const write = (path: string, text: string, mode?: number) => {
+    fs.mkdirSync(dirname(at(path)), { recursive: true })
+    fs.writeFileSync(at(path), text, { mode })
+  }
+  const start = async (device: string) => {
+    const marker = (markers[device] ??= await markFolder(at(device)))
+    const places = { directory: at(device), stateDirectory: at(`${device}-state`) }
+    const loop = await startSync({ ...places, marker, device, store: versions.storeFor(device), readOnly: () => false, now: Date.now })
+    loops.push(loop)
+    return loop
+  }
+
+  beforeEach(() => {
+    root = fs.mkdtempSync(join(tmpdir(), 'k-sync-'))
+    versions = new MemoryVersions()
+    loops = []
+    markers = {}
+  })
+
+  afterEach(async () => {
+    for (const loop of loops) await loop.stop()
+    fs.rmSync(root, { recursive: true })
+  })
+
+  it('notices files in new nested directories by itself', async () => {
+    const a = await start('a')
+    await until(() => a.status().state === 'in sync')
+    write('a/x/y/z/f', 'one')
+    await until(() => versions.contents()['x/y/z/f'] === 'one' && a.status().state === 'in sync')
+    expect(a.status()).to.include({ files: 1, bytes: 3 })
+  })
+
+  it('carries the executable bit and the time, and keeps a private file private', async () => {
+    write('a/run', 'one', 0o755)
+    write('a/key', 'one')
+    write('b/key', 'one', 0o600)
+    fs.utimesSync(at('a/run'), 1000, 1000)
+    const [a, b] = [await start('a'), await start('b')]
+    for (const loop of [a, b]) await loop.syncNow()
+    write('a/key', 'two')
+    for (const loop of [a, b]) await loop.syncNow()
+    expect(fs.statSync(at('b/run')).mode & 0o100).to.equal(0o100)
+    expect(fs.statSync(at('b/run')).mtimeMs).to.equal(1_000_000)
+    expect([read('b/key'), fs.statSync(at('b/key')).mode & 0o777]).to.deep.equal(['two', 0o600])
+  })
+
+  it('reports a symbolic link, and writes nothing through it', async () => {
+    write('a/d/f', 'one')
+    await (await start('a')).syncNow()
+    for (const name of ['b', 'outside']) fs.mkdirSync(at(name))
+    fs.symlinkSync(at('outside'), at('b/d'))
+    const b = await start('b')
+    await until(() => b.status().state === 'incomplete')
+    expect(b.status().skipped).to.deep.equal([{ path: 'd', reason: 'it is a symbolic link' }])
+    expect(fs.readdirSync(at('outside'))).to.deep.equal([])
+  })
+
+  if (process.platform === 'linux') {
+    it('reports a name that is not valid UTF-8', async () => {
+      write('a/good', 'one')
+      fs.writeFileSync(Buffer.concat([Buffer.from(at('a/bad')), Buffer.of(0xff)]), 'two')
+      const { skipped } = await (await start('a')).syncNow()
+      expect(skipped).to.deep.equal([{ path: 'bad\uFFFD', reason: 'its name is not valid UTF-8' }])
+      expect(versions.contents()).to.deep.equal({ good: 'one' })
+      fs.unlinkSync(Buffer.concat([Buffer.from(at('a/bad')), Buffer.of(0xff)]))
+    })
+  }
+
+  it('stays paused across a restart, and sends its changes when it is resumed', async () => {
+    const first = await start('a')
+    await first.pause()
+    await first.stop()
+    write('a/f', 'one')
+    const second = await start('a')
+    expect((await second.syncNow()).state).to.equal('paused')
+    expect(versions.contents()).to.deep.equal({})
+    await second.resume()
+    await until(() => versions.contents()['f'] === 'one')
+  })
+
+  it('restores a subtree to another directory, and replaces nothing there', async () => {
+    for (const path of ['d/same', 'd/other', 'd/e/new', 'beside']) write(`a/${path}`, 'one')
+    await (await start('a')).syncNow()
+    write('to/d/same', 'one')
+    write('to/d/other', 'two')
+    const restore = (path: string) => extract(versions.storeFor('a'), versions.head.root, path, at('to'), new AbortController().signal)
+    const result = await restore('d/')
+    expect([result!.files, result!.skipped.map(({ path }) => path)]).to.deep.equal([2, ['d/other']])
+    expect([read('to/d/e/new'), read('to/d/other'), fs.readdirSync(at('to'))]).to.deep.equal(['one', 'two', ['d']])
+    expect(await restore('../a')).to.equal(undefined)
+  })
+})
