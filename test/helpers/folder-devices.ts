@@ -45,7 +45,11 @@ export class MemoryVersions {
     const { counters } = this.head
     let { root } = this.head
     for (const { path, entry } of changes) root = this.#with(root, path.split('/'), entry)
-    this.history.push({ id: `v${++this.#commits}`, root, counters: { ...counters, [writer]: (counters[writer] ?? 0) + 1 } })
+    this.history.push({
+      id: `v${++this.#commits}`,
+      root,
+      counters: { ...counters, [writer]: (counters[writer] ?? 0) + 1 },
+    })
     return this.head
   }
 
@@ -54,7 +58,8 @@ export class MemoryVersions {
     if (name !== undefined) {
       const old = listing.get(name)
       const inner = old?.kind === 'directory' ? old.ref : undefined
-      if (rest.length > 0 || entry?.kind === 'directory') listing.set(name, { kind: 'directory', ref: this.#with(inner, rest, entry) })
+      if (rest.length > 0 || entry?.kind === 'directory')
+        listing.set(name, { kind: 'directory', ref: this.#with(inner, rest, entry) })
       else if (entry === undefined) listing.delete(name)
       else listing.set(name, entry)
     }
@@ -113,7 +118,12 @@ export class Device {
       const { name, disk } = this
       const store = this.#versions.storeFor(name, (call) => disk.before(call, ''))
       const options = { directory: '/f', stateDirectory: '/state', marker: name, device: name, store }
-      const merger = new Merger({ ...options, readOnly: () => this.readOnly, now: () => disk.now }, disk, () => {}, this.#planner)
+      const merger = new Merger(
+        { ...options, readOnly: () => this.readOnly, now: () => disk.now },
+        disk,
+        () => {},
+        this.#planner,
+      )
       await merger.load()
       this.merger = merger
     }

@@ -23,7 +23,16 @@ export class MemoryDisk implements Disk {
 
   #inode(kind: Facts['kind'], mode = 0o644): Inode {
     const times = { mtimeMs: this.now, ctimeMs: this.now }
-    return { kind, dev: 1, ino: ++this.#inodes, mode, ...times, data: Buffer.alloc(0), children: new Map(), watchers: new Set() }
+    return {
+      kind,
+      dev: 1,
+      ino: ++this.#inodes,
+      mode,
+      ...times,
+      data: Buffer.alloc(0),
+      children: new Map(),
+      watchers: new Set(),
+    }
   }
 
   #spelling(directory: Inode, name: string): string {
@@ -105,7 +114,11 @@ export class MemoryDisk implements Disk {
 
   async list(path: string) {
     this.before('list', path)
-    return new Map(this.#need(path, 'directory').children.keys().map((name) => [name, true]))
+    return new Map(
+      this.#need(path, 'directory')
+        .children.keys()
+        .map((name) => [name, true]),
+    )
   }
 
   async *read(path: string) {

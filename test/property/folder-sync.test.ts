@@ -38,7 +38,8 @@ class Simulation {
     const { disk } = device
     const path = this.path(device)
     const parts = path.split('/')
-    const isUnderFile = (names: string[]) => names.some((_, at) => disk.find(names.slice(0, at).join('/'))?.kind === 'file')
+    const isUnderFile = (names: string[]) =>
+      names.some((_, at) => disk.find(names.slice(0, at).join('/'))?.kind === 'file')
     const old = disk.find(path)
     const kind = this.below(8)
     if (isUnderFile(parts)) return
@@ -89,7 +90,8 @@ class Simulation {
         device.kill()
         device.disk.put('/state/index', undefined)
       }
-      for (const text of Object.values(device.files)) expect(text === '/' || this.written.has(text), 'a whole file').to.equal(true)
+      for (const text of Object.values(device.files))
+        expect(text === '/' || this.written.has(text), 'a whole file').to.equal(true)
     }
     for (let pass = 0, head; head !== this.versions.head; pass++) {
       expect(pass, 'passes until the devices rest').to.be.below(10)

@@ -24,7 +24,14 @@ describe('the sync loop on a real disk', function () {
   const start = async (device: string) => {
     const marker = (markers[device] ??= await markFolder(at(device)))
     const places = { directory: at(device), stateDirectory: at(`${device}-state`) }
-    const loop = await startSync({ ...places, marker, device, store: versions.storeFor(device), readOnly: () => false, now: Date.now })
+    const loop = await startSync({
+      ...places,
+      marker,
+      device,
+      store: versions.storeFor(device),
+      readOnly: () => false,
+      now: Date.now,
+    })
     loops.push(loop)
     return loop
   }
@@ -102,7 +109,8 @@ describe('the sync loop on a real disk', function () {
     await (await start('a')).syncNow()
     write('to/d/same', 'one')
     write('to/d/other', 'two')
-    const restore = (path: string) => extract(versions.storeFor('a'), versions.head.root, path, at('to'), new AbortController().signal)
+    const restore = (path: string) =>
+      extract(versions.storeFor('a'), versions.head.root, path, at('to'), new AbortController().signal)
     const result = await restore('d/')
     expect([result!.files, result!.skipped.map(({ path }) => path)]).to.deep.equal([2, ['d/other']])
     expect([read('to/d/e/new'), read('to/d/other'), fs.readdirSync(at('to'))]).to.deep.equal(['one', 'two', ['d']])

@@ -180,7 +180,10 @@ describe('the rules of folder sync', () => {
       const { root } = versions.commit('c', [{ path: 'd', entry: { kind: 'directory' } }])
       const { ref } = versions.listings.get(root!)![0]![1]
       const file = versions.listings.get(ref)![0]![1]
-      versions.listings.set(ref, names.map((name) => [name, file]))
+      versions.listings.set(
+        ref,
+        names.map((name) => [name, file]),
+      )
       await b.sync()
       expect(b.files).to.deep.equal({ d: '/', 'd/f': 'one' })
       expect(b.merger!.skipped.map(({ path }) => path)).to.deep.equal(['d'])
@@ -191,7 +194,14 @@ describe('the rules of folder sync', () => {
     await start({ f: 'old' })
     a.write({ f: 'new' })
     await a.sync()
-    once(b, 'write', () => { throw diskError('ENOSPC') }, '/f/')
+    once(
+      b,
+      'write',
+      () => {
+        throw diskError('ENOSPC')
+      },
+      '/f/',
+    )
     expect(await b.sync()).to.equal('later')
     expect(b.merger!.skipped).to.deep.equal([{ path: 'f', reason: 'the disk is full' }])
     for (const ref of versions.blobs.keys()) versions.blobs.set(ref, Buffer.from('bad'))
