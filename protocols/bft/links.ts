@@ -8,6 +8,9 @@ import { frameCodec, refusalCodec, type BftFrame } from './codec.ts'
 import { MAX_BATCH_BYTES, STALL_MS } from './constants.ts'
 import { PeerQueue, type Priority } from './queue.ts'
 
+/** With more peers than this, only validators are told, or every full node would dial every other. */
+const MAX_TOLD_PEERS = 32
+
 /** A peer that this node talks to. */
 export interface BftPeer {
   readonly peer: PeerId
@@ -64,13 +67,13 @@ export class Links {
   }
 
   toAll(envelope: Envelope, except?: PeerId): void {
-    this.#send(envelope, ({ peer }) => except?.equals(peer) !== true)
+    this.#send(envelope, (link) => this.#isTold(link) && except?.equals(link.peer) !== true)
   }
 
   /** Sends to `count` peers chosen at random. */
   toSome(count: number, envelope: Envelope, except: PeerId): void {
     this.#refresh()
-    const others = [...this.#links.values()].filter(({ peer }) => !peer.equals(except))
+    const others = [...this.#links.values()].filter((link) => this.#isTold(link) && !link.peer.equals(except))
     const chosen = new Set<BftPeer>(shuffled(others).slice(0, count))
     this.#send(envelope, (peer) => chosen.has(peer))
   }
@@ -87,6 +90,11 @@ export class Links {
     this.#isStopped = true
     for (const { lane } of this.#links.values()) lane.stop()
     this.#links.clear()
+  }
+
+  /** Only validators put attestations and commands on the chain. Other peers merely offer a way round a broken link. */
+  #isTold({ isValidator }: BftPeer): boolean {
+    return isValidator || this.#links.size <= MAX_TOLD_PEERS
   }
 
   #send({ frame, priority, height }: Envelope, wants: (peer: BftPeer) => boolean): void {

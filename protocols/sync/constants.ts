@@ -37,8 +37,8 @@ export const RANGE_SILENCE_MS = 10_000
 /** Answers under way to one peer, and to all; more are refused with E_SYNC_BUSY. */
 export const MAX_ANSWERS_PER_PEER = 8
 export const MAX_ANSWERS = 64
-/** Followers in all, one stream each. */
-export const MAX_FOLLOWERS = 256
+/** Followers in all, one stream each. It is above the most connections that a node can be configured for. */
+export const MAX_FOLLOWERS = 2048
 /** How long a follower's new stream waits for its older stream to finish its work. */
 export const REPLACE_TIMEOUT_MS = 5_000
 /** The rate limit for one peer. Data over the limit waits. */

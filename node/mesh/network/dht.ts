@@ -98,6 +98,24 @@ function refreshingLater(dht: KadDHT, isLowPower = false): KadDHT {
   return dht
 }
 
+/** The internals of kad-dht's two periodic lookups, which its types do not expose. */
+interface Upkeep {
+  peerRouting: { getClosestPeers(...args: unknown[]): AsyncIterable<QueryEvent> }
+}
+
+/** Each periodic lookup dials twenty peers. A node that skips them still finds everything through its connected peers. */
+export function skipUpkeepWhile(dht: KadDHT, isSkipped: () => boolean): void {
+  const { querySelf, routingTableRefresh } = dht as unknown as Record<'querySelf' | 'routingTableRefresh', Upkeep>
+  for (const upkeep of [querySelf, routingTableRefresh]) {
+    const { peerRouting } = upkeep
+    upkeep.peerRouting = {
+      async *getClosestPeers(...args) {
+        if (!isSkipped()) yield* peerRouting.getClosestPeers(...args)
+      },
+    }
+  }
+}
+
 /** The DHT pings a peer before its table takes it. One that has just finished a handshake has shown that it is there. */
 export function withFewerPings(components: KadDHTComponents): KadDHTComponents {
   const ping = async (peer: PeerId, options?: AbortOptions): Promise<number> => {

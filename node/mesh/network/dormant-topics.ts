@@ -2,6 +2,11 @@ import type { GossipSub } from '@libp2p/gossipsub'
 import type { ReplayWindow } from './replay-window.ts'
 import type { NetworkInit } from './types.ts'
 
+/** The topics that a node hears whether or not it uses them. */
+export function ordinaryTopics(topics: NetworkInit['topics']): string[] {
+  return topics.filter(({ beforeJoin, isManual }) => beforeJoin === undefined && !isManual).map(({ topic }) => topic)
+}
+
 /** Subscribes to the ordinary topics now. A full node subscribes to a dormant topic when a neighbour has done so. */
 export function joinTopics(
   pubsub: GossipSub,
@@ -10,8 +15,7 @@ export function joinTopics(
 ): void {
   // A node can publish without subscribing, and then it is not woken by the reports of all others.
   if (config.isLowPower === true) return
-  for (const { topic, beforeJoin, isManual } of topics)
-    if (beforeJoin === undefined && !isManual) pubsub.subscribe(topic)
+  for (const topic of ordinaryTopics(topics)) pubsub.subscribe(topic)
   if (role !== 'full') return
   const dormant = new Map(topics.filter((spec) => spec.beforeJoin !== undefined).map((spec) => [spec.topic, spec]))
   const join = (topic: string): void => {

@@ -69,6 +69,11 @@ interface TopicRule {
   namesIn?(data: Uint8Array): string[]
 }
 
+/** The signal `default` is the one in the node's reports, so it needs no prefix. */
+function signalsIn(data: Uint8Array): string[] {
+  return signalsCodec.decode(data).signals.flatMap(({ name }) => (name === 'default' ? [] : name))
+}
+
 /** By the part of a topic's name that comes before the mesh id. */
 const TOPIC_RULES = new Map<string, TopicRule>([
   // A node that misses heartbeats must be able to ask for an epoch.
@@ -79,15 +84,8 @@ const TOPIC_RULES = new Map<string, TopicRule>([
   ['/kairos/cell-reports/1/', { hear: NOBODY, publish: SIGNAL_WRITERS }],
   ['/kairos/cell-signing/1/', { hear: NOBODY, publish: NOBODY }],
   ['/kairos/registers/1/', { hear: REGISTERS, publish: ['reg.write'] }],
-  [
-    '/kairos/signals/1/',
-    {
-      hear: ['signal.read'],
-      publish: SIGNAL_WRITERS,
-      // The signal `default` is the one in the node's reports.
-      namesIn: (data) => signalsCodec.decode(data).signals.flatMap(({ name }) => (name === 'default' ? [] : name)),
-    },
-  ],
+  ['/kairos/signals/1/', { hear: ['signal.read'], publish: SIGNAL_WRITERS, namesIn: signalsIn }],
+  ['/kairos/cell-signals/1/', { hear: NOBODY, publish: SIGNAL_WRITERS, namesIn: signalsIn }],
   [
     '/kairos/topics/1/',
     {

@@ -13,13 +13,15 @@ import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
-import { joinTopics, separateWindow } from './dormant-topics.ts'
+import { joinTopics, ordinaryTopics, separateWindow } from './dormant-topics.ts'
+import { FewPeers, skipRedials } from './few-peers.ts'
 import { createGater } from './gater.ts'
 import { INVALID_MESSAGE_WEIGHT, topicValidator } from './gossip.ts'
 import { PeerScores } from './peer-score.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
-import { askForNeighbours, dhtProtocol } from './dht.ts'
+import { askForNeighbours, dhtProtocol, skipUpkeepWhile } from './dht.ts'
 import { DhtDiscovery } from './dht-discovery.ts'
+import { DIAL_TIMEOUT_MS } from './limits.ts'
 import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
 import { PeerStoreSweep } from './peer-store-sweep.ts'
@@ -27,7 +29,7 @@ import { countPeers, listPeers } from './peers.ts'
 import { OwnAddresses } from './reach/own-addresses.ts'
 import { Reach } from './reach/reach.ts'
 import { hasPlaceFor } from './reach/relay-policy.ts'
-import { readAddress } from './read-address.ts'
+import { destinationOf } from './read-address.ts'
 import { Reconnect } from './reconnect.ts'
 import { recoveryServices } from './recovery.ts'
 import { releaseReservation, reservationsOf } from './relay.ts'
@@ -46,6 +48,7 @@ import type {
   NetworkEvents,
   NetworkInit,
   NetworkPeer,
+  OwnCell,
   PeerCounts,
   Provider,
 } from './types.ts'
@@ -111,6 +114,7 @@ class MeshNetwork implements Network {
   readonly records: ValueRecords
   readonly reach: Reach
   isIsolated = false
+  isLarge = false
   /** Distinguishes this run of the node from other runs with the same key. */
   readonly #run = randomBytes(8).toString('hex')
   readonly #init: NetworkInit
@@ -119,6 +123,7 @@ class MeshNetwork implements Network {
   readonly #status: StatusService
   readonly #watchdog: Watchdog
   readonly #reconnect: Reconnect
+  readonly #few: FewPeers
   readonly #roots: ProviderRecords
   /** In the order of their start. */
   readonly #parts: Service[]
@@ -159,7 +164,9 @@ class MeshNetwork implements Network {
       bootstrap: init.config.bootstrap,
       remembered: memory.all(),
       isLowPower: init.config.isLowPower,
+      isSite: () => this.#isSite,
       isBanned: (peerId) => ledger.isBanned(peerId),
+      isUnwanted: (peerId) => this.#isOtherSite(peerId),
       dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
     })
     this.#roots = new ProviderRecords({
@@ -169,7 +176,38 @@ class MeshNetwork implements Network {
       records: made.datastore,
       logger,
     })
-    this.#parts = this.#inOrderOfStart()
+    this.#few = this.#createFewPeers()
+    this.#parts = [...this.#inOrderOfStart(), this.#few]
+  }
+
+  #createFewPeers(): FewPeers {
+    skipUpkeepWhile(this.libp2p.services.dht, () => this.#isSite)
+    skipRedials(this.libp2p, (peerId) => this.#isSite || this.#isOtherSite(peerId))
+    return new FewPeers({
+      libp2p: this.libp2p,
+      keepsEpochs: (peerId) => ['full', 'witness'].includes(this.#init.membership.member(peerId)?.role ?? ''),
+      relays: () => this.relays(),
+      dial: (peerId) => this.connect(peerId, AbortSignal.timeout(DIAL_TIMEOUT_MS)),
+    })
+  }
+
+  /** A node in low power has stricter rules of its own. */
+  get #isSite(): boolean {
+    return this.isLarge && this.#init.role === 'light' && this.#init.config.isLowPower !== true
+  }
+
+  /** The light nodes of a large mesh choose their own peers, so nobody remembers or redials them. */
+  #isOtherSite(peerId: string): boolean {
+    return this.isLarge && this.#init.membership.member(peerId)?.role === 'light'
+  }
+
+  setLarge(cell: OwnCell | undefined): void {
+    const [wasLarge, wasSite] = [this.isLarge, this.#isSite]
+    this.isLarge = cell !== undefined
+    this.#few.keepTo(this.#isSite ? cell : undefined)
+    if (wasSite !== this.#isSite)
+      for (const topic of ordinaryTopics(this.#init.topics)) this.pubsub[wasSite ? 'subscribe' : 'unsubscribe'](topic)
+    if (this.isLarge && !wasLarge) this.events.emit('large')
   }
 
   #inOrderOfStart(): Service[] {
@@ -385,6 +423,7 @@ class MeshNetwork implements Network {
   #onStatus(peerId: string, status: PeerStatus): void {
     this.events.emit('status', { peerId, status })
     this.reach.changed()
+    if (this.#isOtherSite(peerId)) return
     void this.#remember(peerIdFromString(peerId)).catch((error: unknown) => this.#logFailure('remember a peer', error))
   }
 
@@ -443,17 +482,5 @@ class MeshNetwork implements Network {
 
   #logFailure(what: string, error: unknown): void {
     this.#init.logger.forComponent('kairos:network').error('could not %s: %s', what, messageOf(error))
-  }
-}
-
-function destinationOf(target: string) {
-  if (target.startsWith('/')) return readAddress(target)
-  try {
-    return peerIdFromString(target)
-  } catch (cause) {
-    throw new CodedError('E_ADDRESS_INVALID', `${target} is neither a multiaddr nor a peer id`, {
-      hint: 'an address looks like /ip4/192.0.2.1/tcp/18789/p2p/12D3KooW…',
-      cause,
-    })
   }
 }

@@ -1,3 +1,5 @@
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
@@ -27,4 +29,17 @@ export function readPeerAddress(text: string): Multiaddr {
   const parts = address.getComponents()
   if (parts.length > 1 && parts.at(-1)?.name === 'p2p') return address
   throw new CodedError('E_ADDRESS_INVALID', `${text} does not say where and who, with its peer id last`, { hint })
+}
+
+/** Reads a multiaddr or a peer id. @throws {CodedError} E_ADDRESS_INVALID */
+export function destinationOf(target: string): Multiaddr | PeerId {
+  if (target.startsWith('/')) return readAddress(target)
+  try {
+    return peerIdFromString(target)
+  } catch (cause) {
+    throw new CodedError('E_ADDRESS_INVALID', `${target} is neither a multiaddr nor a peer id`, {
+      hint: 'an address looks like /ip4/192.0.2.1/tcp/18789/p2p/12D3KooW…',
+      cause,
+    })
+  }
 }

@@ -8,6 +8,7 @@ import { machineTime } from '../../base/host/wall-clock.ts'
 import { parsedAddress } from './address-range.ts'
 import { withoutPeer } from './address-scope.ts'
 import { redialMs } from './backoff.ts'
+import { PEERS_OF_SITE } from './few-peers.ts'
 import { DIAL_TIMEOUT_MS, LOW_POWER_PEERS, LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { GoodPeer } from './peer-memory.ts'
 
@@ -46,7 +47,11 @@ export interface ReconnectInit {
   bootstrap: string[]
   remembered: GoodPeer[]
   isLowPower?: boolean | undefined
+  /** Whether this is a light node of a large mesh, which dials only while it has too few peers. */
+  isSite?(): boolean
   isBanned(peerId: string): boolean
+  /** Whether the peer is no longer worth dialling, unless it is configured. */
+  isUnwanted?(peerId: string): boolean
   /** Dials a member by every available route. */
   dial(peerId: PeerId, signal: AbortSignal): Promise<Connection>
 }
@@ -121,6 +126,7 @@ export class Reconnect implements Service {
   }
 
   #lacksTarget(): boolean {
+    if (this.#init.isSite?.() === true) return this.wantsPeers()
     const connected = new Set(this.#init.libp2p.getPeers().map(String))
     return [...this.#targets].some(([key, { dialling }]) => dialling || !connected.has(key))
   }
@@ -128,6 +134,7 @@ export class Reconnect implements Service {
   #missingPeers(): number {
     const { libp2p } = this.#init
     if (this.#init.isLowPower) return LOW_POWER_PEERS - libp2p.getPeers().length
+    if (this.#init.isSite?.() === true) return PEERS_OF_SITE - libp2p.getPeers().length
     const outbound = libp2p.getConnections().filter(({ direction }) => direction === 'outbound').length
     // Two peers that dialled each other at once have two connections.
     return Math.max(ENOUGH_PEERS - libp2p.getPeers().length, MIN_OUTBOUND - outbound)
@@ -178,15 +185,18 @@ export class Reconnect implements Service {
     const connected = new Set(libp2p.getPeers().map(String))
     const now = machineTime()
     const missing = this.#missingPeers()
+    const isSite = this.#init.isSite?.() === true
     const underWay = [...this.#targets.values()].filter((target) => target.dialling)
     let dialling = underWay.length
     // Dial only a quarter of the missing peers: others dial this node meanwhile, and the DHT dials the peers it
     // queries.
     let hearsayRoom = missing / 4 - underWay.filter(({ kind, dueMs }) => kind === 'hearsay' && now < dueMs).length
-    for (const [key, target] of [...this.#targets].sort(([, a], [, b]) => failuresOf(a) - failuresOf(b))) {
-      if (dialling >= DIALS_AT_ONCE) return
+    // A site dials one or two at a time, so a peer that is away must not hold up the others.
+    const rank = (target: Target): number => (isSite ? target.attempt : failuresOf(target))
+    for (const [key, target] of [...this.#targets].sort(([, a], [, b]) => rank(a) - rank(b))) {
+      if (dialling >= (isSite ? missing : DIALS_AT_ONCE)) return
       if (target.dialling || target.dueMs > now || connected.has(key) || isBanned(key)) continue
-      if (target.kind !== 'bootstrap' && missing <= 0) continue
+      if (target.kind !== 'bootstrap' && (missing <= 0 || this.#init.isUnwanted?.(key) === true)) continue
       if (target.kind === 'hearsay' && hearsayRoom-- <= 0) continue
       dialling += 1
       void this.#dial(key, target)

@@ -107,6 +107,8 @@ export type PortMappingState =
 export type ListedMember = Pick<Member, 'peerId' | 'name' | 'role' | 'cell' | 'allow'>
 
 export interface NetworkEvents {
+  /** The mesh has become large. */
+  large: []
   connected: [peer: { peerId: string }]
   disconnected: [peer: { peerId: string }]
   banned: [ban: { peerId: string; until: number; score: number }]
@@ -118,6 +120,12 @@ export interface NetworkEvents {
 export interface Provider {
   peerId: string
   addresses: string[]
+}
+
+/** The peer ids of the full nodes of this node's cell, as the chain lists them. */
+export interface OwnCell {
+  members: readonly string[]
+  validators: readonly string[]
 }
 
 export interface Network extends Service {
@@ -142,6 +150,10 @@ export interface Network extends Service {
   reachSummary(): ReachSummary
   /** Undefined unless `network.upnp` is set. */
   readonly portMapping: PortMappingState | undefined
+  /** Whether the mesh is so large that light nodes talk only to their cell (docs/network.md, "Large meshes"). */
+  readonly isLarge: boolean
+  /** @param cell - undefined says that the mesh is not large */
+  setLarge(cell: OwnCell | undefined): void
   /** Names further members, which `peers` lists even when this node has never met them. */
   expectMembers(members: () => ListedMember[]): void
   /** @returns undefined while the peer is not connected */

@@ -1,7 +1,8 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject } from '../../../protocols/shared/verdict.ts'
-import { MAX_SLOTS, signalsCodec, slotsToBytes } from '../../../protocols/signals/index.ts'
+import { cellSignalsTopic, MAX_SLOTS, signalsCodec, slotsToBytes } from '../../../protocols/signals/index.ts'
 import type { SignalNews, SignalsMessage } from '../../../protocols/signals/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { AuthorLookup, TopicSpec } from '../../mesh/network/index.ts'
@@ -20,15 +21,37 @@ const FAREWELLS = 3
 const STRANGER_BUDGET = { ratePerSecond: 20, burst: 100 }
 const MAX_CARRIERS = 1024
 
-export function hearSlots({ membership }: NodeContext, peers: PeerSites, authors: AuthorLookup): TopicSpec {
+/**
+ * Names an author whose slots this node keeps. The cell's state and the chain vouch for most authors, which spares
+ * dialling them. A full node of another cell is shown by its peer id until this node has met it.
+ */
+export function authorNames({ membership, mesh, network }: NodeContext): (peerId: string) => string | undefined {
+  let listed = { operators: [] as unknown, cells: new Map<string, string>() }
+  return (peerId) => {
+    if (!network.isLarge) return membership.recall(peerId)?.name
+    const { operators } = mesh.state
+    if (listed.operators !== operators) {
+      const pairs = operators.flatMap(({ cell, members }) => members.map((key) => [peerIdOf(key), cell] as const))
+      listed = { operators, cells: new Map(pairs) }
+    }
+    const cell = listed.cells.get(peerId)
+    return (
+      membership.recall(peerId)?.name ?? (cell === undefined || membership.isRevoked(peerId, cell) ? undefined : peerId)
+    )
+  }
+}
+
+export function hearSlots(node: NodeContext, peers: PeerSites, authors: AuthorLookup): TopicSpec[] {
+  const { meshId, self } = node.membership
+  const nameOf = authorNames(node)
   const strangers = new TokenBuckets(MAX_CARRIERS)
   /** Gossip delivers a message in the same turn in which it was validated, or not at all. */
   let decoded: { data: Uint8Array; message: SignalsMessage } | undefined
-  return {
-    topic: signalsTopic(membership.meshId),
+  return [signalsTopic(meshId), cellSignalsTopic(meshId, self.cell)].map((topic) => ({
+    topic,
     budget: { ratePerSecond: 4, burst: 16 },
     validate({ author, carrier, data }) {
-      const isMember = membership.member(author.toString()) !== undefined
+      const isMember = nameOf(author.toString()) !== undefined
       if (!isMember && !strangers.take(carrier.toString(), STRANGER_BUDGET, performance.now()))
         return ignore('E_REPORT_STRANGER')
       try {
@@ -40,10 +63,10 @@ export function hearSlots({ membership }: NodeContext, peers: PeerSites, authors
     },
     deliver({ author, data }) {
       const peerId = author.toString()
-      if (membership.member(peerId) === undefined) authors.ask(peerId)
-      else if (decoded?.data === data) peers.hear(peerId, decoded.message)
+      if (nameOf(peerId) === undefined) return void (node.network.isLarge || authors.ask(peerId))
+      if (decoded?.data === data) peers.hear(peerId, decoded.message)
     },
-  }
+  }))
 }
 
 /** @returns the work of one tick, which sends a message if one is due */
@@ -54,7 +77,10 @@ export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>
     const signals = [...own.values()]
     for (const signal of signals) signal.tick?.()
     const states = [...own].map(([name, { isStalled }]) => `${name} ${isStalled}`).join()
-    const hasNews = states !== sent.states || signals.some(({ isLive, unsent }) => isLive && unsent.length > 0)
+    // In a large mesh, slots wait for the next period.
+    const { isLarge } = node.network
+    const hasSlots = !isLarge && signals.some(({ isLive, unsent }) => isLive && unsent.length > 0)
+    const hasNews = hasSlots || states !== sent.states
     const now = performance.now()
     if (!hasNews && now - sent.at < sent.periodMs - TICK_MS / 2) return
     farewells = signals.length > 0 ? FAREWELLS : farewells - 1
@@ -62,9 +88,11 @@ export function sendSlots(node: NodeContext, own: ReadonlyMap<string, OwnSignal>
     const isQuick = signals.some(
       ({ isLive, isStalled, series }) => isLive && !isStalled && series.slotUs < SLOW_MS * 1000,
     )
-    sent = { at: now, periodMs: isQuick ? TICK_MS : SLOW_MS, states }
+    sent = { at: now, periodMs: isQuick && !isLarge ? TICK_MS : SLOW_MS, states }
     const message = { periodMs: sent.periodMs, signals: [...own].map(([name, signal]) => newsOf(name, signal)) }
-    await node.network.publish(signalsTopic(node.membership.meshId), signalsCodec.encode(message))
+    const { meshId, self } = node.membership
+    const topic = isLarge && self.role === 'light' ? cellSignalsTopic(meshId, self.cell) : signalsTopic(meshId)
+    await node.network.publish(topic, signalsCodec.encode(message))
   }
 }
 

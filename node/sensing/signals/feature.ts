@@ -1,3 +1,4 @@
+import { cellSignalsTopic } from '../../../protocols/signals/topics.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ERRORS } from './errors.ts'
@@ -13,6 +14,7 @@ export const signals = defineFeature<Signals>({
   routes: () => import('./routes.ts'),
   errors: ERRORS,
   gossip: (meshId) => [signalsTopic(meshId)],
+  manualGossip: (meshId, cell) => [cellSignalsTopic(meshId, cell)],
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/signals', '/api/v2/write', '/write'], openPaths: ['/api/v2/write', '/write'], isNeeded },
 })

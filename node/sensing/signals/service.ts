@@ -5,7 +5,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { rollups } from '../rollups/index.ts'
 import { compareSites, type Site } from './compare.ts'
-import { hearSlots, sendSlots, TICK_MS } from './exchange.ts'
+import { authorNames, hearSlots, sendSlots, TICK_MS } from './exchange.ts'
 import { findingsOf, registerMetrics } from './health.ts'
 import { pushHandlers } from './push.ts'
 import { noSignal, Registry } from './registry.ts'
@@ -30,7 +30,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     }
   }
   const registry = new Registry(node, onSlot)
-  const peers = new PeerSites({ nameOf: (id) => membership.member(id)?.name, onSlot, now: () => performance.now() })
+  const peers = new PeerSites({ nameOf: authorNames(node), onSlot, now: () => performance.now() })
   const authors = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
   const signals = serviceOf(node, registry, peers, listeners)
   const compared = (names: string[]): SignalComparison[] => names.flatMap((name) => signals.compare(name) ?? [])
@@ -39,6 +39,8 @@ export function create(node: NodeContext): RunningFeature<Signals> {
     provides: signals,
     async start() {
       await node.meshTime.keep()
+      // The sites that this node no longer hears would otherwise be shown as stalled.
+      node.network.events.on('large', () => peers.clear())
       await authors.start()
       await registry.start()
     },
@@ -46,7 +48,7 @@ export function create(node: NodeContext): RunningFeature<Signals> {
       await registry.stop()
       await authors.stop()
     },
-    gossip: [hearSlots(node, peers, authors)],
+    gossip: hearSlots(node, peers, authors),
     tasks: [{ name: 'send slots', everyMs: TICK_MS, run: sendSlots(node, registry.own) }],
     handlers: [...handlersOf(signals, registry), ...pushHandlers(node, registry)],
     checks: () => findingsOf(compared([...registry.own.keys()]), membership.self.peerId),

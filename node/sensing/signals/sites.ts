@@ -5,7 +5,7 @@ import { DEFAULT_SIGNAL } from './settings.ts'
 import type { Shape, SlotEvent } from './types.ts'
 
 /** The signals of all peers together. Beyond this, further ones are not kept. */
-const MAX_SERIES = 2048
+const MAX_SERIES = 8192
 /** Sites that replay one recording may be far apart in it, so a few sites of `default` keep more slots. */
 const LONG_SLOTS = 2048
 const MAX_LONG_SERIES = 32
@@ -82,6 +82,11 @@ export class PeerSites {
     this.#peers.set(peerId, { heardAt: this.#init.now(), periodMs, signals: kept })
     this.#series += kept.size
     for (const event of events) this.#init.onSlot(event)
+  }
+
+  clear(): void {
+    this.#peers.clear()
+    this.#series = 0
   }
 
   names(): string[] {

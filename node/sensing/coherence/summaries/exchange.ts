@@ -7,22 +7,23 @@ import type { FinalEpoch, MeshState } from '../../../../consensus/chain/types.ts
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import type { PhaseReport } from '../../../../protocols/phase/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { peerOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { verify } from '../../../../protocols/shared/signature.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../../protocols/shared/verdict.ts'
+import { cellSignalsTopic } from '../../../../protocols/signals/index.ts'
 import { summaryTopics } from '../../../../protocols/summary/index.ts'
 import { LOW_POWER_TICK_MS } from '../../../base/config/power.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { ReportProofs } from '../../../mesh/chain/index.ts'
-import type { AuthorLookup, GossipMessage, TopicSpec } from '../../../mesh/network/index.ts'
+import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../../mesh/network/index.ts'
 import { reportBudget } from '../report-publisher.ts'
 import type { ReportPool } from '../reports.ts'
 import { CellSigner } from './cell-signer.ts'
 
 /** A site keeps connections to this many members of its cell, so that no single member can silence it. */
 const MEMBERS_OF_SITE = 3
-/** In a mesh with at most this many reports, a node dials the sites that it has not met, to learn their names. */
-const MAX_DIALLED_SITES = 32
+/** A mesh with more reports or full nodes is large. In a smaller one, a node dials all sites to learn their names. */
+const MAX_SMALL_MESH = 32
 /** For each report of its own, a member may propose, sign the proposals of the others, and exchange missing reports. */
 const SIGNING_FACTOR = 8
 
@@ -74,6 +75,7 @@ export class SummaryExchange {
   async start(): Promise<void> {
     const { mesh } = this.#node
     this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
+    this.#noteSize(mesh.state, false)
     if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
   }
 
@@ -103,7 +105,8 @@ export class SummaryExchange {
     const { network } = this.#node
     const members = this.#membersOf(this.#node.membership.self.cell).map(peerOf)
     const away = members.filter((peer) => network.libp2p.getConnections(peer).length === 0)
-    const wanted = Math.min(mayBeSite(this.#node) ? MEMBERS_OF_SITE : 1, members.length)
+    const most = network.isLarge ? PEERS_OF_SITE : MEMBERS_OF_SITE
+    const wanted = Math.min(mayBeSite(this.#node) ? most : 1, members.length)
     const missing = wanted - (members.length - away.length)
     if (missing <= 0) return
     // Sites start at different members, and each report tries the next ones.
@@ -123,6 +126,7 @@ export class SummaryExchange {
     // A relay may be the only peer of a site, so it forwards the reports of its own cell.
     if (node.membership.self.role === 'relay') network.pubsub.subscribe(this.names.reports)
     if (cell === undefined) return
+    network.pubsub.subscribe(cellSignalsTopic(node.membership.meshId, node.membership.self.cell))
     const tell = (bytes: Uint8Array): void => this.#send(this.names.signing, bytes)
     const signer = new CellSigner({ node, cell, isOfCell: this.isOfCell, tell, publish: (one) => this.#publish(one) })
     this.#signer = signer
@@ -138,18 +142,32 @@ export class SummaryExchange {
   #final({ block }: FinalEpoch, state: MeshState): void {
     const { pool, proofs } = this.#init
     const { membership, mesh } = this.#node
-    if (!knowsSummaries(state)) return
+    if (!knowsSummaries(state)) return this.#noteSize(state, false)
+    // The summaries of a large mesh are left out of a light node's epochs.
+    const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
+    this.#noteSize(state, isThin)
     this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !mesh.isCurrent) return
     if (this.#signer === undefined && this.#hearsGossip) return
     const summaries = summariesIn(state.mesh, block.reports)
     if (this.#signer === undefined) {
       pool.summaries.putFinal(block.header, summaries, this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0)
+      this.#noteSize(state, false)
       return this.#meet(summaries)
     }
     const own = summaries.find(({ cell }) => cell === membership.self.cell)
     const reports = this.#signer.final(state, own)
     if (own !== undefined && reports !== undefined) proofs.keep(own.epoch, reports)
+  }
+
+  /** A mesh stays large until the node restarts, so that an outage does not make every site dial a dozen peers. */
+  #noteSize({ operators, policy }: MeshState, isThin: boolean): void {
+    const { network, membership } = this.#node
+    const fullNodes = operators.reduce((sum, { members }) => sum + members.length, 0)
+    const isLarge = network.isLarge || isThin || Math.max(fullNodes, this.#init.pool.summaries.reports) > MAX_SMALL_MESH
+    if (!isLarge || !hasSummaries(policy)) return network.setLarge(undefined)
+    const { members = [], validators = [] } = operators.find(({ cell }) => cell === membership.self.cell) ?? {}
+    network.setLarge({ members: members.map(peerIdOf), validators: validators.map(peerIdOf) })
   }
 
   #publish(envelope: Uint8Array): void {
@@ -175,7 +193,7 @@ export class SummaryExchange {
 
   #meet(summaries: readonly SignedSummary[]): void {
     const { membership, network, config } = this.#node
-    if (this.#init.pool.summaries.reports > MAX_DIALLED_SITES || config.power === 'low') return
+    if (network.isLarge || this.#init.pool.summaries.reports > MAX_SMALL_MESH || config.power === 'low') return
     for (const peer of summaries.flatMap(({ names }) => names.map(({ author }) => peerOf(author)))) {
       if (membership.member(peer) === undefined) this.#init.authors.ask(peer.toString())
       else if (!peer.equals(network.libp2p.peerId)) network.spoke(peer)

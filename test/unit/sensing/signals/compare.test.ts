@@ -148,9 +148,9 @@ describe('the slots of peers', () => {
     })
     const many = Array.from({ length: 300 }, (_, number) => ({ ...slot, number }))
     peers.hear('p0', { periodMs: 1000, signals: [news('long', many)] })
-    for (let at = 1; at < 100; at++)
+    for (let at = 1; at < 300; at++)
       peers.hear(`p${at}`, { periodMs: 1000, signals: Array.from({ length: 32 }, (_, k) => news(`s${k}`)) })
-    expect([peers.names().length, peers.sitesOf('long')[0].slots.size]).to.deep.equal([2048, 128])
+    expect([peers.names().length, peers.sitesOf('long')[0].slots.size]).to.deep.equal([8192, 128])
     expect(peers.sitesOf('long')[0].isStalled).to.equal(false)
     now = 5001
     expect(peers.sitesOf('long')[0].isStalled).to.equal(true)

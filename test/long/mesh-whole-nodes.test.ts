@@ -1,0 +1,30 @@
+import { expect } from 'chai'
+import { PINNED_TEXT, runWholeMesh, type WholeOutcome } from '../simulation/whole/run.ts'
+
+describe('a mesh of 100 whole nodes in four cells', function () {
+  this.timeout(3_600_000)
+  let outcome: WholeOutcome
+
+  before(async () => {
+    outcome = await runWholeMesh({ cells: 4, fullNodes: 3, lightNodes: 22, summaries: true })
+  })
+
+  it('joins, and agrees on an epoch that counts every node', () => {
+    expect(outcome.epochs).to.be.above(0)
+    expect(outcome.reports).to.equal(100)
+    expect(outcome.heads).to.deep.equal(Array(100).fill(outcome.heads[0]))
+  })
+
+  it('pins a file from one site, which a site of every cell then reads', () => {
+    expect(outcome.read).to.deep.equal(Array(4).fill(PINNED_TEXT))
+  })
+
+  it('lets a full node compare the signals of its cell and of all full nodes', () => {
+    expect(outcome.comparedSites).to.equal(22 + 12)
+  })
+
+  it('costs a site at most five connections and 10 kB/s', () => {
+    expect(outcome.counts.site!.connections).to.be.within(2, 5)
+    expect(outcome.counts.site!.bytes).to.be.within(1, 10_000)
+  })
+})

@@ -1,0 +1,40 @@
+import { execFile } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import type { Counts } from './meter.ts'
+
+export interface Shape {
+  cells: number
+  /** Of each cell, the founder included. */
+  fullNodes: number
+  /** Of each cell. */
+  lightNodes: number
+  summaries: boolean
+}
+
+export interface WholeOutcome {
+  nodes: number
+  /** The busiest node of each role, with rates per second of virtual time. */
+  counts: Partial<Record<'validator' | 'member' | 'site', Counts>>
+  /** The epochs that became final while the nodes were counted. */
+  epochs: number
+  /** The CID that each node has for one of those epochs. */
+  heads: string[]
+  /** The number of reports that the epoch counts. */
+  reports: number
+  /** The number of sites whose signal a validator compares. */
+  comparedSites: number
+  /** What a light node of each cell has read of a file that another light node pinned. */
+  read: string[]
+}
+
+export const PINNED_TEXT = 'pinned by a site\n'
+
+/** Runs whole nodes with synthetic signals in one other process, under a virtual clock. */
+export async function runWholeMesh(shape: Shape): Promise<WholeOutcome> {
+  const main = fileURLToPath(new URL('main.ts', import.meta.url))
+  const args = ['--max-old-space-size=4096', main, JSON.stringify(shape)]
+  const running = promisify(execFile)(process.execPath, args)
+  running.child.stderr?.pipe(process.stderr)
+  return JSON.parse((await running).stdout) as WholeOutcome
+}

@@ -1,0 +1,49 @@
+import { expect } from 'chai'
+import { FewPeers, preferredBy, type FewPeersInit } from '../../../../node/mesh/network/few-peers.ts'
+
+const CELL = { members: ['m1', 'm2', 'm3', 'm4', 'm5'], validators: ['m1', 'm2', 'm3', 'm4', 'm5'] }
+const [FIRST, SECOND, THIRD] = preferredBy('site', CELL) as [string, string, string]
+
+/** Runs one tick of a site with these peers, each with the protocol of its one stream. */
+function tick(peers: Record<string, string>, { ageMs = 60_000, relays = [] as string[] } = {}) {
+  const done = { closed: [] as string[], dialled: [] as string[] }
+  const libp2p = {
+    peerId: 'site',
+    getPeers: () => Object.keys(peers),
+    getConnections: (peer: string) => [{ timeline: { open: 0 }, streams: [{ protocol: peers[peer] }] }],
+    hangUp: async (peer: string) => void done.closed.push(peer),
+  } as unknown as FewPeersInit['libp2p']
+  const dial = async (peer: string) => void done.dialled.push(peer)
+  const few = new FewPeers({ libp2p, keepsEpochs: () => true, relays: () => relays, dial, now: () => ageMs })
+  few.keepTo(CELL)
+  few.tick()
+  return done
+}
+
+describe('a light node of a large mesh', () => {
+  const GOSSIP = '/meshsub/1.2.0'
+  const peers = { stranger: GOSSIP, [THIRD]: '/kairos/sync/1.0.0', [SECOND]: GOSSIP, [FIRST]: GOSSIP }
+
+  it('closes its idle connections except those to its two preferred full nodes', () => {
+    expect(tick(peers)).to.deep.equal({ closed: ['stranger', THIRD], dialled: [] })
+  })
+
+  it('keeps a relay, a new connection and one that is at work', () => {
+    expect(tick(peers, { relays: ['stranger'] }).closed).to.deep.equal([THIRD])
+    expect(tick(peers, { ageMs: 1000 }).closed).to.deep.equal([])
+    expect(tick({ ...peers, stranger: '/ipfs/bitswap/1.2.0' }).closed).to.deep.equal([THIRD])
+  })
+
+  it('keeps other full nodes while it dials the preferred ones', () => {
+    expect(tick({ stranger: GOSSIP, [THIRD]: GOSSIP })).to.deep.equal({ closed: [], dialled: [FIRST, SECOND] })
+  })
+
+  it('prefers a validator first', () => {
+    expect(preferredBy('site', { ...CELL, validators: [THIRD] }).slice(0, 2)).to.deep.equal([THIRD, FIRST])
+  })
+
+  it('chooses so that a thousand sites spread evenly', () => {
+    const chosen = Array.from({ length: 1000 }, (_, at) => preferredBy(`site${at}`, CELL).slice(0, 2)).flat()
+    for (const member of CELL.members) expect(chosen.filter((one) => one === member).length).to.be.within(340, 460)
+  })
+})
