@@ -67,6 +67,8 @@ interface AddFlags extends PinFlags, WaitFlags {
   confirmPublic?: true
   outside?: true
   maxSize?: number
+  with?: string[]
+  without?: string[]
 }
 
 function registerAdd(pin: Command, io: Io): void {
@@ -80,6 +82,8 @@ function registerAdd(pin: Command, io: Io): void {
     .option('--origins <addresses>', 'comma-separated multiaddrs of peers that have the content', listArgument)
     .option('--local', 'on a light node, pin on this node only instead of in its cell')
     .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
+    .option('--with <cells>', 'have these other operators keep a copy; see `kairos host`', listArgument)
+    .option('--without <cells>', 'have these operators release their copy', listArgument)
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--no-public', 'make a public pin private again')
     .option('--confirm-public', 'publish content that no member has built, with everything that it links to')
@@ -93,6 +97,7 @@ function registerAdd(pin: Command, io: Io): void {
     command,
     `kairos pin add ${CID} --name hello --replication 1`,
     `kairos pin add ${CID} --rmin 2 --rmax 3 --for 30d --metadata team=sky --wait --wait-timeout 5m`,
+    `kairos pin add ${CID} --with beta --wait`,
     'kairos pin add @site --follow',
     `kairos pin add ipfs://${CID} --outside --public --wait`,
   )
@@ -113,6 +118,7 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
   const options = { name, mode, origins, ...optionsOf(flags) }
   if (flags.follow !== undefined) {
     if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
+    if (flags.with ?? flags.without) throw new CodedError('E_USAGE', 'a host keeps one version: leave out --follow')
     const pin = await followed(client, meant, options as PinOptions, marks)
     if (marks.public === true && !marks.outside && /\//.test(meant))
       io.note('a pin that follows a foreign name publishes only blocks that came from outside; see --outside')
@@ -124,7 +130,7 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
       untilPinned(() => client.ask(showPinStatus, { path: pin.cid }), wait, io.signal),
     )
   }
-  const request = { path: meant, local, ...options, ...marks }
+  const request = { path: meant, local, ...options, ...marks, with: flags.with, without: flags.without }
   if (wait === undefined) return told(io, await client.ask(addPin, request), show)
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }

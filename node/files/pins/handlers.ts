@@ -1,7 +1,9 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
+import { copiesOf, hosting } from '../hosting/index.ts'
 import { answerPins } from './answers.ts'
 import { checkPins } from './checks.ts'
 import { marksAskedBy } from './mark-rights.ts'
@@ -9,7 +11,7 @@ import { markedPin, markedStatus } from './marked-documents.ts'
 import { observePins } from './metrics.ts'
 import * as route from './routes.ts'
 import { readPinLines } from './import-lines.ts'
-import type { PinImportRow } from './schemas.ts'
+import type { PinDocument, PinImportRow } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 import { pinsOf } from './unavailable.ts'
 
@@ -35,7 +37,7 @@ export function create(node: NodeContext): RunningFeature {
       ),
       serve(route.addPin, (call) => add(node, call)),
       serve(route.removePin, ({ params: { path, ...which }, signal }) => pins.remove(path, signal, which)),
-      serve(route.updatePin, ({ params: { from, to, keep }, signal }) => pins.update(from, to, { keep }, signal)),
+      serve(route.updatePin, (call) => update(node, call)),
       serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) =>
         markedStatus(node, await reads(stale).status(path, { local }, signal)),
       ),
@@ -53,7 +55,48 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-async function add(node: NodeContext, { params, caller, signal }: Call<ParamsOf<typeof route.addPin>>) {
+type AddCall = Call<ParamsOf<typeof route.addPin>>
+
+async function add(node: NodeContext, call: AddCall) {
+  const { with: hosts = [], without = [], ...params } = call.params
+  const { caller, signal } = call
+  if (hosts.length + without.length === 0) return addHere(node, { caller, signal, params })
+  if (params.local === true)
+    throw new CodedError('E_PARAMETER', 'only the pins of a cell can have hosts: leave out --local')
+  if (hosts.some((host) => without.includes(host)))
+    throw new CodedError('E_PARAMETER', 'a cell is named in both --with and --without')
+  const { wait, ...unwaited } = params
+  const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
+  await (await node.load(hosting)).place(pin.cid, { add: hosts, end: without }, signal)
+  if (wait === undefined) return pin
+  const [{ waitForMarked }, { untilHosted }] = [await import('./add-marked.ts'), await import('./add-hosted.ts')]
+  const look = async () => markedStatus(node, await pinsOf(node).status(pin.cid, { local: false }, signal))
+  return untilHosted(waitForMarked(node, pin.cid, wait, signal), { hosts, look }, wait, signal)
+}
+
+/** The new pin gets the hosts of the old one. */
+async function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof route.updatePin>>) {
+  const pins = pinsOf(node)
+  const hosts = await hostsOf(node, params.from, signal).catch((error: unknown) => {
+    // A light node can update a pin of its own, also while its cell is away.
+    if (node.cellState !== undefined) throw error
+    return []
+  })
+  const pin = await pins.update(params.from, params.to, { keep: params.keep }, signal)
+  if (hosts.length > 0) await (await node.load(hosting)).place(pin.cid, { add: hosts, end: [] }, signal)
+  return pin
+}
+
+async function hostsOf(node: NodeContext, path: string, signal: AbortSignal): Promise<string[]> {
+  const [pins, cell] = [pinsOf(node), node.cellState]
+  const copies =
+    cell === undefined
+      ? (await pins.status(path, { local: false }, signal)).hosts
+      : await pins.get(path, signal).then(({ cid }) => copiesOf(cell.tree, cid))
+  return copies?.map(({ host }) => host) ?? []
+}
+
+async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCall, 'params' | 'caller' | 'signal'>) {
   const pins = pinsOf(node)
   const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, ...options } = params
   const marks = marksAskedBy(caller, { public: isPublic, confirmPublic, outside, maxBytes })

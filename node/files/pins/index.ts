@@ -1,9 +1,10 @@
 // What other features may import from this one.
 export { addPublic } from './add-public.ts'
 export { addContent } from './add-route.ts'
+export { expectationOf, randomBlocks, readerOf } from './audit/sample.ts'
 export { ClaimEdit, claimsOn } from './claim-edit.ts'
 export { editClaims, pinChangesOf } from './claim-writer.ts'
-export { claimOf, withClaim, without } from './claims.ts'
+export { claimOf, described, withAtLeast, withClaim, without } from './claims.ts'
 export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli-flags.ts'
 export { showWaiting } from './cli-waiting.ts'
 export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'

@@ -5,6 +5,7 @@ import { cidPath as path, peer, stale } from '../../base/http/shapes.ts'
 import { verifyRow } from '../content/index.ts'
 import { markRights } from './mark-rights.ts'
 import {
+  hostOptions,
   markOptions,
   metadata,
   mode,
@@ -81,10 +82,14 @@ export const addPin = defineRoute({
   policy: 'admin',
   action: 'pin.write',
   takesNoPrefix: true,
-  resources: (params) => [ALL_RESOURCES, ...markRights(params)],
+  resources: (params) => [
+    ALL_RESOURCES,
+    ...markRights(params),
+    ...((params.with ?? params.without) ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
+  ],
   summary: 'Agrees on a pin. With `wait` a stream of its status, whenever that changes, until the copies are held.',
   params: z
-    .strictObject({ path, ...ownPinOptions, ...markOptions, wait: pinWait.exactOptional() })
+    .strictObject({ path, ...ownPinOptions, ...markOptions, ...hostOptions, wait: pinWait.exactOptional() })
     .refine(...replicationOrder),
   answers: { document: pinDocument, rows: pinStatusDocument },
 })

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
+import { cellName, hostedCopy } from '../hosting/index.ts'
 
 /** The bounds of what a caller may send. The cell decides what its state accepts. */
 export const pinName = lineOfText(255)
@@ -72,6 +73,14 @@ export const markOptions = {
     .describe('Fetch it from the configured outside sources; needs the right pin.outside'),
   maxBytes: z.number().int().min(1).exactOptional().describe('The most that is fetched from outside; 1 GiB by default'),
 }
+const cells = z.array(cellName).max(16)
+/** The other operators that keep a copy (docs/hosting.md). */
+export const hostOptions = {
+  with: cells
+    .exactOptional()
+    .describe('Cells that are to keep a copy, besides those that do; needs the right pin.host'),
+  without: cells.exactOptional().describe('Cells that are to release their copy; needs the right pin.host'),
+}
 export interface MarkOptions {
   public?: boolean | undefined
   confirmPublic?: boolean | undefined
@@ -104,20 +113,20 @@ const anyTime = z.iso.datetime({ offset: true, error: 'give a date, a time and a
 
 export const pinClaim = z
   .strictObject({
-    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job']),
+    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder']),
     id: z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)
       .exactOptional()
-      .describe('The followed name, or the holder of the token'),
+      .describe('The followed name, the holder of the token, the guest or the folder'),
     expires: anyTime.nullable(),
     mode,
     ...replication,
   })
   .refine(...replicationOrder)
-  .refine(({ kind, id }) => (kind === 'name' || kind === 'token') === (id !== undefined), {
+  .refine(({ kind, id }) => ['name', 'token', 'host', 'folder'].includes(kind) === (id !== undefined), {
     path: ['id'],
-    error: 'the claims of names and tokens have an id, and no others',
+    error: 'the claims of names, tokens, guests and folders have an id, and no others',
   })
   .meta({ id: 'PinClaim' })
 /** Who wants content kept, until when, and in how many copies. */
@@ -264,6 +273,7 @@ export const pinStatusDocument = z
     replicationMax: z.number(),
     pinned: count.describe('Copies that are pinned, counting a failure domain once'),
     copies: z.array(pinCopy),
+    hosts: z.array(hostedCopy).exactOptional().describe('The copies at other operators; absent if there are none'),
     public: publicMark,
     outside: z
       .object({

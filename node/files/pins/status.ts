@@ -15,6 +15,7 @@ import {
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
+import { copiesOf } from '../hosting/index.ts'
 import { timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
@@ -196,6 +197,7 @@ export class Observer {
   #document(pin: AgreedPin, copies: PinCopy[]): PinStatusDocument {
     const domains = new Map(seats(this.#init.cell.tree).map(({ peerId, domain }) => [peerId, domain]))
     const pinned = copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => domains.get(peerId) ?? peerId)
+    const hosts = copiesOf(this.#init.cell.tree, pin.cid)
     return {
       cid: pin.cid,
       name: pin.name,
@@ -203,6 +205,7 @@ export class Observer {
       replicationMax: pin.max,
       pinned: new Set(pinned).size,
       copies,
+      ...(hosts.length > 0 && { hosts }),
     }
   }
 }

@@ -12,6 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { hostedCopyText } from '../hosting/index.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
 export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary): string {
@@ -72,6 +73,8 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
     glyph: 'the glyph',
     token: `the token of ${id}`,
     job: 'a job',
+    host: `the guest ${id.split('/')[0]}`,
+    folder: `the folder ${id}`,
   }
   return `${who[kind] ?? kind}${expires === null ? '' : `, until ${expires}`}`
 }
@@ -119,7 +122,8 @@ export function statusText(status: PinStatusDocument, now: number, width?: numbe
   const reasons = status.copies.flatMap(({ reason, ...copy }) =>
     reason === null ? [] : lines(`${nameOf(copy)}: ${reasonText(reason)}`, width),
   )
-  return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${[...reasons, ...outsideLines(status).flatMap((line) => lines(line, width))].join('')}`
+  const notes = [...(status.hosts ?? []).map((copy) => hostedCopyText(copy, now)), ...outsideLines(status)]
+  return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${[...reasons, ...notes.flatMap((line) => lines(line, width))].join('')}`
 }
 
 function outsideLines({ outside, public: isPublic }: PinStatusDocument): string[] {
@@ -194,13 +198,14 @@ function reasonText({ code, message, missing, lastBlockSecondsAgo }: PinReason):
 }
 
 /** One line while people wait: copies that are held, and how far the others are. */
-export function waitingText({ copies, pinned, outside }: PinStatusDocument): string {
+export function waitingText({ copies, pinned, outside, hosts = [] }: PinStatusDocument): string {
   const under = copies.flatMap(({ progress, ...copy }) =>
     progress === null ? [] : [printable(`${nameOf(copy)} ${progressText(progress)}`)],
   )
   const failures =
     outside?.sources.flatMap(({ source, error }) => (error === null ? [] : [`${source}: ${error}`])) ?? []
-  return [`${pinned} of ${copies.length} copies held`, ...under, ...failures].join('; ')
+  const hosted = hosts.map(({ host, state }) => `at ${host}: ${state}`)
+  return [`${pinned} of ${copies.length} copies held`, ...under, ...hosted, ...failures].join('; ')
 }
 
 const MOVE_HEADER = ['CID', 'NAME', 'WHY', 'ADD', 'DROP']

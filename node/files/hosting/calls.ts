@@ -1,0 +1,80 @@
+import type { PeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { ANSWERS, HOST, type AnswerTo, type HostRequest } from '../../../protocols/host/index.ts'
+import { callPeer } from '../../../protocols/shared/call.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { fullNodesOf, openFeatureStream } from '../../mesh/membership/index.ts'
+
+const CALL_MS = 60_000
+const MAX_TRIED_NODES = 4
+/** These codes answer the request. After any other, another node of the cell may do better. */
+const ANSWERED = /^E_(HOST_|DAG_|CODEC_|CONTENT_|HASH_|CID_|PIN_|FEATURE_FULL|STATE_FULL|MEMBER_OUTDATED)/
+
+export const isAnswered = (error: unknown): boolean => ANSWERED.test(codeOf(error))
+
+/** The cells that this node knows of. A cell that has just joined is not in the chain yet, and the chain may be halted. */
+export function knownCells({ mesh, membership }: NodeContext): string[] {
+  const cells = [...mesh.state.operators, ...membership.members()].map(({ cell }) => cell)
+  return [...new Set(cells)].sort()
+}
+
+/** @throws {CodedError} E_HOST_UNKNOWN */
+export function requireOtherCell(node: NodeContext, cell: string): void {
+  const own = node.membership.self.cell
+  const others = knownCells(node).filter((one) => one !== own)
+  if (others.includes(cell)) return
+  throw new CodedError('E_HOST_UNKNOWN', cell === own ? `${cell} is this cell` : `the mesh has no cell ${cell}`, {
+    hint:
+      others.length === 0
+        ? 'invite another operator with `kairos invite --cell NAME`'
+        : `the other cells are ${others.slice(0, 16).join(', ')}`,
+  })
+}
+
+/** Connected nodes come first, in a fixed order, so that the node that began a fetch gets the next call too. */
+export function nodesOf(node: NodeContext, cell: string): PeerId[] {
+  const met = node.membership.members().filter((member) => member.cell === cell && member.role === 'full')
+  const ids = new Set([...fullNodesOf(node, cell).map(String), ...met.map(({ peerId }) => peerId)])
+  ids.delete(node.membership.self.peerId)
+  const isAway = (peer: PeerId): number => Number(node.network.libp2p.getConnections(peer).length === 0)
+  const peers = [...ids].sort().map((id) => peerIdFromString(id))
+  return peers.sort((a, b) => isAway(a) - isAway(b))
+}
+
+export async function askNode<R extends HostRequest>(
+  node: NodeContext,
+  peer: PeerId,
+  request: R,
+  ended: AbortSignal,
+): Promise<AnswerTo<R['op']>> {
+  const codec = ANSWERS[request.op]
+  const name = node.membership.member(peer)?.name ?? peer.toString()
+  const missing = (cause: unknown): Error =>
+    new CodedError('E_PEER_UNREACHABLE', `${name} offers no hosting, and may need an upgrade`, { cause })
+  const open = (signal: AbortSignal) =>
+    openFeatureStream(node, peer, { id: HOST.id, topic: 'hosting', missing }, signal)
+  const signal = AbortSignal.any([ended, AbortSignal.timeout(CALL_MS)])
+  return codec.decode(await callPeer(open, HOST, request, { signal, maxBytes: codec.maxBytes })) as AnswerTo<R['op']>
+}
+
+/** Asks the full nodes of a cell in turn. @throws {CodedError} the cell's refusal, or E_PEER_UNREACHABLE */
+export async function askCell<R extends HostRequest>(
+  node: NodeContext,
+  cell: string,
+  request: R,
+  signal: AbortSignal,
+): Promise<AnswerTo<R['op']>> {
+  let reason: string | undefined
+  for (const peer of nodesOf(node, cell).slice(0, MAX_TRIED_NODES)) {
+    try {
+      return await askNode(node, peer, request, signal)
+    } catch (error) {
+      if (signal.aborted || isAnswered(error)) throw error
+      reason ??= messageOf(error)
+    }
+  }
+  throw new CodedError('E_PEER_UNREACHABLE', `${cell} does not answer: ${reason ?? 'none of its nodes is known'}`, {
+    hint: '`kairos peers` lists the connections',
+  })
+}

@@ -1,0 +1,90 @@
+import type { Tree } from '../../../consensus/cell-state/index.ts'
+import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { guests } from './commands.ts'
+import { isFolder, isoOf, wantedCopies, type CopyRow } from './copies.ts'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+export interface Trouble {
+  host: string
+  isBad: boolean
+  message: string
+  remedy: string
+}
+
+export interface CheckTimes {
+  now: number
+  auditPeriodMs: number
+}
+
+/** Returns the worst trouble at each host, the bad ones first. */
+export function troublesOf(rows: Iterable<CopyRow>, times: CheckTimes): Trouble[] {
+  const all = [...rows].flatMap((row) => troubleOf(row, times) ?? []).sort((a, b) => Number(b.isBad) - Number(a.isBad))
+  return [...Map.groupBy(all, ({ host }) => host).values()].map((ofHost) => {
+    const more = ofHost.length > 1 ? ` (and ${ofHost.length - 1} more there)` : ''
+    return { ...ofHost[0]!, message: printable(ofHost[0]!.message + more) }
+  })
+}
+
+function troubleOf(row: CopyRow, { now, auditPeriodMs }: CheckTimes): Trouble | undefined {
+  const { subject, host, state, message, since, provenAt, fault } = row
+  const look = isFolder(subject) ? '`kairos folder status`' : `\`kairos pin status ${subject}\``
+  const trouble = (isBad: boolean, text: string, ask: string): Trouble => {
+    return {
+      host,
+      isBad,
+      message: text,
+      remedy: `Ask the operator of ${host} to ${ask}, or add another host. See ${look}.`,
+    }
+  }
+  const copy = `the copy of ${subject} at ${host}`
+  const age = humanDuration(Math.max(0, now - since) / 1000)
+  if (state === 'full') return trouble(true, message, 'allow more space')
+  if (state === 'refused') return trouble(true, message, 'check `kairos host ls`')
+  if (state === 'failed') return trouble(true, `${copy} has failed: ${message}`, 'run `kairos repo verify --repair`')
+  if (fault !== null && now - fault.at < DAY_MS)
+    return trouble(state !== 'held', `at ${isoOf(fault.at)}, ${fault.message}`, 'check its disk and `kairos doctor`')
+  if (state === 'unreachable' && now - since > HOUR_MS)
+    return trouble(false, `for ${age}, ${message}`, 'start its nodes')
+  if (state === 'fetching' && now - since > DAY_MS)
+    return trouble(false, `${copy} has been incomplete for ${age}`, 'check `kairos pin status`')
+  if (state === 'held' && now - Math.max(since, provenAt ?? 0) > Math.max(3 * auditPeriodMs, HOUR_MS))
+    return trouble(false, `${copy} has not passed an audit for three periods`, 'check `kairos doctor`')
+  return undefined
+}
+
+export function checkCopies(tree: Tree, times: CheckTimes): Finding[] {
+  const check = 'hosted copies'
+  const rows = wantedCopies(tree).toArray()
+  if (rows.length === 0) return []
+  const troubles = troublesOf(rows, times).slice(0, 4)
+  const [worst] = troubles
+  if (worst !== undefined)
+    return [(worst.isBad ? bad : warning)(check, troubles.map(({ message }) => message).join('; '), worst.remedy)]
+  const held = rows.filter(({ state }) => state === 'held').length
+  return [good(check, `${held} of ${rows.length} held at ${[...new Set(rows.map(({ host }) => host))].join(', ')}`)]
+}
+
+/** @param freeBytes - the room for pins on this node */
+export function checkGuests(tree: Tree, freeBytes: number): Finding[] {
+  const check = 'hosting'
+  const all = guests.entries(tree).toArray()
+  if (all.length === 0) return []
+  const used = all.reduce((sum, [, { usedBytes }]) => sum + usedBytes, 0)
+  const promised = all.reduce(
+    (sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0),
+    0,
+  )
+  const message = `${humanSize(used)} kept for ${counted(all.length, 'guest')}`
+  if (promised <= freeBytes) return [good(check, message)]
+  const short = `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
+  return [
+    warning(
+      check,
+      `${message}; ${short}`,
+      'Raise the quota of the store, or lower an allowance with `kairos host allow`.',
+    ),
+  ]
+}

@@ -1,0 +1,116 @@
+import { z } from 'zod'
+import {
+  defineCommand,
+  defineFeatureMap,
+  MAX_GROWTH,
+  pinChangeSchema,
+  preparePinChanges,
+  type Draft,
+  type FeatureMap,
+  type Result,
+} from '../../../consensus/cell-state/index.ts'
+
+const count = z.int().min(0)
+const text = z.string().max(512)
+
+const guestSchema = z.strictObject({
+  spaceBytes: count,
+  usedBytes: count,
+  retainMs: count,
+  /** When the host deletes everything, after `host rm`. */
+  endsAt: count.nullable(),
+  /** No released root ends before this time. */
+  dueAt: count.nullable(),
+  roots: count,
+  /** Random marks. They change with every change, when a root is added, and when blocks may have become free. */
+  revision: text,
+  added: text,
+  freed: text,
+})
+export type Guest = z.output<typeof guestSchema>
+
+const holdSchema = z.strictObject({ endsAt: count.nullable() })
+export type Hold = z.output<typeof holdSchema>
+
+const headSchema = z.strictObject({ key: text, version: text, list: count, listHash: text, sequence: count, at: count })
+export type Head = z.output<typeof headSchema>
+
+/** The cells that this cell hosts, by name. */
+export const guests = defineFeatureMap('host-guests', guestSchema, { maxKeys: 1024, maxBytes: 1_048_576 })
+/** The key is `CELL/SUBJECT/CID`. */
+export const holds = defineFeatureMap('host-holds', holdSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
+/** The key is `CELL/SUBJECT/TIME`, so the last head of a subject is its newest. */
+export const heads = defineFeatureMap('host-heads', headSchema, { maxKeys: 32_768, maxBytes: 33_554_432 })
+
+/** Changes a guest, its roots, its heads and their pins in one compare-and-swap. The proposer applies the rules. */
+export const guestSet = defineCommand({
+  type: 'host-guest-set',
+  since: 6,
+  schema: {
+    cell: text,
+    was: text.nullable(),
+    guest: guestSchema.nullable(),
+    holds: z.array(z.tuple([text, holdSchema.nullable()])),
+    heads: z.array(z.tuple([text, headSchema.nullable()])),
+    pins: z.array(pinChangeSchema),
+    isGrowing: z.boolean(),
+  },
+  grows: ({ isGrowing }) => (isGrowing ? MAX_GROWTH : 0),
+  apply(draft, fields): Result {
+    if ((guests.get(draft.tree, fields.cell)?.revision ?? null) !== fields.was)
+      return { ok: false, code: 'E_PIN_CHANGED' }
+    const writePins = preparePinChanges(draft, fields.pins)
+    if (typeof writePins !== 'function') return writePins
+    const refusal =
+      write(draft, guests, [[fields.cell, fields.guest]]) ??
+      write(draft, holds, fields.holds) ??
+      write(draft, heads, fields.heads)
+    if (refusal === undefined) return writePins()
+    draft.discard()
+    return refusal
+  },
+})
+
+/** @returns the first refusal */
+function write<V>(draft: Draft, map: FeatureMap<V>, entries: readonly [string, V | null][]): Result | undefined {
+  for (const [key, value] of entries) {
+    const result = value === null ? map.delete(draft, key) : map.set(draft, key, value)
+    if (!result.ok) return result
+  }
+  return undefined
+}
+
+const reportSchema = z.strictObject({
+  state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
+  message: text,
+  since: count,
+  provenAt: count.nullable(),
+  fault: z.strictObject({ at: count, message: text }).nullable(),
+})
+/** What a guest last found at a host. `fault` is the last time that the host lost or altered something. */
+export type Report = z.output<typeof reportSchema>
+
+const copySchema = z.strictObject({ isWanted: z.boolean(), created: count, report: reportSchema })
+
+/** The copies of this cell at its hosts. The key is `SUBJECT/HOST`. */
+export const copies = defineFeatureMap('host-copies', copySchema, { maxKeys: 65_536, maxBytes: 33_554_432 })
+
+/** Asks for a copy, records a report on it, ends it, or forgets it after the host has been told. */
+export const copySet = defineCommand({
+  type: 'host-copy-set',
+  since: 6,
+  schema: { key: text, change: z.union([z.enum(['want', 'end', 'forget']), reportSchema]) },
+  grows: ({ change }) => (change === 'want' ? 1 : 0),
+  apply(draft, { key, change }): Result {
+    const copy = copies.get(draft.tree, key)
+    if (change === 'want' && copy?.isWanted !== true) {
+      const report: Report = { state: 'fetching', message: '', since: draft.time, provenAt: null, fault: null }
+      return copies.set(draft, key, { isWanted: true, created: draft.index, report })
+    }
+    if (copy === undefined || change === 'want') return { ok: true }
+    if (change === 'forget') return copy.isWanted ? { ok: true } : copies.delete(draft, key)
+    return copies.set(draft, key, change === 'end' ? { ...copy, isWanted: false } : { ...copy, report: change })
+  },
+})
+
+export const COMMANDS = [guestSet, copySet]

@@ -1,0 +1,17 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import type { Hosting } from './types.ts'
+
+/** Copies at other operators: this cell keeps the content of its guests, and has hosts keep its own. */
+export const hosting = defineFeature<Hosting>({
+  name: 'hosting',
+  roles: ['full', 'light'],
+  verbs: { host: () => import('./cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  commands: () => import('./commands.ts'),
+  actions: ['pin.host'],
+  queries: { hosting: { columns: [['HOSTS OTHERS', 0, (row) => row.at('isHost').flag('yes', 'no')]] } },
+  service: () => import('./service.ts'),
+  onDemand: { paths: ['/api/v1/hosting$', '/api/v1/hosting/'], maps: ['host-guests', 'host-copies'] },
+})

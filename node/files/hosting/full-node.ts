@@ -1,0 +1,138 @@
+import { HOST } from '../../../protocols/host/index.ts'
+import { serveCalls } from '../../../protocols/shared/call.ts'
+import { messageOf } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve, type Handler } from '../../base/http/serve.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import { answerCalls, type Parts } from './answer.ts'
+import { askCell, requireOtherCell } from './calls.ts'
+import { checkCopies, checkGuests, troublesOf, type CheckTimes } from './checks.ts'
+import { copies, guests as guestMap } from './commands.ts'
+import { copiesOf, copyDocument, wantedCopies } from './copies.ts'
+import { findHeads } from './find.ts'
+import { guestDocumentOf, Guests } from './guests.ts'
+import { Host } from './host.ts'
+import { Keeper } from './keeper.ts'
+import { PinCopies } from './pin-copies.ts'
+import { allowGuest, removeGuest, showHosting } from './routes.ts'
+import type { HostingDocument } from './schemas.ts'
+import type { Hosting } from './types.ts'
+
+const STEP_MS = 1000
+const SWEEP_MS = 5000
+const LIST_WAIT_MS = 3000
+
+export function onFullNode(node: NodeContext, state: CellState): RunningFeature<Hosting> {
+  const stopping = new AbortController()
+  const guests = new Guests(node, state)
+  const host = new Host(node, state, guests, stopping.signal)
+  const keeper = new Keeper(node, state)
+  const pinCopies = new PinCopies(node, state, keeper)
+  const parts = { node, state, guests, host, pinCopies }
+  let unsubscribe: (() => void) | undefined
+  observe(node, state)
+  return {
+    async start() {
+      const changed = (keys?: readonly string[]): void => pinCopies.changed(keys)
+      unsubscribe = state.subscribe(changed, changed)
+      await serveCalls(node.network.libp2p, HOST, answerCalls(parts), stopping.signal)
+    },
+    async stop() {
+      stopping.abort()
+      unsubscribe?.()
+      await node.network.libp2p.unhandle(HOST.id)
+      await Promise.all([host.settled(), pinCopies.settled()])
+    },
+    provides: hostingOf(parts, keeper),
+    handlers: handlersOf(parts),
+    answers: {
+      async *hosting() {
+        yield { isHost: guestMap.use(state.tree).keys > 0 }
+      },
+    },
+    tasks: [
+      { name: 'copies at hosts', everyMs: STEP_MS, run: () => state.isLeader && pinCopies.step(stopping.signal) },
+      { name: 'released copies', everyMs: SWEEP_MS, run: (signal) => state.isLeader && guests.sweep(signal) },
+    ],
+    onRewind: () => guests.forgetCounts(),
+    checks: async () => [
+      ...checkCopies(state.tree, timesOf(node)),
+      ...checkGuests(state.tree, (await node.content.space()).freeBytes),
+    ],
+  }
+}
+
+function timesOf({ clock, config }: NodeContext): CheckTimes {
+  return { now: clock.now(), auditPeriodMs: config.pins.audit_period_s * 1000 }
+}
+
+function hostingOf({ node, state, host, pinCopies }: Parts, keeper: Keeper): Hosting {
+  const isWanted = (key: string): boolean => copies.get(state.tree, key)?.isWanted === true
+  return {
+    async allowance(cell, signal) {
+      requireOtherCell(node, cell)
+      return askCell(node, cell, { op: 'allowance' }, signal)
+    },
+    async keep(cell, wanted, signal) {
+      const key = `${wanted.subject}/${cell}`
+      if (!isWanted(key)) await keeper.change(key, 'want')
+      const report = await keeper.visit(cell, wanted, signal)
+      const ended = { state: 'refused', message: 'the copy has ended', provenAt: null, fault: null } as const
+      return copyDocument({ host: cell, ...(report ?? { ...ended, since: node.clock.now() }) })
+    },
+    async release(cell, subject) {
+      if (isWanted(`${subject}/${cell}`)) await keeper.change(`${subject}/${cell}`, 'end')
+    },
+    place: (cid, hosts, signal) => pinCopies.place(cid, hosts, signal),
+    copies: async (subjects) => Object.fromEntries(subjects.map((subject) => [subject, copiesOf(state.tree, subject)])),
+    find: (key, signal) => findHeads(node, key, host.find(key), signal),
+  }
+}
+
+function handlersOf({ node, state, guests }: Parts): Handler[] {
+  return [
+    serve(showHosting, async ({ signal }) => {
+      await state.read()
+      const rows = guestMap.entries(state.tree).map(([cell, guest]) => guestDocumentOf(cell, guest))
+      return { guests: rows.toArray(), hosts: await hostsOf(node, state, signal) }
+    }),
+    serve(allowGuest, ({ params: { cell, spaceBytes, retainSeconds } }) => {
+      if (guestMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
+      return guests.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
+    }),
+    serve(removeGuest, ({ params: { cell, now }, signal }) => guests.remove(cell, now, signal)),
+  ]
+}
+
+function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promise<HostingDocument['hosts']> {
+  const signal = AbortSignal.any([ended, AbortSignal.timeout(LIST_WAIT_MS)])
+  const byHost = [...Map.groupBy(wantedCopies(state.tree), ({ host }) => host)].sort(([a], [b]) => (a < b ? -1 : 1))
+  return Promise.all(
+    byHost.map(async ([cell, rows]) => {
+      const held = rows.filter((row) => row.state === 'held').length
+      const problem = troublesOf(rows, timesOf(node))[0]?.message ?? null
+      const known = { cell, copies: rows.length, held, problem }
+      try {
+        return { ...known, ...(await askCell(node, cell, { op: 'allowance' }, signal)) }
+      } catch (error) {
+        const reason = signal.aborted ? `${cell} does not answer` : messageOf(error)
+        return { ...known, spaceBytes: null, usedBytes: null, problem: problem ?? reason }
+      }
+    }),
+  )
+}
+
+function observe({ metrics }: NodeContext, state: CellState): void {
+  const used = metrics.gauge('kairos_hosting_used_bytes', 'Bytes that are kept for each guest', ['guest'])
+  const space = metrics.gauge('kairos_hosting_allowance_bytes', 'The allowance of each guest', ['guest'])
+  const wanted = metrics.gauge('kairos_hosting_copies_count', 'Copies at other operators, by state', ['host', 'state'])
+  metrics.beforeScrape(() => {
+    for (const gauge of [used, space, wanted]) gauge.reset()
+    for (const [guest, { usedBytes, spaceBytes }] of guestMap.entries(state.tree)) {
+      used.set({ guest }, usedBytes)
+      space.set({ guest }, spaceBytes)
+    }
+    for (const copy of wantedCopies(state.tree)) wanted.inc({ host: copy.host, state: copy.state })
+  })
+}

@@ -1,0 +1,168 @@
+import { randomBytes } from 'node:crypto'
+import { requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import { ClaimEdit, claimOf, described, pinChangesOf, withAtLeast, without } from '../pins/index.ts'
+import { guests, guestSet, heads, holds, type Guest, type Head, type Hold } from './commands.ts'
+import { isFolder } from './copies.ts'
+
+const MAX_ROUNDS = 16
+const MAX_ROOTS_OF_GUEST = 16_384
+const MAX_HEADS_OF_GUEST = 2048
+/** So many earlier heads of a folder are spread over the retention time. */
+const EARLIER_HEADS = 30
+
+export const newMark = (): string => randomBytes(9).toString('base64url')
+
+/** A pin and a folder of one guest may share a root, so each has a claim of its own. */
+function claimantOf(cell: string, subject: string): string {
+  return isFolder(subject) ? `host:${cell}/${subject.slice('folder:'.length).slice(-64)}` : `host:${cell}`
+}
+
+/** Lists the roots of a guest, of one subject or of all. */
+export function* holdsOf(tree: Tree, cell: string, of?: string): Generator<Hold & { subject: string; cid: string }> {
+  for (const [key, hold] of holds.entries(tree, undefined, of === undefined ? `${cell}/` : `${cell}/${of}/`)) {
+    const [, subject, cid] = key.split('/') as [string, string, string]
+    yield { subject, cid, ...hold }
+  }
+}
+
+/** Whether a root is accepted, not released, and still claimed. The operator can end a claim with `pin rm --all-claims`. */
+export function isHeld(tree: Tree, cell: string, subject: string, cid: string): boolean {
+  if (holds.get(tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) return false
+  return claimOf(new ClaimEdit(tree).get(cid), claimantOf(cell, subject)) !== undefined
+}
+
+/** Oldest first. */
+export function headsOf(tree: Tree, cell: string, subject: string): (readonly [key: string, head: Head])[] {
+  return heads.entries(tree, undefined, `${cell}/${subject}/`).toArray()
+}
+
+export function keptHeadOf([key, { version, list, sequence, at }]: readonly [string, Head]): KeptHead {
+  const [cell, subject] = key.split('/') as [string, string]
+  return { cell, subject, version, list, sequence, at }
+}
+
+/** Says why a head may not follow the newest one. @returns undefined if it may */
+export function objectionTo(head: HostedHead, newest: Head | undefined): string | undefined {
+  if (newest === undefined) return undefined
+  if (Buffer.from(head.key).toString('hex') !== newest.key) return 'it keeps this folder under another recovery key'
+  if (head.lists.length < newest.list) return 'it has a head under a newer access list'
+  if (head.lists[newest.list - 1] !== newest.listHash)
+    return 'the access list does not descend from the one that it has'
+  return head.lists.length === newest.list && head.sequence < newest.sequence ? 'it has a newer head' : undefined
+}
+
+/** Changes to one guest, planned on one state and not yet proposed. */
+export class GuestEdit {
+  readonly tree: Tree
+  readonly cell: string
+  /** Undefined removes the guest. */
+  guest: Guest | undefined
+  readonly #before: Guest | undefined
+  readonly #claims: ClaimEdit
+  readonly #holds = new Map<string, Hold | null>()
+  readonly #heads = new Map<string, Head | null>()
+  #isGrowing = false
+
+  constructor(tree: Tree, cell: string) {
+    this.tree = tree
+    this.cell = cell
+    this.guest = this.#before = guests.get(tree, cell)
+    this.#claims = new ClaimEdit(tree)
+  }
+
+  update(fields: Partial<Guest>): void {
+    this.guest = { ...this.guest!, ...fields }
+  }
+
+  /** @param holder - the node that has the blocks already */
+  hold(subject: string, cid: string, holder: string): void {
+    const key = `${this.cell}/${subject}/${cid}`
+    const roots = this.guest!.roots + Number(holds.get(this.tree, key) === undefined)
+    if (roots > MAX_ROOTS_OF_GUEST) throw tooMany(`${MAX_ROOTS_OF_GUEST} roots`)
+    this.update({ roots })
+    this.#holds.set(key, { endsAt: null })
+    this.#isGrowing = true
+    const by = claimantOf(this.cell, subject)
+    const pin = this.#claims.get(cid) ?? described(undefined, { name: `for ${this.cell}`, allocations: [holder] }, by)
+    this.#claims.put(cid, withAtLeast(pin, by, { mode: 'recursive' }))
+  }
+
+  release(subject: string, cid: string, now: number): void {
+    const endsAt = now + this.guest!.retainMs
+    this.#holds.set(`${this.cell}/${subject}/${cid}`, { endsAt })
+    this.update({ dueAt: Math.min(endsAt, this.guest!.dueAt ?? Infinity) })
+  }
+
+  drop(subject: string, cid: string): void {
+    this.#holds.set(`${this.cell}/${subject}/${cid}`, null)
+    this.update({ roots: this.guest!.roots - 1 })
+    const pin = this.#claims.get(cid)
+    const left = pin && without(pin, ({ by }) => by === claimantOf(this.cell, subject))
+    if (left !== pin) this.#claims.put(cid, left)
+    if (holdsOf(this.tree, this.cell, subject).every((one) => this.#isDropped(subject, one.cid)))
+      for (const [key] of headsOf(this.tree, this.cell, subject)) this.#heads.set(key, null)
+  }
+
+  /** Earlier heads stay, so that a home node that sends a false head cannot hide the true ones from a recovery. */
+  takeHead(subject: string, { key, version, lists, sequence }: HostedHead, now: number): void {
+    const kept = headsOf(this.tree, this.cell, subject)
+    const [lastKey, last] = kept.at(-1) ?? []
+    if (last?.version === version && last.sequence === sequence) return
+    const { retainMs } = this.guest!
+    const begun = Number(lastKey?.split('/')[2] ?? -Infinity)
+    const isNew = now - begun > retainMs / EARLIER_HEADS
+    if (last === undefined && heads.keys(this.tree, `${this.cell}/`).toArray().length >= MAX_HEADS_OF_GUEST)
+      throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
+    for (const [old, { at }] of kept) if (at < now - retainMs) this.#heads.set(old, null)
+    const head = { version, list: lists.length, listHash: lists.at(-1)!, sequence, at: now }
+    const place = isNew ? `${this.cell}/${subject}/${String(now).padStart(16, '0')}` : lastKey!
+    this.#heads.set(place, { key: Buffer.from(key).toString('hex'), ...head })
+    this.#isGrowing ||= isNew
+  }
+
+  async propose(cell: CellState, self: string): Promise<void> {
+    if (this.guest === this.#before && this.#holds.size + this.#heads.size === 0) return
+    const request = requestOf(guestSet, {
+      cell: this.cell,
+      was: this.#before?.revision ?? null,
+      guest: this.guest === undefined ? null : { ...this.guest, revision: newMark() },
+      holds: [...this.#holds],
+      heads: [...this.#heads],
+      pins: pinChangesOf(this.#claims, self),
+      isGrowing: this.#isGrowing || this.#before === undefined,
+    })
+    await cell.submit(request)
+  }
+
+  #isDropped(subject: string, cid: string): boolean {
+    return this.#holds.get(`${this.cell}/${subject}/${cid}`) === null
+  }
+}
+
+function tooMany(what: string): CodedError {
+  return new CodedError('E_HOST_FULL', `a host keeps at most ${what} for one guest`, {
+    hint: 'pin a directory instead of its files',
+  })
+}
+
+/** Plans a change and has the cell agree on it. The plan is made again if the guest or a pin has changed meanwhile. */
+export async function editGuest<T>(
+  { state, self }: { state: CellState; self: string },
+  cell: string,
+  plan: (edit: GuestEdit) => T,
+): Promise<T> {
+  for (let round = 1; ; round++) {
+    const edit = new GuestEdit(state.tree, cell)
+    const planned = plan(edit)
+    try {
+      await edit.propose(state, self)
+      return planned
+    } catch (error) {
+      if (codeOf(error) !== 'E_PIN_CHANGED' || round === MAX_ROUNDS) throw error
+    }
+    await state.read()
+  }
+}

@@ -1,0 +1,218 @@
+import { CID } from 'multiformats/cid'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { humanSize } from '../../base/cli/text.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { GetBlock } from '../content/index.ts'
+import { guests, type Guest } from './commands.ts'
+import { isoOf } from './copies.ts'
+import { editGuest, holdsOf, newMark, type GuestEdit } from './guest-edit.ts'
+import { Ledger, type Addition } from './ledger.ts'
+import type { GuestDocument } from './schemas.ts'
+
+const RETAIN_MS = 30 * 86_400_000
+/** The roots that one command releases or drops. */
+export const ROOTS_AT_ONCE = 16
+
+export function guestDocumentOf(cell: string, guest: Guest): GuestDocument {
+  const { spaceBytes, usedBytes, roots, retainMs, endsAt } = guest
+  return {
+    cell,
+    spaceBytes,
+    usedBytes,
+    roots,
+    retainSeconds: retainMs / 1000,
+    ends: endsAt === null ? null : isoOf(endsAt),
+  }
+}
+
+/** The allowances of a host's guests: it admits roots within them, and drops released roots when their time has come. */
+export class Guests {
+  readonly #node: NodeContext
+  readonly #state: CellState
+  readonly #self: string
+  readonly #locks = new KeyedLock()
+  readonly #ledgers = new Map<string, Ledger>()
+  /** The bytes that running fetches have added for each guest. */
+  readonly #fetched = new Map<string, number>()
+
+  constructor(node: NodeContext, state: CellState) {
+    this.#node = node
+    this.#state = state
+    this.#self = node.membership.self.peerId
+  }
+
+  edit<T>(cell: string, plan: (edit: GuestEdit) => T): Promise<T> {
+    return editGuest({ state: this.#state, self: this.#self }, cell, plan)
+  }
+
+  /** @throws {CodedError} E_HOST_DENIED */
+  allowed(cell: string): Guest {
+    const guest = guests.get(this.#state.tree, cell)
+    if (guest?.endsAt === null) return guest
+    const host = this.#node.membership.self.cell
+    const until = guest === undefined ? '' : ` any more, and deletes its copies at ${isoOf(guest.endsAt)}`
+    throw new CodedError('E_HOST_DENIED', `${host} does not host ${cell}${until}`, {
+      hint: `ask its operator to run \`kairos host allow ${cell} --space SIZE\``,
+    })
+  }
+
+  async allow(cell: string, spaceBytes: number, retainMs: number | undefined): Promise<GuestDocument> {
+    await this.#state.read()
+    return this.edit(cell, (edit) => {
+      const marks = { revision: '', added: newMark(), freed: newMark() }
+      edit.guest ??= { spaceBytes, usedBytes: 0, retainMs: RETAIN_MS, endsAt: null, dueAt: null, roots: 0, ...marks }
+      edit.update({ spaceBytes, endsAt: null, ...(retainMs !== undefined && { retainMs }) })
+      return guestDocumentOf(cell, edit.guest)
+    })
+  }
+
+  async remove(cell: string, isNow: boolean, signal: AbortSignal): Promise<GuestDocument> {
+    await this.#state.read()
+    const guest = await this.edit(cell, (edit) => {
+      if (edit.guest === undefined)
+        throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a guest`, { hint: '`kairos host ls` lists the guests' })
+      const now = this.#node.clock.now()
+      const { roots, endsAt, retainMs } = edit.guest
+      edit.update({ endsAt: isNow || roots === 0 ? now : (endsAt ?? now + retainMs) })
+      return edit.guest
+    })
+    await this.#expire(cell, signal)
+    return guestDocumentOf(cell, guests.get(this.#state.tree, cell) ?? { ...guest, roots: 0, usedBytes: 0 })
+  }
+
+  /** Fetches a root, counts it and pins it. @throws {CodedError} E_HOST_FULL, E_HOST_DENIED, and as a fetch */
+  async admit(cell: string, subject: string, cid: string, from: string, signal: AbortSignal): Promise<void> {
+    const { content } = this.#node
+    const ledger = this.#ledgerOf(cell)
+    const lease = content.local.hold()
+    const fetch = content.fetch([], { members: [from] })
+    const get: GetBlock = (block, ended) => lease.add(block).then(() => fetch(block, ended))
+    try {
+      await this.#locks.run(cell, signal, () => this.#catchUp(cell, signal))
+      const { version } = ledger
+      const first = await this.#fetchWithin(cell, cid, get, signal)
+      await this.#locks.run(cell, signal, async () => {
+        for (let isDone = false; !isDone;) {
+          const counted = await this.#catchUp(cell, signal)
+          const addition = ledger.version === version ? first : await ledger.measure(cid, { get, signal })
+          isDone = await this.#accept(cell, { subject, cid, counted, addition })
+        }
+      })
+    } catch (error) {
+      lease.release()
+      if (!/^E_(HOST_FULL|QUOTA|DISK_FULL)$/.test(codeOf(error))) throw error
+      await content.local.discard([CID.parse(cid)]).catch(() => undefined)
+      if (codeOf(error) === 'E_HOST_FULL') throw error
+      throw new CodedError('E_HOST_FULL', `the store of ${this.#node.membership.self.cell} is full`, {
+        hint: 'ask its operator to make room',
+      })
+    } finally {
+      lease.release()
+    }
+  }
+
+  /** Drops what has outlived its retention time. */
+  async sweep(signal: AbortSignal): Promise<void> {
+    const now = this.#node.clock.now()
+    for (const [cell, { endsAt, dueAt }] of guests.entries(this.#state.tree).toArray())
+      if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now) await this.#expire(cell, signal)
+  }
+
+  /** After a restore, a ledger may count roots that the cell no longer knows. */
+  async forgetCounts(): Promise<void> {
+    for (const cell of guests.keys(this.#state.tree).toArray()) await this.#ledgerOf(cell).clear()
+  }
+
+  async #fetchWithin(cell: string, cid: string, get: GetBlock, signal: AbortSignal): Promise<Addition> {
+    const ledger = this.#ledgerOf(cell)
+    const { spaceBytes } = this.allowed(cell)
+    let own = 0
+    const charge = (bytes: number): void => {
+      own += bytes
+      const all = (this.#fetched.get(cell) ?? 0) + bytes
+      this.#fetched.set(cell, all)
+      if (ledger.bytes + own > spaceBytes) throw this.#full(cell)
+      if (ledger.bytes + all > spaceBytes) throw new CodedError('E_HOST_BUSY', 'other fetches need the remaining space')
+    }
+    try {
+      return await ledger.measure(cid, { get, signal, charge })
+    } finally {
+      this.#fetched.set(cell, (this.#fetched.get(cell) ?? 0) - own)
+    }
+  }
+
+  /** @returns false if another node has changed the roots since they were counted */
+  async #accept(cell: string, root: { subject: string; cid: string; counted: Guest; addition: Addition }) {
+    const ledger = this.#ledgerOf(cell)
+    const [added, usedBytes] = [newMark(), ledger.bytes + root.addition.bytes]
+    const isAccepted = await this.edit(cell, (edit) => {
+      const guest = this.allowed(cell)
+      if (guest.added !== root.counted.added || guest.freed !== root.counted.freed) return false
+      if (root.addition.bytes > 0 && usedBytes > guest.spaceBytes) throw this.#full(cell)
+      edit.hold(root.subject, root.cid, this.#self)
+      edit.update({ added, usedBytes })
+      return true
+    })
+    if (isAccepted) await ledger.add(root.addition, added)
+    return isAccepted
+  }
+
+  #full(cell: string): CodedError {
+    const { spaceBytes, usedBytes } = this.allowed(cell)
+    const left = `${humanSize(Math.max(0, spaceBytes - usedBytes))} of ${humanSize(spaceBytes)}`
+    const host = this.#node.membership.self.cell
+    return new CodedError('E_HOST_FULL', `${host} has ${left} left for ${cell}, which is not enough`, {
+      hint: `ask its operator for more: \`kairos host allow ${cell} --space SIZE\``,
+    })
+  }
+
+  /** `dueAt` moves on last, so a crash in between repeats the recount. */
+  async #expire(cell: string, signal: AbortSignal): Promise<void> {
+    await this.#locks.run(cell, signal, async () => {
+      const now = this.#node.clock.now()
+      while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
+      const ledger = this.#ledgerOf(cell)
+      if (guests.get(this.#state.tree, cell) === undefined) return ledger.clear()
+      const counted = await this.#catchUp(cell, signal)
+      await this.edit(cell, (edit) => {
+        if (edit.guest?.added !== counted.added) return
+        const ends = holdsOf(edit.tree, cell).reduce((first, { endsAt }) => Math.min(first, endsAt ?? first), Infinity)
+        edit.update({ usedBytes: ledger.bytes, dueAt: ends === Infinity ? null : ends })
+      })
+    })
+  }
+
+  /** @returns the guest as the ledger now counts it */
+  async #catchUp(cell: string, signal: AbortSignal): Promise<Guest> {
+    const { tree } = this.#state
+    const guest = guests.get(tree, cell) ?? this.allowed(cell)
+    const roots = (): string[] =>
+      holdsOf(tree, cell)
+        .flatMap(({ cid }) => (pinOf(tree, cid) === undefined ? [] : [cid]))
+        .toArray()
+    await this.#ledgerOf(cell).catchUp(guest, roots, { get: this.#node.content.fetching(), signal })
+    return guest
+  }
+
+  #ledgerOf(cell: string): Ledger {
+    if (!this.#ledgers.has(cell)) this.#ledgers.set(cell, new Ledger(this.#node.store('host-ledger'), cell))
+    return this.#ledgers.get(cell)!
+  }
+}
+
+/** @returns whether more may be due */
+function dropDue(edit: GuestEdit, now: number): boolean {
+  if (edit.guest === undefined) return false
+  const hasEnded = (edit.guest.endsAt ?? Infinity) <= now
+  const due = holdsOf(edit.tree, edit.cell)
+    .filter(({ endsAt }) => hasEnded || (endsAt ?? Infinity) <= now)
+    .take(ROOTS_AT_ONCE)
+    .toArray()
+  for (const { subject, cid } of due) edit.drop(subject, cid)
+  if (due.length > 0) edit.update({ freed: newMark() })
+  else if (hasEnded) edit.guest = undefined
+  return due.length > 0
+}

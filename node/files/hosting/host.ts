@@ -1,0 +1,258 @@
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import * as raw from 'multiformats/codecs/raw'
+import * as Digest from 'multiformats/hashes/digest'
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { ProofHash, proofOf } from '../../../protocols/audit/index.ts'
+import { MAX_FOUND, type AnswerTo, type KeptHead, type RequestOf } from '../../../protocols/host/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
+import { parseCid } from '../../../protocols/shared/content-path.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
+import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import { followedLinks, isInline } from '../content/index.ts'
+import { pinCidOf, readerOf } from '../pins/index.ts'
+import { guests, heads, holds } from './commands.ts'
+import { isFolder } from './copies.ts'
+import { headsOf, holdsOf, isHeld, keptHeadOf, objectionTo } from './guest-edit.ts'
+import { ROOTS_AT_ONCE, type Guests } from './guests.ts'
+
+const HOLD_WAIT_MS = 10_000
+const MAX_JOBS_OF_GUEST = 4
+const MAX_FAILURES = 4096
+/** A root that did not fit is not fetched again for this long, unless the allowance has more room. */
+const FULL_MS = 3_600_000
+const MAX_COVER_BLOCKS = 1024
+const PROOF_BYTES = { burst: 268_435_456, ratePerSecond: 268_435_456 / 60 }
+const MIN_PROOF_COST_BYTES = 4096
+
+type Holding = AnswerTo<'status'>
+
+/** The full node of a guest that makes a request. */
+export interface Asker {
+  cell: string
+  peerId: string
+}
+
+interface Failure {
+  error: unknown
+  root: string
+  freeBytes: number
+  at: number
+}
+
+/** Answers the requests of guests on a full node. */
+export class Host {
+  readonly #node: NodeContext
+  readonly #state: CellState
+  readonly #guests: Guests
+  readonly #stopped: AbortSignal
+  /** The running fetches and their last failures, by `CELL/SUBJECT`. */
+  readonly #jobs = new Map<string, Promise<void>>()
+  readonly #failures = new Map<string, Failure>()
+  readonly #proofs = new TokenBuckets(1024)
+
+  constructor(node: NodeContext, state: CellState, allowances: Guests, stopped: AbortSignal) {
+    this.#node = node
+    this.#state = state
+    this.#guests = allowances
+    this.#stopped = stopped
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#jobs.values())
+  }
+
+  async status(
+    cell: string,
+    { subject, roots }: Omit<RequestOf<'status'>, 'op'>,
+    signal: AbortSignal,
+  ): Promise<Holding> {
+    const { tree } = this.#state
+    const newest = headsOf(tree, cell, subject).at(-1)
+    const others = this.#othersOf(cell, subject, roots).length
+    const rows: Holding['holds'] = []
+    for (const cid of roots.filter((root) => isHeld(tree, cell, subject, root)))
+      rows.push(await this.#copyOf(cid, signal))
+    return { holds: rows, others, head: newest === undefined ? null : keptHeadOf(newest) }
+  }
+
+  async hold(asker: Asker, request: RequestOf<'hold'>, signal: AbortSignal): Promise<Holding> {
+    const { cell } = asker
+    const { subject, roots } = request
+    requireValid(request)
+    this.#requireNewer(cell, request)
+    const waited = AbortSignal.any([signal, AbortSignal.timeout(HOLD_WAIT_MS)])
+    const isWhole = (holding: Holding): boolean => holding.holds.filter((hold) => hold.isWhole).length === roots.length
+    try {
+      await this.#fetch(asker, request, waited)
+      for (let round = 0; !isWhole(await this.status(cell, request, signal)); round++)
+        await sleep(backoffMs(round, 20, 1000), waited)
+    } catch (error) {
+      if (signal.aborted || !waited.aborted || codeOf(error).startsWith('E_HOST_')) throw error
+      return this.status(cell, request, signal)
+    }
+    await this.#guests.edit(cell, (edit) => {
+      this.#guests.allowed(cell)
+      this.#requireNewer(cell, request)
+      if (request.head !== null) edit.takeHead(subject, request.head, this.#node.clock.now())
+    })
+    await this.release(cell, subject, roots)
+    return this.status(cell, request, signal)
+  }
+
+  /** Releases the roots of a subject, except those that stay. */
+  async release(cell: string, subject: string, staying: readonly string[] = []): Promise<void> {
+    const others = this.#othersOf(cell, subject, staying)
+    const covered = await this.#coveredBy(staying, others)
+    while (others.length > 0) {
+      const some = others.splice(0, ROOTS_AT_ONCE)
+      await this.#guests.edit(cell, (edit) => {
+        const isCovering = staying.every((root) => isHeld(edit.tree, cell, subject, root))
+        for (const cid of some) {
+          if (holds.get(edit.tree, `${cell}/${subject}/${cid}`)?.endsAt !== null) continue
+          if (isCovering && covered.has(cid)) edit.drop(subject, cid)
+          else edit.release(subject, cid, this.#node.clock.now())
+        }
+      })
+    }
+  }
+
+  async prove(cell: string, { subject, root, salt, blocks }: RequestOf<'prove'>): Promise<AnswerTo<'prove'>> {
+    const { content, membership } = this.#node
+    if (!isHeld(this.#state.tree, cell, subject, root)) return { digest: null }
+    const read = readerOf((cid) => content.stored(cid))
+    const hash = new ProofHash(salt)
+    for (const block of blocks) {
+      if (this.#proofs.left(cell, PROOF_BYTES, performance.now()) <= 0)
+        throw new CodedError('E_HOST_BUSY', 'no more is read for audits in this minute')
+      const bytes = await read(block)
+      this.#proofs.charge(cell, PROOF_BYTES, performance.now(), Math.max(bytes?.length ?? 0, MIN_PROOF_COST_BYTES))
+      if (bytes === undefined) {
+        // The pins that need the block now fetch it again.
+        content.local.damaged(CID.createV1(raw.code, Digest.decode(block)))
+        return { digest: null }
+      }
+      hash.add(bytes)
+    }
+    return { digest: proofOf(hash.digest(), membership.self.peerId) }
+  }
+
+  /** Reads the state as this node has it, because a recovery must not depend on a quorum. */
+  find(key: Uint8Array): KeptHead[] {
+    const hex = Buffer.from(key).toString('hex')
+    const found = heads.entries(this.#state.tree).filter(([, head]) => head.key === hex)
+    // The guests take turns, so that one of them cannot crowd out the heads of another.
+    const ranked = [...Map.groupBy(found.map(keptHeadOf), ({ cell }) => cell).values()].flatMap((ofGuest) =>
+      ofGuest.sort((a, b) => b.at - a.at).map((head, rank) => ({ head, rank })),
+    )
+    return ranked
+      .sort((a, b) => a.rank - b.rank)
+      .slice(0, MAX_FOUND)
+      .map(({ head }) => head)
+  }
+
+  #othersOf(cell: string, subject: string, roots: readonly string[]): string[] {
+    const named = new Set(roots)
+    const others = holdsOf(this.#state.tree, cell, subject).filter(
+      ({ cid, endsAt }) => endsAt === null && !named.has(cid),
+    )
+    return others.map(({ cid }) => cid).toArray()
+  }
+
+  #requireNewer(cell: string, { subject, head }: RequestOf<'hold'>): void {
+    const objection =
+      head === null ? undefined : objectionTo(head, headsOf(this.#state.tree, cell, subject).at(-1)?.[1])
+    if (objection !== undefined)
+      throw new CodedError('E_HOST_STALE', `${this.#node.membership.self.cell} refuses the head: ${objection}`, {
+        hint: 'if this cell was restored from a backup, let a device of the folder sync',
+      })
+  }
+
+  /** Waits until all roots are accepted. The fetch goes on after the wait has ended. */
+  async #fetch(asker: Asker, { subject, roots }: RequestOf<'hold'>, waited: AbortSignal): Promise<void> {
+    const { cell } = asker
+    const key = `${cell}/${subject}`
+    for (;;) {
+      const root = roots.find((cid) => !isHeld(this.#state.tree, cell, subject, cid))
+      if (root === undefined) return void this.#failures.delete(key)
+      this.#throwFailure(cell, key, root)
+      const job = this.#jobs.get(key) ?? this.#start(asker, subject, root)
+      await unlessAborted(job, waited)
+      const failure = this.#failures.get(key)
+      if (failure?.root !== root) continue
+      if (codeOf(failure.error) !== 'E_HOST_FULL') this.#failures.delete(key)
+      throw failure.error
+    }
+  }
+
+  /** Reports a failure that no call has seen yet, or a root that still cannot fit. */
+  #throwFailure(cell: string, key: string, root: string): void {
+    const failure = this.#failures.get(key)
+    if (failure?.root !== root) return void this.#failures.delete(key)
+    const isFull = codeOf(failure.error) === 'E_HOST_FULL'
+    const stands = isFull && this.#freeBytes(cell) <= failure.freeBytes && performance.now() - failure.at < FULL_MS
+    if (!stands) this.#failures.delete(key)
+    if (stands || !isFull) throw failure.error
+  }
+
+  #start({ cell, peerId }: Asker, subject: string, root: string): Promise<void> {
+    const key = `${cell}/${subject}`
+    if ([...this.#jobs.keys()].filter((one) => one.startsWith(`${cell}/`)).length >= MAX_JOBS_OF_GUEST)
+      throw new CodedError('E_HOST_BUSY', 'it is fetching other content of this cell')
+    const freeBytes = this.#freeBytes(cell)
+    const job = this.#guests
+      .admit(cell, subject, root, peerId, this.#stopped)
+      .catch((error: unknown) => {
+        this.#failures.set(key, { error, root, freeBytes, at: performance.now() })
+        if (this.#failures.size > MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value!)
+      })
+      .finally(() => this.#jobs.delete(key))
+    this.#jobs.set(key, job)
+    return job
+  }
+
+  #freeBytes(cell: string): number {
+    const { spaceBytes = 0, usedBytes = 0 } = guests.get(this.#state.tree, cell) ?? {}
+    return spaceBytes - usedBytes
+  }
+
+  async #copyOf(cid: string, signal: AbortSignal): Promise<Holding['holds'][number]> {
+    const { content, operations, membership } = this.#node
+    const allocations = pinOf(this.#state.tree, cid)?.allocations ?? []
+    const self = membership.self.peerId
+    const here = allocations.includes(self) ? await content.local.get(CID.parse(cid)) : undefined
+    if (here?.state === 'pinned' && here.mode === 'recursive')
+      return { cid, isWhole: true, holders: [self], problem: '' }
+    const { copies } = await operations.pins.status(cid, { local: false }, signal)
+    const holders = copies.flatMap(({ status, peerId }) => (status === 'pinned' ? peerId : [])).slice(0, 8)
+    const problem = copies.find(({ status }) => status === 'pin_error')?.reason?.message ?? ''
+    return { cid, isWhole: holders.length > 0, holders, problem: problem.slice(0, 512) }
+  }
+
+  /** Returns the candidates that these roots reach through dag-cbor blocks, as a folder's delta reaches the earlier ones. */
+  async #coveredBy(roots: readonly string[], candidates: readonly string[]): Promise<Set<string>> {
+    const [open, covered] = [new Set(candidates), new Set<string>()]
+    const get = this.#node.content.fetching()
+    const waiting = roots.map((root) => CID.parse(root)).filter(({ code }) => code === dagCbor.code)
+    for (let read = 0; read < MAX_COVER_BLOCKS && open.size > 0 && waiting.length > 0; read++) {
+      const cid = waiting.pop()!
+      for (const link of followedLinks(cid, await get(cid, this.#stopped))) {
+        if (link.code === raw.code) continue
+        if (open.delete(link.toString())) covered.add(link.toString())
+        if (link.code === dagCbor.code) waiting.push(link)
+      }
+    }
+    return covered
+  }
+}
+
+function requireValid({ subject, roots, head }: RequestOf<'hold'>): void {
+  const isCanonical = (root: string): boolean => pinCidOf(parseCid(root)) === root && !isInline(parseCid(root))
+  const fitsSubject = isFolder(subject) || (head === null && roots.length === 1 && roots[0] === subject)
+  if (!fitsSubject || !roots.every(isCanonical) || new Set(roots).size < roots.length)
+    throw new CodedError('E_CID_INVALID', 'the roots must be distinct CIDs of version 1, and a pin is its own root')
+}

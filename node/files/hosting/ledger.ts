@@ -1,0 +1,146 @@
+import { randomUUID } from 'node:crypto'
+import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
+import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
+import { checkWalkable, isLeaf, linksOf, traverse, type GetBlock } from '../content/index.ts'
+import type { Guest } from './commands.ts'
+
+/** A block costs a row in several indexes, however small it is. */
+const MIN_BLOCK_BYTES = 256
+const MAX_NEW_BLOCKS = 1_048_576
+const SWEEP_ROWS = 4096
+
+interface Total extends Pick<Guest, 'added' | 'freed'> {
+  /** Only rows of this round count. Older rows still tell the size of a block, so a recount reads no leaf. */
+  round: string
+  bytes: number
+}
+
+/** `walked` lists the codecs under which everything below the block is counted. A link with the raw codec ends a walk. */
+type Row = [round: string, size: number, walked: number[]]
+
+/** What a root adds to a ledger. */
+export interface Addition {
+  bytes: number
+  rows: Map<string, Row>
+}
+
+export interface Walk {
+  get: GetBlock
+  signal: AbortSignal
+  /** Called with the cost of each new block. It throws to end the walk. */
+  charge?: (bytes: number) => void
+}
+
+/**
+ * Counts the distinct blocks of one guest. The ledger is a cache on one node: it follows from the agreed roots, and is
+ * brought up to date when another node has changed them.
+ */
+export class Ledger {
+  readonly #store: Sublevel
+  readonly #cell: string
+  #total: Total
+
+  constructor(store: Sublevel, cell: string) {
+    this.#store = store
+    this.#cell = cell
+    const stored = store.getSync(cell)
+    this.#total = stored === undefined ? { round: '', bytes: 0, added: '', freed: '' } : dagCbor.decode(stored)
+  }
+
+  get bytes(): number {
+    return this.#total.bytes
+  }
+
+  /** Changes whenever an earlier measurement may have become wrong. */
+  get version(): object {
+    return this.#total
+  }
+
+  async catchUp({ added, freed }: Guest, roots: () => string[], walk: Walk): Promise<void> {
+    if (this.#total.added === added && this.#total.freed === freed) return
+    const isRecount = this.#total.freed !== freed
+    if (isRecount) this.#total = { round: randomUUID().slice(0, 8), bytes: 0, added: '', freed }
+    for (const root of roots()) {
+      // A root that has lost a block must not stop the guest from sending it again.
+      const addition = await this.measure(root, walk).catch(() => walk.signal.throwIfAborted())
+      if (addition && addition.rows.size > 0) await this.add(addition, '')
+    }
+    await this.add({ bytes: 0, rows: new Map() }, added)
+    if (isRecount) await this.#deleteRows(([round]) => round !== this.#total.round)
+  }
+
+  /** Fetches what a root adds, and writes nothing. */
+  async measure(text: string, { get, signal, charge }: Walk): Promise<Addition> {
+    const { round } = this.#total
+    const addition: Addition = { bytes: 0, rows: new Map() }
+    const rowOf = (cid: CID): Row | undefined => addition.rows.get(keyOf(cid.multihash.bytes)) ?? this.#read(cid)
+    const count = (cid: CID, size: number): void => {
+      const row = rowOf(cid)
+      const walked = row?.[0] === round ? row[2] : undefined
+      addition.rows.set(keyOf(cid.multihash.bytes), [round, size, [...(walked ?? []), cid.code]])
+      if (walked !== undefined) return
+      addition.bytes += Math.max(size, MIN_BLOCK_BYTES)
+      charge?.(Math.max(size, MIN_BLOCK_BYTES))
+    }
+    const queued = new Set<string>()
+    const mustRead = (cid: CID): boolean => {
+      const row = rowOf(cid)
+      if (queued.has(keyOf(cid.bytes)) || (row?.[0] === round && (isLeaf(cid) || row[2].includes(cid.code))))
+        return false
+      if (queued.add(keyOf(cid.bytes)).size > MAX_NEW_BLOCKS && charge !== undefined)
+        throw new CodedError('E_DAG_TOO_LARGE', `${text} has more than ${MAX_NEW_BLOCKS} new blocks; pin it in parts`)
+      if (row === undefined || !isLeaf(cid)) return true
+      count(cid, row[1])
+      return false
+    }
+    const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
+      count(cid, bytes.byteLength)
+      const links = isLeaf(cid) ? [] : linksOf(cid, bytes).filter(mustRead)
+      return { output: [], children: links.map((link) => ({ cid: link, context: undefined })) }
+    }
+    const root = CID.parse(text)
+    checkWalkable(root)
+    if (mustRead(root)) await traverse({ cid: root, context: undefined }, { get, visit, signal }).next()
+    return addition
+  }
+
+  /** @param added - the guest's mark that the ledger then matches */
+  async add({ bytes, rows }: Addition, added: string): Promise<void> {
+    const total = { ...this.#total, bytes: this.#total.bytes + bytes, added }
+    const put = (key: string | Uint8Array, value: unknown): Write => ({
+      type: 'put',
+      key,
+      value: dagCbor.encode(value),
+    })
+    const writes = [...rows].map(([hash, row]) => put(this.#keyOf(Buffer.from(hash, 'latin1')), row))
+    await this.#store.batch([...writes, put(this.#cell, total)], { sync: false })
+    this.#total = total
+  }
+
+  async clear(): Promise<void> {
+    this.#total = { round: '', bytes: 0, added: '', freed: '' }
+    await this.#store.del(this.#cell)
+    await this.#deleteRows(() => true)
+  }
+
+  #keyOf(multihash: Uint8Array): Uint8Array {
+    return Buffer.concat([Buffer.from(`${this.#cell}:`), multihash])
+  }
+
+  #read(cid: CID): Row | undefined {
+    const stored = this.#store.getSync(this.#keyOf(cid.multihash.bytes))
+    return stored && dagCbor.decode(stored)
+  }
+
+  async #deleteRows(isOld: (row: Row) => boolean): Promise<void> {
+    const writes: Write[] = []
+    for await (const [key, value] of this.#store.entries({ gte: `${this.#cell}:`, lt: `${this.#cell};` })) {
+      if (isOld(dagCbor.decode(value))) writes.push({ type: 'del', key })
+      if (writes.length === SWEEP_ROWS) await this.#store.batch(writes.splice(0), { sync: false })
+    }
+    if (writes.length > 0) await this.#store.batch(writes, { sync: false })
+  }
+}

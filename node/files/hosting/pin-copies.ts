@@ -1,0 +1,146 @@
+import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import { claimsOn } from '../pins/index.ts'
+import { askCell, requireOtherCell } from './calls.ts'
+import { copies, type Report } from './commands.ts'
+import { isFolder, wantedCopies } from './copies.ts'
+import type { Keeper } from './keeper.ts'
+
+const MAX_HOSTS_OF_PIN = 16
+const VISITS_AT_ONCE = 4
+const FIRST_RETRY_MS = 1000
+const LAST_RETRY_MS = 60_000
+/** A copy that is held is looked at so many times in each period of the audits. */
+const LOOKS_PER_PERIOD = 12
+
+/** Keeps the pins of this cell at the hosts that `pin add --with` has named, and tells hosts of copies that have ended. */
+export class PinCopies {
+  readonly #node: NodeContext
+  readonly #state: CellState
+  readonly #keeper: Keeper
+  /** When each copy is looked at next, and how often it was found not to be held. */
+  readonly #plans = new Map<string, { dueAt: number; misses: number; form: string }>()
+  /** The hosts that are being visited. Each has its own turn, so that a slow host delays no other. */
+  readonly #turns = new Map<string, Promise<void>>()
+  #scanAt = 0
+
+  constructor(node: NodeContext, state: CellState, keeper: Keeper) {
+    this.#node = node
+    this.#state = state
+    this.#keeper = keeper
+  }
+
+  /** @param keys - the changed keys of the agreed state; undefined if any may have changed */
+  changed(keys?: readonly string[]): void {
+    const isOurs = (key: string): boolean => {
+      const [, cid] = /^pin(?:-claim)?\/([^/]+)/.exec(key) ?? []
+      return cid === undefined
+        ? key.startsWith(copies.keyOf(''))
+        : !copies.keys(this.#state.tree, `${cid}/`).next().done
+    }
+    if (this.#scanAt > 0 && (keys?.some(isOurs) ?? true)) this.#scanAt = 0
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#turns.values())
+  }
+
+  async place(cid: string, { add, end }: Record<'add' | 'end', readonly string[]>, signal: AbortSignal): Promise<void> {
+    await this.#state.read()
+    for (const host of end) {
+      if (copies.get(this.#state.tree, `${cid}/${host}`) === undefined) requireOtherCell(this.#node, host)
+      else await this.#keeper.change(`${cid}/${host}`, 'end')
+    }
+    const refusals: unknown[] = []
+    for (const host of add) await this.#start(cid, host, signal).catch((error: unknown) => refusals.push(error))
+    if (refusals.length > 0) throw refusals[0]
+  }
+
+  /** The leader calls this often. It starts the visits that are due. */
+  step(signal: AbortSignal): void {
+    const now = performance.now()
+    if (now < this.#scanAt) return
+    this.#scanAt = Infinity
+    const due: [subject: string, host: string][] = []
+    for (const [key, { isWanted, created }] of copies.entries(this.#state.tree)) {
+      const [subject, host] = key.split('/') as [string, string]
+      if (isWanted && isFolder(subject)) continue
+      const form = `${created} ${isWanted && this.#isPinned(subject)}`
+      if (this.#plans.get(key)?.form !== form) this.#plans.set(key, { dueAt: 0, misses: 0, form })
+      const { dueAt } = this.#plans.get(key)!
+      if (dueAt <= now) due.push([subject, host])
+      else this.#scanAt = Math.min(this.#scanAt, dueAt)
+    }
+    for (const key of this.#plans.keys()) if (copies.get(this.#state.tree, key) === undefined) this.#plans.delete(key)
+    for (const [host, ofHost] of Map.groupBy(due, ([, host]) => host)) {
+      if (this.#turns.has(host)) continue
+      const subjects = ofHost.map(([subject]) => subject)
+      const workers = Array.from({ length: VISITS_AT_ONCE }, () => this.#visitAll(host, subjects, signal))
+      const turn = Promise.all(workers).then(() => {
+        this.#turns.delete(host)
+        this.#scanAt = 0
+      })
+      this.#turns.set(host, turn)
+    }
+  }
+
+  async #visitAll(host: string, subjects: string[], signal: AbortSignal): Promise<void> {
+    while (subjects.length > 0 && !signal.aborted && this.#state.isLeader) {
+      const subject = subjects.pop()!
+      const plan = this.#plans.get(`${subject}/${host}`)
+      const report = await this.#visit(host, subject, signal).catch((error: unknown) => {
+        const log = this.#node.log.forComponent('kairos:hosting')
+        log.debug('a copy at a host was not looked at', { host, reason: messageOf(error) })
+      })
+      if (plan === undefined) continue
+      const lookMs = (this.#node.config.pins.audit_period_s * 1000) / LOOKS_PER_PERIOD
+      plan.misses = report?.state === 'held' ? 0 : plan.misses + 1
+      const retryMs = plan.misses === 0 ? Infinity : backoffMs(plan.misses - 1, FIRST_RETRY_MS, LAST_RETRY_MS)
+      plan.dueAt = performance.now() + Math.min(lookMs, retryMs)
+    }
+  }
+
+  async #visit(host: string, subject: string, signal: AbortSignal): Promise<Report | undefined> {
+    const key = `${subject}/${host}`
+    if (copies.get(this.#state.tree, key)?.isWanted === true) {
+      if (isFolder(subject)) return undefined
+      if (this.#isPinned(subject)) return this.#keeper.visit(host, { subject, roots: [subject] }, signal)
+      await this.#keeper.change(key, 'end')
+    }
+    await this.#keeper.release(host, subject, signal)
+    return undefined
+  }
+
+  /** Two cells that host the same content for each other must not keep it alive between them. */
+  #isPinned(cid: string): boolean {
+    const { tree } = this.#state
+    const pin = pinOf(tree, cid)
+    return (
+      pin !== undefined && claimsOn(tree, pin).some(({ by, mode }) => mode === 'recursive' && !by.startsWith('host:'))
+    )
+  }
+
+  /** A host that is away gets the copy when it returns. A host that says no is not asked again. */
+  async #start(cid: string, host: string, signal: AbortSignal): Promise<void> {
+    requireOtherCell(this.#node, host)
+    if (!this.#isPinned(cid))
+      throw new CodedError('E_PIN_UNKNOWN', `a host keeps only whole pins, and ${cid} is not pinned recursively`, {
+        hint: 'add --mode recursive',
+      })
+    const others = wantedCopies(this.#state.tree, cid).filter((copy) => copy.host !== host)
+    if (others.toArray().length >= MAX_HOSTS_OF_PIN)
+      throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_HOSTS_OF_PIN} hosts already`)
+    await askCell(this.#node, host, { op: 'allowance' }, signal).catch((error: unknown) => {
+      if (codeOf(error) !== 'E_PEER_UNREACHABLE') throw error
+    })
+    await this.#keeper.change(`${cid}/${host}`, 'want')
+    const report = await this.#keeper.visit(host, { subject: cid, roots: [cid] }, signal)
+    if (report?.state === 'full')
+      throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
+        hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` gives it up`,
+      })
+  }
+}

@@ -1,0 +1,43 @@
+import { z } from 'zod'
+import { defineRoute } from '../../base/http/route.ts'
+import { nothing } from '../../base/http/shapes.ts'
+import { cellName, guestDocument, hostingDocument } from './schemas.ts'
+
+export const showHosting = defineRoute({
+  method: 'GET',
+  path: '/api/v1/hosting',
+  policy: 'read',
+  action: 'host.read',
+  summary: 'Lists the guests of this cell and its hosts.',
+  params: nothing,
+  answers: { document: hostingDocument },
+})
+
+export const allowGuest = defineRoute({
+  method: 'POST',
+  path: '/api/v1/hosting/allow',
+  policy: 'admin',
+  action: 'host.write',
+  summary: 'Lets another cell keep content here, or changes its allowance.',
+  params: z.strictObject({
+    cell: cellName,
+    spaceBytes: z.int().min(1).describe('The allowance'),
+    retainSeconds: z
+      .number()
+      .min(1)
+      .max(315_576_000, 'is over 10 years')
+      .exactOptional()
+      .describe('How long released content is kept; 30 days for a new guest'),
+  }),
+  answers: { document: guestDocument },
+})
+
+export const removeGuest = defineRoute({
+  method: 'POST',
+  path: '/api/v1/hosting/rm',
+  policy: 'admin',
+  action: 'host.write',
+  summary: 'Stops hosting a cell. Its content is unpinned after the retention time.',
+  params: z.strictObject({ cell: cellName, now: z.boolean().default(false).describe('Unpin its content at once') }),
+  answers: { document: guestDocument },
+})

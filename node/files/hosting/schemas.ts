@@ -1,0 +1,50 @@
+import { z } from 'zod'
+import { count, isoTime } from '../../base/http/shapes.ts'
+
+export const cellName = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'give the name of a cell, such as beta')
+
+export const hostedCopy = z
+  .object({
+    host: z.string().describe('The cell that keeps the copy'),
+    state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
+    message: z.string().describe('Why the copy is not held; may be empty'),
+    since: isoTime,
+    proven: isoTime.nullable().describe('When the copy last passed an audit'),
+    fault: z
+      .object({ at: isoTime, message: z.string() })
+      .nullable()
+      .describe('When the host last lost, altered or rolled back something, even if that is mended'),
+  })
+  .meta({ id: 'HostedCopy' })
+export type HostedCopy = z.output<typeof hostedCopy>
+
+export const guestDocument = z
+  .object({
+    cell: z.string(),
+    spaceBytes: count,
+    usedBytes: count.describe('The distinct blocks of its roots, including released ones'),
+    roots: count,
+    retainSeconds: z.number().describe('How long released content is kept'),
+    ends: isoTime.nullable().describe('When its content is deleted; null while it is allowed'),
+  })
+  .meta({ id: 'HostGuest' })
+export type GuestDocument = z.output<typeof guestDocument>
+
+const hostDocument = z
+  .object({
+    cell: z.string(),
+    copies: count.describe('The pins and folders that it is to keep'),
+    held: count,
+    spaceBytes: count.nullable().describe('Null if the host did not answer'),
+    usedBytes: count.nullable(),
+    problem: z.string().nullable(),
+  })
+  .meta({ id: 'HostOfCell' })
+
+export const hostingDocument = z
+  .object({
+    guests: z.array(guestDocument).describe('The cells whose content this cell keeps'),
+    hosts: z.array(hostDocument).describe('The cells that keep content of this cell'),
+  })
+  .meta({ id: 'HostingDocument' })
+export type HostingDocument = z.output<typeof hostingDocument>

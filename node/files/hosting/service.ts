@@ -1,0 +1,45 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { serve } from '../../base/http/serve.ts'
+import { askCell } from './calls.ts'
+import { copyDocument } from './copies.ts'
+import { findHeads } from './find.ts'
+import { allowGuest, removeGuest, showHosting } from './routes.ts'
+import type { Hosting } from './types.ts'
+
+export async function create(node: NodeContext): Promise<RunningFeature<Hosting>> {
+  if (node.cellState === undefined) return onLightNode(node)
+  const { onFullNode } = await import('./full-node.ts')
+  return onFullNode(node, node.cellState)
+}
+
+/** A light node acts through the full nodes of its cell. */
+function onLightNode(node: NodeContext): RunningFeature<Hosting> {
+  const { cell } = node.membership.self
+  const refuse = async (): Promise<never> => {
+    throw new CodedError('E_NOT_IN_ROLE', 'only the full nodes of a cell manage its guests and hosts', {
+      hint: 'ask a full node: kairos --path DIR, or --api URL',
+    })
+  }
+  return {
+    provides: {
+      allowance: refuse,
+      keep: refuse,
+      release: refuse,
+      place: async (cid, hosts, signal) => void (await askCell(node, cell, { op: 'place', cid, ...hosts }, signal)),
+      async copies(subjects, signal) {
+        const { copies } = await askCell(node, cell, { op: 'copies', subjects }, signal)
+        const of = (subject: string) => copies.filter((copy) => copy.subject === subject).map(copyDocument)
+        return Object.fromEntries(subjects.map((subject) => [subject, of(subject)]))
+      },
+      find: (key, signal) => findHeads(node, key, undefined, signal),
+    },
+    handlers: [serve(showHosting, refuse), serve(allowGuest, refuse), serve(removeGuest, refuse)],
+    answers: {
+      async *hosting() {
+        yield { isHost: false }
+      },
+    },
+  }
+}

@@ -1,0 +1,110 @@
+import { expect } from 'chai'
+import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import type { HostingDocument } from '../../../node/files/hosting/schemas.ts'
+import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
+import { Operators } from '../../helpers/operators.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+const MIB = 1_048_576
+const SETTINGS = { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_PINS_AUDIT_PERIOD_S: '6' }
+
+describe('pins at another operator, while the chain is halted', () => {
+  let mesh: Operators
+  const did = async (node: string, ...args: string[]): Promise<string> => (await mesh.stage.did(node, args)).trim()
+  const json = async <T>(node: string, ...args: string[]) => JSON.parse(await did(node, ...args, '--json')) as T
+  const refused = async (node: string, ...args: string[]): Promise<string> => {
+    const { code, stderr } = await mesh.stage.kairos(node, args)
+    expect(code).not.to.equal(0)
+    return stderr
+  }
+  const added = async (bytes: Uint8Array, node = 'alpha'): Promise<string> => {
+    await writeFile(mesh.stage.path('file'), bytes)
+    return did(node, 'add', '-Q', mesh.stage.path('file'))
+  }
+  const copyOf = async (cid: string) => (await json<PinStatusDocument>('alpha', 'pin', 'status', cid)).hosts?.[0]
+  const usedBytes = async () => (await json<HostingDocument>('beta', 'host', 'ls')).guests[0]!.usedBytes
+  const isAtHost = async (cid: string) => (await did('beta', 'pin', 'ls', '-q')).includes(cid)
+  const content = randomBytes(2 * MIB)
+  let first: string
+  let longer: string
+
+  before(async () => {
+    mesh = await Operators.open()
+    // Gamma never runs, so the chain has no quorum.
+    await mesh.found(['alpha', 'beta', 'gamma'], 300)
+    for (const name of ['alpha', 'beta']) await mesh.run(name, SETTINGS)
+    await eventually('alpha has met beta', async () => /beta/.test(await did('alpha', 'peers')))
+    first = await added(content)
+  })
+  after(() => mesh.close())
+
+  it('are refused until the host allows the cell', async () => {
+    expect(await refused('alpha', 'pin', 'add', first, '--with', 'beta')).to.include('host allow alpha')
+    expect(await refused('alpha', 'pin', 'add', first, '--with', 'delta')).to.include('the other cells are beta, gamma')
+    expect(await refused('beta', 'host', 'allow', 'beta', '--space', '1MiB')).to.include('beta is this cell')
+    expect(await copyOf(first)).to.equal(undefined)
+  })
+
+  it('are held, audited and spared by gc, and shared blocks count once', async () => {
+    await did('beta', 'host', 'allow', 'alpha', '--space', '3MiB')
+    expect(await did('alpha', 'pin', 'add', first, '--with', 'beta', '--wait')).to.match(/at beta: held, proven/)
+    longer = await added(Buffer.concat([content, randomBytes(1000)]))
+    await did('alpha', 'pin', 'add', longer, '--with', 'beta', '--wait')
+    expect(await usedBytes()).to.equal(2 * MIB + 1000 + 2 * 256)
+    await did('beta', 'repo', 'gc')
+    await did('beta', 'pin', 'verify', first)
+    expect(await did('beta', 'pin', 'ls', first)).to.include('the guest alpha')
+    expect(await did('alpha', 'host', 'ls')).to.match(/beta .* 2 of 2/)
+    expect(await mesh.metrics('beta')).to.include('kairos_hosting_allowance_bytes{guest="alpha"} 3145728')
+  })
+
+  it('stop at the allowance, and go on when it is raised', async () => {
+    const [before, large] = [await usedBytes(), await added(randomBytes(2 * MIB))]
+    expect(await refused('alpha', 'pin', 'add', large, '--with', 'beta')).to.include('E_HOST_FULL')
+    expect([await usedBytes(), await isAtHost(large), await isAtHost(first)]).to.deep.equal([before, false, true])
+    expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta has/)
+    await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB')
+    await eventually('the copy is made', async () => (await copyOf(large))?.state === 'held')
+  })
+
+  it('name a host that drops a copy, and send the copy again', async () => {
+    await did('beta', 'pin', 'rm', first, '--all-claims')
+    const copy = await eventually('the copy is back', async () => {
+      const found = await copyOf(first)
+      return found?.fault && found.state === 'held' ? found : undefined
+    })
+    expect(copy.fault!.message).to.include('beta')
+    expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta/)
+  })
+
+  it('end after the retention time, and free only the blocks that no other pin has', async () => {
+    const before = await usedBytes()
+    await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB', '--retain', '1s')
+    await did('alpha', 'pin', 'rm', longer)
+    await eventually('the space is free', async () => (await usedBytes()) === before - 1000 - 256)
+    expect([await isAtHost(longer), await isAtHost(first)]).to.deep.equal([false, true])
+  })
+
+  it('can be asked for on a light node, and follow `pin update`', async () => {
+    await mesh.join('laptop', 'alpha', 'light')
+    await mesh.run('laptop', SETTINGS)
+    await eventually('the laptop has met alpha', async () => /alpha/.test(await did('laptop', 'peers')))
+    const [one, two] = [await added(randomBytes(10)), await added(randomBytes(10))]
+    expect(await did('laptop', 'pin', 'add', one, '--with', 'beta', '--wait')).to.include('at beta: held')
+    await did('laptop', 'pin', 'update', one, two)
+    await eventually('the new version is held', async () => (await copyOf(two))?.state === 'held')
+    await did('laptop', 'pin', 'add', two, '--without', 'beta')
+    expect(await copyOf(two)).to.equal(undefined)
+  })
+
+  it('outlast `host rm` for the retention time, which the guest is told', async () => {
+    await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB', '--retain', '30d')
+    await did('beta', 'host', 'rm', 'alpha')
+    await eventually('alpha is told', async () => /any more/.test((await copyOf(first))!.message))
+    expect(await isAtHost(first)).to.equal(true)
+    await did('beta', 'host', 'rm', 'alpha', '--now')
+    expect(await isAtHost(first)).to.equal(false)
+    expect((await json<HostingDocument>('beta', 'host', 'ls')).guests).to.deep.equal([])
+  })
+})
