@@ -1,0 +1,111 @@
+import type { PeerId } from '@libp2p/interface'
+import {
+  folderAnswerCodec,
+  FOLDERS,
+  MAX_HISTORY_ROWS,
+  type FolderAnswers,
+  type FolderRequest,
+} from '../../../../protocols/folders/index.ts'
+import { callPeer } from '../../../../protocols/shared/call.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { fullNodesOf, openFeatureStream } from '../../../mesh/membership/index.ts'
+import type { HomeServer } from './server.ts'
+import type { FolderHome } from './types.ts'
+
+/** Another full node may succeed after these. Every request can be repeated safely. */
+const OF_ONE_NODE = /^E_(PEER_UNREACHABLE|TIMEOUT|NO_QUORUM|OUTCOME_UNKNOWN|STOPPING|CELL_BUSY|MEMBER_OUTDATED|QUOTA)$/
+
+/** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
+class HomeCalls {
+  readonly #node: NodeContext
+  readonly #server: HomeServer | undefined
+  readonly #preferred = new Map<string, string>()
+
+  constructor(node: NodeContext, server: HomeServer | undefined) {
+    this.#node = node
+    this.#server = server
+  }
+
+  async ask<Op extends FolderRequest['op']>(
+    cell: string,
+    request: FolderRequest & { op: Op },
+    signal: AbortSignal,
+  ): Promise<{ answer: FolderAnswers[Op]; peerId: string }> {
+    const { self } = this.#node.membership
+    if (this.#server !== undefined && cell === self.cell) {
+      const checked = FOLDERS.requests.decode(FOLDERS.requests.encode(request))
+      return { answer: answerIn(await this.#server.answer(checked, self.peerId, signal), request.op), peerId: self.peerId }
+    }
+    const rank = (peer: PeerId): number => Number(peer.toString() !== this.#preferred.get(cell))
+    let failure: unknown
+    for (const peer of fullNodesOf(this.#node, cell).sort((a, b) => rank(a) - rank(b))) {
+      try {
+        const answer = answerIn<Op>(await this.#call(peer, request, signal), request.op)
+        this.#preferred.set(cell, peer.toString())
+        return { answer, peerId: peer.toString() }
+      } catch (error) {
+        signal.throwIfAborted()
+        if (!OF_ONE_NODE.test(codeOf(error))) throw error
+        if (failure === undefined || codeOf(failure) === 'E_PEER_UNREACHABLE') failure = error
+      }
+    }
+    if (failure !== undefined && codeOf(failure) !== 'E_PEER_UNREACHABLE') throw failure
+    throw new CodedError('E_PEER_UNREACHABLE', `no full node of the folder's home cell ${cell} can be reached`, {
+      hint: '`kairos peers` shows the connections',
+      cause: failure,
+    })
+  }
+
+  async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
+    const name = this.#node.membership.member(peer)?.name ?? peer.toString()
+    const missing = (cause: unknown) =>
+      new CodedError('E_MEMBER_OUTDATED', `${name} does not serve folders: ${messageOf(cause)}`, {
+        hint: `upgrade ${name}`,
+      })
+    const open = (ended: AbortSignal) =>
+      openFeatureStream(this.#node, peer, { id: FOLDERS.id, topic: 'folders', missing }, ended)
+    const bytes = await callPeer(open, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
+    return folderAnswerCodec.decode(bytes) as Partial<FolderAnswers>
+  }
+}
+
+function answerIn<Op extends keyof FolderAnswers>(answers: Partial<FolderAnswers>, op: Op): FolderAnswers[Op] {
+  const answer = answers[op]
+  if (answer === undefined) throw new CodedError('E_FOLDER_INVALID', `the home cell did not answer the request ${op}`)
+  return answer as FolderAnswers[Op]
+}
+
+export function createClient(node: NodeContext, server: HomeServer | undefined): Omit<FolderHome, 'isSharedWith'> {
+  const home = new HomeCalls(node, server)
+  return {
+    async head({ id, cell }, signal) {
+      const { answer, peerId } = await home.ask<'head'>(cell, { op: 'head', id }, signal)
+      return answer && { ...answer, peerId }
+    },
+    async watch({ id, cell }, known, signal) {
+      while (!(await home.ask<'watch'>(cell, { op: 'watch', id, known }, signal)).answer) continue
+    },
+    async commit({ id, cell }, { base, version, hosts = [] }, signal) {
+      for (;;) {
+        const { answer } = await home.ask<'commit'>(cell, { op: 'commit', id, base, version, hosts: [...hosts] }, signal)
+        if (answer !== 'pending') return answer === 'committed'
+      }
+    },
+    async history({ id, cell }, signal, { until = Number.MAX_SAFE_INTEGER, limit = MAX_HISTORY_ROWS } = {}) {
+      const page = { until: Math.max(0, Math.floor(until)), limit: Math.min(limit, MAX_HISTORY_ROWS) }
+      return (await home.ask<'history'>(cell, { op: 'history', id, ...page }, signal)).answer
+    },
+    copies: async ({ id, cell }, signal) => (await home.ask<'copies'>(cell, { op: 'copies', id }, signal)).answer,
+    async setHosts({ id, cell }, hosts, signal) {
+      await home.ask(cell, { op: 'hosts', id, hosts: [...hosts] }, signal)
+    },
+    async remove({ id, cell }, signal) {
+      await home.ask(cell, { op: 'remove', id }, signal)
+    },
+    async list(signal, cell = node.membership.self.cell) {
+      const { answer, peerId } = await home.ask<'list'>(cell, { op: 'list' }, signal)
+      return answer.map((folder) => ({ ...folder, cell, peerId }))
+    },
+  }
+}

@@ -1,0 +1,88 @@
+import { z } from 'zod'
+import {
+  defineCommand,
+  defineFeatureMap,
+  MAX_GROWTH,
+  MAX_PINS_AT_ONCE,
+  peerIdSchema,
+  pinChangeSchema,
+  pinCidSchema,
+  preparePinChanges,
+  requireVersion,
+  type Result,
+} from '../../../../consensus/cell-state/index.ts'
+
+const whole = z.int().min(0)
+const peers = z.array(peerIdSchema).max(64)
+
+const folderSchema = z.strictObject({
+  version: pinCidSchema,
+  /** When the version was committed, in Unix milliseconds. */
+  at: whole,
+  /** The number of the newest root. */
+  last: whole,
+  /** The chain that the next delta continues. `first` is the number of its first root. */
+  chain: z.strictObject({ first: whole, tip: pinCidSchema, blocks: whole, deltas: whole }).nullable(),
+  /** `version` is the newest that the host has whole. */
+  hosts: z.array(z.strictObject({ host: z.string().max(64), version: pinCidSchema.nullable() })).max(8),
+  isRemoved: z.boolean(),
+})
+export type Folder = z.output<typeof folderSchema>
+
+const rolesSchema = z.strictObject({ owner: peers, writer: peers, reader: peers })
+export type Roles = z.output<typeof rolesSchema>
+
+/** A pin that the folder claims. `chain` is null for a checkpoint. `at` is when it was claimed. */
+const rootSchema = z.strictObject({ cid: pinCidSchema, chain: whole.nullable(), at: whole })
+export type Root = z.output<typeof rootSchema>
+
+export const folders = defineFeatureMap('folders', folderSchema.extend({ revision: whole }), {
+  maxKeys: 256,
+  maxBytes: 1_048_576,
+})
+/** A copy of each folder's newest access list, so that a request can be checked without reading a block. */
+export const folderRoles = defineFeatureMap('folder-roles', rolesSchema, { maxKeys: 256, maxBytes: 2_097_152 })
+export const folderRoots = defineFeatureMap('folder-roots', rootSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
+
+export const rootKey = (id: string, number: number): string => `${id}/${String(number).padStart(16, '0')}`
+
+/**
+ * Changes a folder's head, its roots and their pins in one compare-and-swap. `was` is the revision that the proposer saw.
+ * The proposer applies the rules, so they can change without a new command.
+ */
+export const folderChange = defineCommand({
+  type: 'folder-change',
+  since: 6,
+  schema: {
+    folderId: z.string().regex(/^[0-9a-f]{64}$/),
+    was: whole.nullable(),
+    folder: folderSchema.nullable(),
+    roles: rolesSchema.nullable(),
+    roots: z.array(z.tuple([whole, rootSchema.nullable()])).max(MAX_PINS_AT_ONCE),
+    pins: z.array(pinChangeSchema).max(MAX_PINS_AT_ONCE),
+  },
+  grows: ({ was, roots }) => (was === null || roots.some(([, root]) => root !== null) ? MAX_GROWTH : 0),
+  apply(draft, { folderId: id, was, folder, roles, roots, pins }): Result {
+    if ((folders.get(draft.tree, id)?.revision ?? null) !== was) return { ok: false, code: 'E_PIN_CHANGED' }
+    const writePins = preparePinChanges(draft, pins)
+    if (typeof writePins !== 'function') return writePins
+    const results = [
+      ...(folder === null
+        ? [folders.delete(draft, id), folderRoles.delete(draft, id)]
+        : [folders.set(draft, id, { ...folder, revision: draft.index })]),
+      ...(folder === null || roles === null ? [] : [folderRoles.set(draft, id, roles)]),
+      ...roots.map(([number, root]) =>
+        root === null ? folderRoots.delete(draft, rootKey(id, number)) : folderRoots.set(draft, rootKey(id, number), root),
+      ),
+    ]
+    const refused = results.find((result) => !result.ok)
+    if (refused !== undefined) {
+      draft.discard()
+      return refused
+    }
+    requireVersion(draft, 6)
+    return writePins()
+  },
+})
+
+export const COMMANDS = [folderChange]

@@ -1,0 +1,146 @@
+import { CID } from 'multiformats/cid'
+import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Pause } from '../../../../protocols/shared/pause.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Lease } from '../../content/index.ts'
+import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
+import { folders, type Roles } from './commands.ts'
+import { buildDeltas, fetchNewBlocks, type Get } from './deltas.ts'
+import { changeFolder, rootsOf, rootsOfHead, tipsOf } from './records.ts'
+
+/** A call must be answered before its stream counts as silent. */
+export const ANSWER_WITHIN_MS = 20_000
+const ABANDONED_MS = 120_000
+/** A node that gets no copy keeps the new blocks this long for the nodes that do. */
+const HANDOVER_MS = 600_000
+const MAX_COMMITS = 64
+/** A host takes 1024 roots of a folder. The rest is for checkpoints. */
+const MAX_TIPS = 980
+
+type Request = Extract<FolderRequest, { op: 'commit' }>
+
+interface Running {
+  version: string
+  outcome: Promise<boolean>
+  abandon: AbortController
+  timer: NodeJS.Timeout
+}
+
+/** Returns a getter for a folder's blocks that first asks this peer and the holders of the head. */
+export function getterOf(node: NodeContext, id: string, signal: AbortSignal, peerId?: string): Get {
+  const { tree } = node.cellState!
+  const holders = rootsOfHead(rootsOf(tree, id)).flatMap(({ cid }) => pinOf(tree, cid)?.allocations ?? [])
+  const fetch = node.content.fetch([], { members: [...new Set([...(peerId === undefined ? [] : [peerId]), ...holders])] })
+  return (cid) => fetch(cid, signal)
+}
+
+/** The commits that this node is fetching. A large one outlasts the call that began it, and the caller asks again. */
+export class Commits {
+  readonly #node: NodeContext
+  readonly #stopped: AbortSignal
+  /** Each peer has one commit at a time in each folder. */
+  readonly #running = new Map<string, Running>()
+
+  constructor(node: NodeContext, stopped: AbortSignal) {
+    this.#node = node
+    this.#stopped = stopped
+  }
+
+  async answer(request: Request, peerId: string, signal: AbortSignal): Promise<FolderAnswers['commit']> {
+    const key = `${request.id}/${peerId}`
+    if (this.#running.get(key)?.version !== request.version) this.#end(key)
+    const running = this.#running.get(key) ?? this.#begin(key, request, peerId)
+    running.timer.refresh()
+    const pause = new Pause()
+    const ended = running.outcome.finally(() => this.#running.get(key) === running && this.#end(key))
+    const isCommitted = await unlessAborted(Promise.race([ended, pause.for(ANSWER_WITHIN_MS)]), signal).finally(() =>
+      pause.end(),
+    )
+    if (isCommitted === undefined) return 'pending'
+    return isCommitted ? 'committed' : 'lost'
+  }
+
+  #begin(key: string, request: Request, peerId: string): Running {
+    if (this.#running.size >= MAX_COMMITS)
+      throw new CodedError('E_CELL_BUSY', `the home cell is taking ${MAX_COMMITS} commits already`)
+    const abandon = new AbortController()
+    const running = {
+      version: request.version,
+      outcome: commit(this.#node, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
+      abandon,
+      timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
+    }
+    this.#running.set(key, running)
+    return running
+  }
+
+  #end(key: string): void {
+    const running = this.#running.get(key)
+    clearTimeout(running?.timer)
+    running?.abandon.abort(new CodedError('E_ABORTED', 'the device has given up the commit'))
+    this.#running.delete(key)
+  }
+}
+
+async function commit(node: NodeContext, request: Request, peerId: string, signal: AbortSignal): Promise<boolean> {
+  const { id, base, version } = request
+  const cell = node.cellState!
+  const head = (): string | null => folders.get(cell.tree, id)?.version ?? null
+  if (head() !== base) return head() === version
+  await cell.requireKnown('folder-change')
+  const lease = node.content.local.hold()
+  let isHandedOver = false
+  try {
+    const fetch = getterOf(node, id, signal, peerId)
+    const get: Get = (cid) => lease.add(cid).then(() => fetch(cid))
+    const next = await readVersion(get, version, id)
+    if (next.writer !== peerId)
+      throw new CodedError('E_FOLDER_INVALID', `version ${version} is signed by ${next.writer}, which did not send it`)
+    if (base !== null) checkSuccessor(await readVersion(get, base, id), next)
+    const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get)
+    const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease })
+    isHandedOver = tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
+    return tip !== undefined || head() === version
+  } finally {
+    if (isHandedOver) setTimeout(() => lease.release(), HANDOVER_MS).unref()
+    else lease.release()
+  }
+}
+
+/** @returns the delta that was claimed, or undefined if the head is no longer the base */
+async function swapHead(
+  node: NodeContext,
+  { id, base, version, hosts }: Request,
+  { roles, blocks, lease }: { roles: Roles; blocks: readonly CID[]; lease: Lease },
+): Promise<string | undefined> {
+  let tip: string | undefined
+  const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
+  const isSwapped = await changeFolder(proposer, id, async (before, tree) => {
+    if ((before?.version ?? null) !== base || before?.isRemoved === true) return undefined
+    const [roots, at] = [rootsOf(tree, id), Math.max(Math.floor(node.clock.now()), before?.at ?? 0)]
+    if (tipsOf(roots).length >= MAX_TIPS)
+      throw new CodedError('E_FOLDER_LIMIT', 'the folder has changed too often in the last 30 days', {
+        hint: 'ignore the files that change all the time, and wait until old versions are released',
+      })
+    const { chain, deltas } = await buildDeltas(before, roots, { version, at, blocks })
+    for (const { cid, bytes } of deltas) await node.content.put(cid, bytes, lease)
+    const last = (before?.last ?? 0) + 1
+    const kept = before?.hosts ?? [...new Set(hosts)].map((host) => ({ host, version: null }))
+    tip = chain.tip
+    return {
+      folder: { version, at, last, chain, hosts: kept, isRemoved: false },
+      roles,
+      claim: [{ number: last, cid: chain.tip, chain: chain.first, at }],
+    }
+  })
+  return isSwapped ? tip : undefined
+}
+
+function rolesOf({ access }: Version): Roles {
+  const roles: Roles = { owner: [], writer: [], reader: [] }
+  for (const { peerId, role } of access.members) roles[role].push(peerId)
+  return roles
+}

@@ -1,0 +1,118 @@
+import { CID } from 'multiformats/cid'
+import { code as RAW } from 'multiformats/codecs/raw'
+import { sha256 } from 'multiformats/hashes/sha2'
+import * as dagCbor from '@ipld/dag-cbor'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
+import { checkWalkable, isInline, isLeaf, linksOf } from '../../content/index.ts'
+import type { Folder } from './commands.ts'
+import { tipsOf, type NumberedRoot } from './records.ts'
+
+const MAX_DELTA_BLOCKS = 10_000
+const MAX_COMMIT_BLOCKS = 1_000_000
+const CHAIN_BLOCKS = 1000
+/** A pin follows at most 1024 links from its root, and one commit adds at most 100 deltas. */
+const MAX_CHAIN_DELTAS = 900
+const MAX_LEVELS = 512
+const FETCHES_AT_ONCE = 32
+
+export type Get = (cid: CID) => Promise<Uint8Array>
+
+interface Delta {
+  /** Null in the deltas that stage a large commit. */
+  version: string | null
+  at: number
+  previous: CID | null
+  blocks: CID[]
+}
+
+/** Reads these blocks, a few at a time, and returns their distinct links. */
+export async function linksBelow(cids: readonly CID[], get: Get): Promise<Map<string, CID>> {
+  const links = new Map<string, CID>()
+  let next = 0
+  async function work(): Promise<void> {
+    for (let cid = cids[next++]; cid !== undefined; cid = cids[next++]) {
+      checkWalkable(cid)
+      const bytes = await get(cid)
+      if (!isLeaf(cid)) for (const link of linksOf(cid, bytes)) if (!isInline(link)) links.set(keyOf(link.bytes), link)
+      if (links.size > 2 * MAX_COMMIT_BLOCKS) throw tooLarge()
+    }
+  }
+  await Promise.all(Array.from({ length: FETCHES_AT_ONCE }, work)).finally(() => (next = cids.length))
+  return links
+}
+
+/**
+ * Fetches and returns the blocks of a version that its base lacks. The two are compared level by level, so the work
+ * depends only on the size of the change. A subtree that has moved to another level counts as new.
+ */
+export async function fetchNewBlocks(version: CID, base: CID | undefined, get: Get): Promise<CID[]> {
+  const found: CID[] = []
+  const known = new Set([keyOf(version.bytes)])
+  let [added, dropped] = [[version], base === undefined ? [] : [base]]
+  for (let level = 0; added.length > 0; level++) {
+    for (const cid of added) found.push(cid)
+    if (found.length > MAX_COMMIT_BLOCKS || level > MAX_LEVELS) throw tooLarge()
+    const now = await linksBelow(added, get)
+    const inner = now.size === 0 ? [] : dropped.filter((cid) => !isLeaf(cid))
+    const before = await linksBelow(inner, get)
+    dropped = [...before].flatMap(([key, cid]) => (now.has(key) ? [] : [cid]))
+    added = [...now].flatMap(([key, cid]) => (before.has(key) || known.has(key) ? [] : [cid]))
+    for (const key of now.keys()) known.add(key)
+  }
+  return found
+}
+
+function tooLarge(): CodedError {
+  return new CodedError('E_FOLDER_LIMIT', `a commit may have ${MAX_COMMIT_BLOCKS} new blocks in ${MAX_LEVELS} levels`, {
+    hint: 'split the largest file, or ignore it',
+  })
+}
+
+/** Returns the deltas of a commit, and the chain that ends with them. */
+export async function buildDeltas(
+  before: Folder | undefined,
+  roots: readonly NumberedRoot[],
+  commit: { version: string; at: number; blocks: readonly CID[] },
+): Promise<{ chain: NonNullable<Folder['chain']>; deltas: { cid: CID; bytes: Uint8Array }[] }> {
+  const { version, at, blocks } = commit
+  // Longer chains make a commit cost more, but keep a busy folder within the roots that a host takes.
+  const room = CHAIN_BLOCKS * 2 ** Math.floor(tipsOf(roots).length / 128)
+  const last = before?.chain
+  const open = last && last.blocks < room && last.deltas < MAX_CHAIN_DELTAS ? last : undefined
+  let previous = open === undefined ? null : CID.parse(open.tip)
+  const deltas = []
+  for (let from = 0; from < blocks.length; from += MAX_DELTA_BLOCKS) {
+    const part = blocks.slice(from, from + MAX_DELTA_BLOCKS).map(({ multihash }) => CID.createV1(RAW, multihash))
+    const isLast = from + MAX_DELTA_BLOCKS >= blocks.length
+    const bytes = dagCbor.encode({ version: isLast ? version : null, at, previous, blocks: part } satisfies Delta)
+    previous = CID.createV1(dagCbor.code, await sha256.digest(bytes))
+    deltas.push({ cid: previous, bytes })
+  }
+  const chain = {
+    first: open?.first ?? (before?.last ?? 0) + 1,
+    tip: String(previous),
+    blocks: (open?.blocks ?? 0) + blocks.length,
+    deltas: (open?.deltas ?? 0) + deltas.length,
+  }
+  return { chain, deltas }
+}
+
+/** Yields the versions that were committed up to a time, newest first. */
+export async function* versionsOf(
+  roots: readonly NumberedRoot[],
+  until: number,
+  get: Get,
+): AsyncGenerator<{ version: string; at: number }> {
+  const tips = tipsOf(roots)
+  for (const [index, { cid, chain, at }] of [...tips.entries()].reverse()) {
+    // A checkpoint repeats the version before it, unless that version's delta has been released.
+    if (chain === null && index === 0 && at <= until) yield { version: cid, at }
+    if (chain === null || (tips[index - 1]?.at ?? 0) > until) continue
+    for (let next: CID | null = CID.parse(cid); next !== null; ) {
+      const delta: Delta = dagCbor.decode(await get(next))
+      if (delta.version !== null && delta.at <= until) yield { version: delta.version, at: delta.at }
+      next = delta.previous
+    }
+  }
+}

@@ -1,0 +1,20 @@
+import { defineFeature } from '../../../base/host/feature.ts'
+import type { FolderHome } from './types.ts'
+
+/** The heads and the history of the private folders whose home is this cell, and the client with which devices reach them. */
+export const folderHome = defineFeature<FolderHome>({
+  name: 'folder-home',
+  roles: ['full', 'light'],
+  commands: () => import('./commands.ts'),
+  actions: ['folder.sync'],
+  queries: {
+    folders: {
+      columns: [
+        ['FOLDER', 64, (row) => row.at('id').text()],
+        ['VERSION', 0, (row) => row.at('version').text()],
+      ],
+    },
+  },
+  service: () => import('./service.ts'),
+  onDemand: { paths: [], maps: ['folders'] },
+})

@@ -1,0 +1,136 @@
+import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
+import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Pause } from '../../../../protocols/shared/pause.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import { holds, requireRight } from '../../../base/host/member-limit.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { CellState } from '../../../mesh/cell/index.ts'
+import { hosting } from '../../hosting/index.ts'
+import { folders, type Folder } from './commands.ts'
+import { ANSWER_WITHIN_MS, Commits, getterOf } from './commits.ts'
+import { versionsOf } from './deltas.ts'
+import { changeFolder, foldersOf, roleOf, rootsOf, rootsOfHead, subjectOf, type Proposer } from './records.ts'
+import { holdersOf } from './upkeep.ts'
+
+type RequestOf<Op> = Extract<FolderRequest, { op: Op }>
+
+/** Answers the requests of devices on a full node of the home cell. */
+export class HomeServer {
+  readonly #node: NodeContext
+  readonly #cell: CellState
+  readonly #proposer: Proposer
+  readonly #commits: Commits
+
+  constructor(node: NodeContext, stopped: AbortSignal) {
+    this.#node = node
+    this.#cell = node.cellState!
+    this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
+    this.#commits = new Commits(node, stopped)
+  }
+
+  async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
+    const limit = this.#node.membership.limitOf(peerId)
+    requireRight(limit, ['folder.sync'], request.op === 'list' ? undefined : request.id)
+    await this.#cell.read()
+    if (request.op === 'list')
+      return { list: foldersOf(this.#cell.tree, peerId).filter(({ id }) => holds(limit, ['folder.sync'], id)) }
+    const folder = this.#authorize(request, peerId)
+    if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
+    if (request.op === 'head')
+      return { head: folder === undefined ? null : { version: folder.version, hosts: folder.hosts.map(({ host }) => host) } }
+    if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
+      if (folder === undefined) await this.#checkNew(request, peerId, signal)
+      return { commit: await this.#commits.answer(request, peerId, signal) }
+    }
+    if (folder === undefined || request.op === 'commit') throw this.#unknown(request.id)
+    if (request.op === 'history') return { history: await this.#history(request, signal) }
+    if (request.op === 'copies') return { copies: await this.#copies(request.id, folder, signal) }
+    if (request.op === 'hosts') return { hosts: await this.#setHosts(request, folder, signal) }
+    await changeFolder(this.#proposer, request.id, (now) => now && { folder: { ...now, isRemoved: true } })
+    return { remove: null }
+  }
+
+  /** @returns undefined if the cell has no such folder */
+  #authorize({ op, id }: Exclude<FolderRequest, { op: 'list' }>, peerId: string): Folder | undefined {
+    const folder = folders.get(this.#cell.tree, id)
+    if (folder === undefined || folder.isRemoved) return undefined
+    const role = roleOf(this.#cell.tree, id, peerId)
+    const needed = op === 'hosts' || op === 'remove' ? 'owner' : op === 'commit' ? 'writer' : 'reader'
+    if (role === 'owner' || role === needed || (role === 'writer' && needed === 'reader')) return folder
+    const message = role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
+    throw new CodedError('E_FOLDER_DENIED', message, {
+      hint: `an owner can run \`kairos folder share FOLDER ${peerId} --as ${needed}\``,
+    })
+  }
+
+  #unknown(id: string): CodedError {
+    return new CodedError('E_FOLDER_UNKNOWN', `cell ${this.#node.membership.self.cell} does not have the folder ${id}`, {
+      hint: 'an owner has removed it, or the cell was restored from an older backup; `kairos folder add` uploads the files anew',
+    })
+  }
+
+  async #checkNew({ id, hosts }: RequestOf<'commit'>, peerId: string, signal: AbortSignal): Promise<void> {
+    const { membership } = this.#node
+    const member = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
+    if (member?.cell !== membership.self.cell || member.allow !== undefined)
+      throw new CodedError('E_FOLDER_DENIED', `only an unlimited member of cell ${membership.self.cell} can add a folder to it`)
+    if (folders.get(this.#cell.tree, id) !== undefined) throw this.#unknown(id)
+    await this.#checkHosts(hosts, signal)
+  }
+
+  async #checkHosts(hosts: readonly string[], signal: AbortSignal): Promise<void> {
+    await Promise.all(hosts.map(async (host) => (await this.#node.load(hosting)).allowance(host, signal)))
+  }
+
+  async #watch({ id, known }: RequestOf<'watch'>, signal: AbortSignal): Promise<boolean> {
+    const differs = (): boolean => {
+      const folder = folders.get(this.#cell.tree, id)
+      return (folder === undefined || folder.isRemoved ? null : folder.version) !== known
+    }
+    if (differs()) return true
+    const [pause, key] = [new Pause(), `${featureMapKeys('folders')}${id}`]
+    const look = (): void => void (differs() && pause.end())
+    const unsubscribe = this.#cell.subscribe((keys) => keys.includes(key) && look(), look)
+    try {
+      await unlessAborted(pause.for(ANSWER_WITHIN_MS), signal)
+      return differs()
+    } finally {
+      unsubscribe()
+      pause.end()
+    }
+  }
+
+  async #history({ id, until, limit }: RequestOf<'history'>, signal: AbortSignal): Promise<FolderAnswers['history']> {
+    const rows = []
+    for await (const row of versionsOf(rootsOf(this.#cell.tree, id), until, getterOf(this.#node, id, signal)))
+      if (rows.push(row) === limit) break
+    return rows
+  }
+
+  async #copies(id: string, folder: Folder, signal: AbortSignal): Promise<FolderAnswers['copies']> {
+    let whole: string[] | undefined
+    for (const { cid } of rootsOfHead(rootsOf(this.#cell.tree, id))) {
+      const holders = await holdersOf(this.#node, cid, signal)
+      whole = whole?.filter((peerId) => holders.includes(peerId)) ?? holders
+    }
+    const subject = subjectOf(id)
+    const copies = folder.hosts.length === 0 ? {} : await (await this.#node.load(hosting)).copies([subject], signal)
+    const hosts = folder.hosts.map(({ host, version }) => {
+      const { state = 'fetching', message = '' } = copies[subject]?.find((copy) => copy.host === host) ?? {}
+      const isBehind = state === 'held' && version !== folder.version
+      return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
+    })
+    return { holders: whole?.length ?? 0, hosts }
+  }
+
+  async #setHosts({ id, hosts }: RequestOf<'hosts'>, before: Folder, signal: AbortSignal): Promise<null> {
+    const had = before.hosts.map(({ host }) => host)
+    await this.#checkHosts(hosts.filter((host) => !had.includes(host)), signal)
+    await changeFolder(this.#proposer, id, (folder) => {
+      const kept = (host: string) => folder?.hosts.find((one) => one.host === host) ?? { host, version: null }
+      return folder && { folder: { ...folder, hosts: [...new Set(hosts)].map(kept) } }
+    })
+    return null
+  }
+}

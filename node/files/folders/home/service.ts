@@ -1,0 +1,65 @@
+import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
+import { folderAnswerCodec, FOLDERS } from '../../../../protocols/folders/index.ts'
+import { serveCalls } from '../../../../protocols/shared/call.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../../base/host/feature.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
+import { createClient } from './client.ts'
+import { folders } from './commands.ts'
+import { foldersOf } from './records.ts'
+import { HomeServer } from './server.ts'
+import { SharedBlocks } from './shared-blocks.ts'
+import type { FolderHome } from './types.ts'
+import { Upkeep } from './upkeep.ts'
+
+const UPKEEP_EVERY_MS = 2000
+
+export function create(node: NodeContext): RunningFeature<FolderHome> {
+  const { cellState: cell, network, membership } = node
+  if (cell === undefined)
+    return {
+      provides: { ...createClient(node, undefined), isSharedWith: async () => false },
+      answers: { async *folders() {} },
+    }
+  const stopped = new AbortController()
+  const server = new HomeServer(node, stopped.signal)
+  const shared = new SharedBlocks(node, stopped.signal)
+  const upkeep = new Upkeep(node)
+  let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
+  const scheduleUpkeep = (): void => {
+    const task = { name: 'maintain folders', everyMs: UPKEEP_EVERY_MS, run: () => upkeep.begin(stopped.signal) }
+    if (folders.use(cell.tree).keys > 0) tasks ??= node.scheduler.schedule([task])
+    else {
+      void tasks?.stop()
+      tasks = undefined
+    }
+  }
+  return {
+    provides: { ...createClient(node, server), isSharedWith: (peerId, cid) => shared.isSharedWith(peerId, cid) },
+    async start() {
+      await serveCalls(
+        network.libp2p,
+        FOLDERS,
+        async (request, peer, signal) => folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
+        stopped.signal,
+      )
+      const prefix = featureMapKeys('folders')
+      unsubscribe = cell.subscribe((keys) => keys.some((key) => key.startsWith(prefix)) && scheduleUpkeep(), scheduleUpkeep)
+      scheduleUpkeep()
+    },
+    async stop() {
+      stopped.abort(new CodedError('E_STOPPING', 'the node is stopping'))
+      unsubscribe()
+      await tasks?.stop()
+      await network.libp2p.unhandle(FOLDERS.id)
+      await upkeep.idle()
+    },
+    answers: {
+      async *folders(_params, { peer }) {
+        yield* foldersOf(cell.tree, peer?.toString() ?? membership.self.peerId)
+      },
+    },
+    checks: () => upkeep.checks(),
+  }
+}

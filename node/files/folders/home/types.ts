@@ -1,0 +1,49 @@
+import type { CID } from 'multiformats/cid'
+import type { FolderAnswers } from '../../../../protocols/folders/index.ts'
+
+/** A folder's id and the name of its home cell. */
+export interface FolderAddress {
+  id: string
+  cell: string
+}
+
+export interface HomeHead {
+  version: string
+  hosts: string[]
+  /** The full node that answered, from which the version's blocks can be fetched. */
+  peerId: string
+}
+
+export interface Commit {
+  /** The head that the version replaces. Null creates the folder. */
+  base: string | null
+  /** The caller keeps the version's new blocks in its store until the commit has ended. */
+  version: string
+  /** The cells that are to keep a copy of a new folder. */
+  hosts?: readonly string[] | undefined
+}
+
+/** What a device asks of a folder's home cell (protocols/folders/spec.md). */
+export interface FolderHome {
+  /** @returns null if the cell has no such folder */
+  head(folder: FolderAddress, signal: AbortSignal): Promise<HomeHead | null>
+  /** Resolves when the head differs from `known`. It throws when the cell cannot be asked. */
+  watch(folder: FolderAddress, known: string | null, signal: AbortSignal): Promise<void>
+  /** @returns false if the head is no longer the base */
+  commit(folder: FolderAddress, commit: Commit, signal: AbortSignal): Promise<boolean>
+  /** Returns the versions that were committed up to `until` (Unix milliseconds), newest first, and at most 1000. */
+  history(
+    folder: FolderAddress,
+    signal: AbortSignal,
+    page?: { until?: number; limit?: number },
+  ): Promise<FolderAnswers['history']>
+  /** `holders` counts the home cell's whole copies of the head. A host's `version` is the newest that it has whole. */
+  copies(folder: FolderAddress, signal: AbortSignal): Promise<FolderAnswers['copies']>
+  setHosts(folder: FolderAddress, hosts: readonly string[], signal: AbortSignal): Promise<void>
+  /** Ends the folder for all devices. The cell and the hosts keep its blocks for 30 days. */
+  remove(folder: FolderAddress, signal: AbortSignal): Promise<void>
+  /** Returns the folders of a cell that list this node. The default is the node's own cell. */
+  list(signal: AbortSignal, cell?: string): Promise<(FolderAddress & { version: string; peerId: string })[]>
+  /** Tells whether a block belongs to a folder that lists this peer. */
+  isSharedWith(peerId: string, cid: CID): Promise<boolean>
+}

@@ -1,0 +1,156 @@
+import { MAX_PINS_AT_ONCE, pinOf } from '../../../../consensus/cell-state/index.ts'
+import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { bad, good, type Finding } from '../../../base/host/findings.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { hosting } from '../../hosting/index.ts'
+import { claimsOn } from '../../pins/index.ts'
+import { readVersion } from '../format/index.ts'
+import { folders, type Folder } from './commands.ts'
+import { getterOf } from './commits.ts'
+import { changeFolder, RETENTION_MS, rootsOf, subjectOf, tipsOf, type Proposer } from './records.ts'
+import { checkpointOf, releasesOf } from './retention.ts'
+
+const SETTLED_PAUSE_MS = 60_000
+const FAILED_PAUSE_MS = 10_000
+
+/** Returns the members that have a whole copy of a pin now. */
+export async function holdersOf(node: NodeContext, cid: string, signal: AbortSignal): Promise<string[]> {
+  if (pinOf(node.cellState!.tree, cid) === undefined) return []
+  const { copies } = await node.operations.pins.status(cid, { local: false }, signal)
+  return copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId)
+}
+
+interface Round {
+  revision: number
+  /** The machine's time at which the folder is due again if it does not change. It is infinite while the round runs. */
+  dueAt: number
+  done?: Promise<void>
+  problem?: string | undefined
+}
+
+/** The leader's work for each folder: checkpoints, retention and the copies at hosts. */
+export class Upkeep {
+  readonly #node: NodeContext
+  readonly #proposer: Proposer
+  readonly #rounds = new Map<string, Round>()
+
+  constructor(node: NodeContext) {
+    this.#node = node
+    this.#proposer = { cell: node.cellState!, self: node.membership.self.peerId }
+  }
+
+  /** Begins a round for each folder that is due. The rounds run side by side, so a slow host delays no other folder. */
+  begin(signal: AbortSignal): void {
+    const { cellState, clock } = this.#node
+    const all = new Map(cellState!.isLeader ? folders.entries(cellState!.tree) : [])
+    for (const [id, { dueAt }] of this.#rounds) if (!all.has(id) && dueAt !== Infinity) this.#rounds.delete(id)
+    for (const [id, { revision }] of all) {
+      const last = this.#rounds.get(id)
+      if (last?.dueAt === Infinity || (last?.revision === revision && clock.system() < last.dueAt)) continue
+      const round: Round = { revision, dueAt: Infinity, problem: last?.problem }
+      const end = (pauseMs: number, problem?: string): void =>
+        void Object.assign(round, { dueAt: clock.system() + pauseMs, problem })
+      round.done = this.#tend(id, signal).then(
+        (isSettled) => end(isSettled ? SETTLED_PAUSE_MS : 0),
+        (error: unknown) => end(FAILED_PAUSE_MS, messageOf(error)),
+      )
+      this.#rounds.set(id, round)
+    }
+  }
+
+  async idle(): Promise<void> {
+    for (const { done } of this.#rounds.values()) await done
+  }
+
+  checks(): Finding[] {
+    const count = folders.use(this.#node.cellState!.tree).keys
+    const problems = [...this.#rounds].flatMap(([id, { problem }]) =>
+      problem === undefined
+        ? []
+        : bad('folder history', `the cell cannot maintain folder ${id}: ${problem}`, 'check `kairos pin status`'),
+    )
+    return problems.length > 0 || count === 0 ? problems : [good('folder history', `folders in this cell: ${count}`)]
+  }
+
+  /** @returns false if a host is still fetching */
+  async #tend(id: string, signal: AbortSignal): Promise<boolean> {
+    if (folders.get(this.#proposer.cell.tree, id)?.isRemoved === true) return this.#finishRemoval(id)
+    // Neither of the two may keep the other from running.
+    const [sent, retained] = await Promise.allSettled([this.#send(id, signal), this.#retain(id, signal)])
+    if (retained.status === 'rejected') throw retained.reason
+    if (sent.status === 'rejected') throw sent.reason
+    return sent.value
+  }
+
+  async #retain(id: string, signal: AbortSignal): Promise<void> {
+    const [{ cell }, now] = [this.#proposer, Math.floor(this.#node.clock.now())]
+    for (const { after, roots } of releasesOf(rootsOf(cell.tree, id), now)) {
+      const needed = pinOf(cell.tree, after.cid)?.allocations.length ?? 1
+      if ((await holdersOf(this.#node, after.cid, signal)).length < Math.max(1, Math.min(2, needed))) continue
+      const numbers = new Set(roots.map(({ number }) => number))
+      await this.#changeAll(id, (folder) => {
+        const release = rootsOf(cell.tree, id).filter(({ number }) => numbers.has(number))
+        return release.length === 0 ? undefined : { folder, release: release.slice(0, MAX_PINS_AT_ONCE) }
+      })
+    }
+    await this.#changeAll(id, (folder) => {
+      const roots = rootsOf(cell.tree, id)
+      const checkpoint = folder.isRemoved ? undefined : checkpointOf(folder, roots, now)
+      if (checkpoint !== undefined)
+        return { folder: { ...folder, last: checkpoint.number, chain: null }, claim: [checkpoint] }
+      // `pin rm --all-claims` on a full node can end a claim that the folder still needs.
+      const claim = roots.filter(({ cid }) => {
+        const pin = pinOf(cell.tree, cid)
+        return pin === undefined || !claimsOn(cell.tree, pin).some(({ by }) => by === subjectOf(id))
+      })
+      return claim.length === 0 ? undefined : { folder, claim: claim.slice(0, 8) }
+    })
+  }
+
+  /** Repeats a change until its plan finds nothing more to do. */
+  async #changeAll(id: string, plan: (folder: Folder) => ReturnType<Parameters<typeof changeFolder>[2]>): Promise<void> {
+    while (await changeFolder(this.#proposer, id, (folder) => folder && plan(folder))) continue
+  }
+
+  async #send(id: string, signal: AbortSignal): Promise<boolean> {
+    const { tree } = this.#proposer.cell
+    const folder = folders.get(tree, id)
+    if (folder === undefined) return true
+    const { version, hosts } = folder
+    await this.#releaseHosts(id, hosts, signal)
+    if (hosts.length === 0) return true
+    const { access, sequence } = await readVersion(getterOf(this.#node, id, signal), version, id)
+    const wanted = {
+      subject: subjectOf(id),
+      roots: tipsOf(rootsOf(tree, id)).map(({ cid }) => cid),
+      head: { key: access.recoveryKey, version, lists: access.hashes, sequence },
+    }
+    const guest = await this.#node.load(hosting)
+    const states = hosts.map(async ({ host, version: had }) => {
+      const { state } = await guest.keep(host, wanted, signal)
+      if (state === 'held' && had !== version)
+        await changeFolder(this.#proposer, id, (now) => {
+          return now && { folder: { ...now, hosts: now.hosts.map((one) => (one.host === host ? { host, version } : one)) } }
+        })
+      return state
+    })
+    return !(await Promise.all(states)).includes('fetching')
+  }
+
+  /** Ends the copies at all hosts but these. */
+  async #releaseHosts(id: string, kept: Folder['hosts'], signal: AbortSignal): Promise<void> {
+    const [guest, subject] = [await this.#node.load(hosting), subjectOf(id)]
+    for (const { host } of (await guest.copies([subject], signal))[subject] ?? [])
+      if (!kept.some((one) => one.host === host)) await guest.release(host, subject)
+  }
+
+  async #finishRemoval(id: string): Promise<true> {
+    await this.#releaseHosts(id, [], AbortSignal.timeout(SETTLED_PAUSE_MS))
+    const keepUntil = Math.floor(this.#node.clock.now()) + RETENTION_MS
+    await this.#changeAll(id, (folder) => {
+      const release = rootsOf(this.#proposer.cell.tree, id).slice(0, MAX_PINS_AT_ONCE)
+      return { folder: release.length === 0 ? null : folder, release, keepUntil }
+    })
+    return true
+  }
+}

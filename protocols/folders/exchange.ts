@@ -1,0 +1,55 @@
+import { z } from 'zod'
+import type { Protocol } from '../shared/call.ts'
+import { defineCodec } from '../shared/codec.ts'
+
+export const MAX_FOLDER_HOSTS = 8
+export const MAX_HISTORY_ROWS = 1000
+export const MAX_FOLDERS = 256
+const MAX_ANSWER_BYTES = 262_144
+
+const id = z.string().regex(/^[0-9a-f]{64}$/)
+const version = z.string().regex(/^b[a-z2-7]{20,120}$/)
+const time = z.int().min(0)
+const cell = z.string().min(1).max(64)
+const hosts = z.array(cell).max(MAX_FOLDER_HOSTS)
+
+const request = z.discriminatedUnion('op', [
+  z.strictObject({ op: z.literal('head'), id }),
+  z.strictObject({ op: z.literal('watch'), id, known: version.nullable() }),
+  z.strictObject({ op: z.literal('commit'), id, base: version.nullable(), version, hosts }),
+  z.strictObject({ op: z.literal('history'), id, until: time, limit: z.int().min(1).max(MAX_HISTORY_ROWS) }),
+  z.strictObject({ op: z.literal('copies'), id }),
+  z.strictObject({ op: z.literal('hosts'), id, hosts }),
+  z.strictObject({ op: z.literal('remove'), id }),
+  z.strictObject({ op: z.literal('list') }),
+])
+export type FolderRequest = z.infer<typeof request>
+
+const hostCopy = z.object({
+  host: cell,
+  state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
+  message: z.string().max(2048),
+  version: version.nullable(),
+})
+
+const answers = {
+  head: z.object({ version, hosts }).nullable(),
+  watch: z.boolean(),
+  commit: z.enum(['committed', 'lost', 'pending']),
+  history: z.array(z.object({ version, at: time })).max(MAX_HISTORY_ROWS),
+  copies: z.object({ holders: z.int().min(0), hosts: z.array(hostCopy).max(MAX_FOLDER_HOSTS) }),
+  hosts: z.null(),
+  remove: z.null(),
+  list: z.array(z.object({ id, version })).max(MAX_FOLDERS),
+}
+export type FolderAnswers = { [Op in keyof typeof answers]: z.infer<(typeof answers)[Op]> }
+
+export const FOLDERS: Protocol<FolderRequest> = {
+  id: '/kairos/folders/1.0.0',
+  requests: defineCodec('folder request', 2048, request),
+  brokenCode: 'E_PEER_UNREACHABLE',
+}
+
+/** An answer is a map whose one key is the request's `op`. */
+export const folderAnswerCodec = defineCodec('folder answer', MAX_ANSWER_BYTES, z.strictObject(answers).partial())
+export const foldersCodecs = [FOLDERS.requests, folderAnswerCodec] as const
