@@ -11,6 +11,7 @@ import { cluster } from './files/cluster-api/feature.ts'
 import { coherence } from './sensing/coherence/feature.ts'
 import { content } from './files/content/feature.ts'
 import { etcd } from './state/etcd-api/feature.ts'
+import { folderHome } from './files/folders/home/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
@@ -65,6 +66,7 @@ export const FEATURES: readonly Feature[] = [
   pins,
   ipfs,
   names,
+  folderHome,
   gateway,
   pinning,
   kubo,

@@ -3,12 +3,14 @@ import { agentsCodecs } from './agents/index.ts'
 import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
+import { foldersCodecs } from './folders/index.ts'
 import { journalCodecs } from './journal/index.ts'
 import { jobsCodecs } from './jobs/index.ts'
 import { kvCodecs } from './kv/index.ts'
 import { learnCodecs } from './learn/index.ts'
 import { linksCodecs } from './links/index.ts'
 import { modelsCodecs } from './models/index.ts'
+import { NAMES } from './names/index.ts'
 import { phaseCodecs } from './phase/index.ts'
 import { pinsCodecs } from './pins/index.ts'
 import { queryCodecs } from './query/index.ts'
@@ -38,12 +40,14 @@ export const DECODERS: readonly Decoder[] = [
   ...auditCodecs,
   ...bftCodecs,
   ...blocksCodecs,
+  ...foldersCodecs,
   ...journalCodecs,
   ...jobsCodecs,
   ...kvCodecs,
   ...learnCodecs,
   ...linksCodecs,
   ...modelsCodecs,
+  NAMES.requests,
   ...phaseCodecs,
   ...pinsCodecs,
   ...queryCodecs,

@@ -1,5 +1,6 @@
 import type { Connection, Libp2p, Logger, PeerId, Stream } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
+import type { CID } from 'multiformats/cid'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
@@ -25,6 +26,8 @@ export interface BlocksHandlerInit {
   mayPush(peer: PeerId): boolean
   /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
   authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
+  /** Returns a check of each block for a peer that may fetch only some. The others are reported as absent. */
+  filterFor?(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined
   /** A new lease for the blocks of one push. */
   lease(): Lease
   /** The rate limit on answers to each peer; BYTES_PER_SECOND_PER_PEER by default. */
@@ -119,7 +122,8 @@ class Handler implements BlocksHandler {
     this.#init.authorize?.(peer, first.type === 'want' ? 'fetch' : 'store')
     if (first.type === 'want') {
       const sent = (blocks: number, bytes: number): void => this.#init.served?.(blocks, bytes)
-      const service = { source: this.#init.source, budget: this.#budget, pace: this.#pace, sent }
+      const source = filtered(this.#init.source, this.#init.filterFor?.(peer))
+      const service = { source, budget: this.#budget, pace: this.#pace, sent }
       const admitted = await this.#wants.run(served.peer, () => serveWants(served, service))
       if (admitted === undefined) throw busy()
       return
@@ -163,4 +167,12 @@ function servedOn(
     return frame.done === true ? undefined : requestCodec.decode(frame.value)
   }
   return { stream, peer: peer.toString(), next, signal }
+}
+
+function filtered(source: BlockSource, mayFetch: ((cid: CID) => Promise<boolean>) | undefined): BlockSource {
+  if (mayFetch === undefined) return source
+  return {
+    sizeOf: async (cid) => ((await mayFetch(cid)) ? source.sizeOf(cid) : undefined),
+    get: async (cid) => ((await mayFetch(cid)) ? source.get(cid) : undefined),
+  }
 }

@@ -1,8 +1,9 @@
 import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content } from '../../files/content/index.ts'
-import { requireRight } from '../../base/host/member-limit.ts'
+import { holds, requireRight } from '../../base/host/member-limit.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { isOfCell } from '../../mesh/membership/of-cell.ts'
+import { folderHome } from '../../files/folders/home/feature.ts'
 import { names } from '../../files/names/feature.ts'
 import type { PinService } from '../../files/pins/open.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
@@ -32,7 +33,13 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
         authorize: (peer, wish) =>
-          requireRight(membership.limitOf(peer), [wish === 'fetch' ? 'content.read' : 'content.add']),
+          requireRight(membership.limitOf(peer), wish === 'fetch' ? ['content.read', 'folder.sync'] : ['content.add']),
+        filterFor: (peer) =>
+          holds(membership.limitOf(peer), ['content.read'])
+            ? undefined
+            : async (cid) =>
+                membership.self.role === 'full' &&
+                (await runtime.features.load(folderHome)).isSharedWith(peer.toString(), cid),
         judge: services.judge,
         refused: (_peer, code) => pinCounts.refused('blocks', code),
         transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),

@@ -19,6 +19,8 @@ export interface MemberPorts {
   mayPush(peer: PeerId): boolean
   /** Throws if the peer's own limits forbid it to fetch or to store blocks. */
   authorize?(peer: PeerId, wish: 'fetch' | 'store'): void
+  /** Returns a check of each block for a peer that may fetch only some. */
+  filterFor?(peer: PeerId): ((cid: CID) => Promise<boolean>) | undefined
   /** Keeps pushed blocks from gc. */
   lease(): Lease
   /** A peer's fault, for the score. */
@@ -76,6 +78,7 @@ export function createBlockService(init: {
     },
     mayPush: (peer) => members.mayPush(peer),
     authorize: (peer, wish) => members.authorize?.(peer, wish),
+    filterFor: (peer) => members.filterFor?.(peer),
     lease: () => members.lease(),
     served: (blocks, bytes) => members.transferred?.('served', blocks, bytes),
     refused: (peer, code) => members.refused?.(peer, code),

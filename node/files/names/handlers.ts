@@ -6,6 +6,7 @@ import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { isWhollyPublic, namesOf, pinCidOf, publishesAll, timeOf } from '../pins/index.ts'
 import type { Version } from './commands.ts'
+import { changingAsGuest, guestOf } from './guests.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { OwnNames } from './own-names.ts'
 import type { NameProofs } from './proofs.ts'
@@ -29,7 +30,9 @@ export function rowOf(name: string, [cid, by, time]: Version) {
 
 /** Routes of names. */
 export function createHandlers(node: NodeContext, names: Names): Handler[] {
-  return [...reading(names), ...changing(node, names)]
+  const asGuest = node.membership.self.role === 'light' ? changingAsGuest(node) : []
+  const own = changing(node, names).filter((handler) => !asGuest.some((one) => one.route === handler.route))
+  return [...reading(names), ...own, ...asGuest]
 }
 
 function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
@@ -69,9 +72,10 @@ function reading({ own, proofs, resolver, ipns, nameOf }: Names): Handler[] {
 /** Each change is an event, and so in the journal of this node. */
 function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Handler[] {
   const { cellState, clock, content, events, membership } = node
-  const { peerId: by } = membership.self
+  const { peerId: self } = membership.self
   return [
     serve(route.setName, async ({ params: { name, cid: path, was }, caller, signal }) => {
+      const by = guestOf(caller) ?? self
       own().checkNew(name)
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkPublishing(cellState!, caller, [[name, cid]])
@@ -82,7 +86,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
         if (parsePath(plain).segments.length > 0) await requirePublishable(node, plain, signal)
         else heldBack = await doubtAbout(node, cid, signal)
       }
-      const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was))
+      const before = await own().set(name, cid, was === 'none' ? null : was && cidIn(was), by)
       await ipns.onSet(name)
       const version = own()
         .get(name)
@@ -91,9 +95,9 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
       const about = { ...ipns.about(name), ...(heldBack && { heldBack }) }
       return { ...rowOf(name, version), ...about, names: namesOf([version[1]], nameOf), was: before }
     }),
-    serve(route.removeName, async ({ params: { name, was } }) => {
+    serve(route.removeName, async ({ params: { name, was }, caller }) => {
       const version = await own().remove(name, was && cidIn(was))
-      events.publish('name', { change: 'removed', name, was: version[0], by })
+      events.publish('name', { change: 'removed', name, was: version[0], by: guestOf(caller) ?? self })
       return { ...rowOf(name, version), ...ipns.about(name), names: namesOf([version[1]], nameOf) }
     }),
     serve(route.importNames, async ({ params: { rows }, caller }) => {
@@ -106,7 +110,7 @@ function changing(node: NodeContext, { own, ipns, nameOf, resolver }: Names): Ha
       const document = await names.import(rows)
       const refused = new Set(document.refused.map(({ name }) => name))
       for (const { name, versions } of rows)
-        if (!refused.has(name)) events.publish('name', { change: 'set', name, cid: versions[0]!.cid, by })
+        if (!refused.has(name)) events.publish('name', { change: 'set', name, cid: versions[0]!.cid, by: self })
       return document
     }),
   ]

@@ -79,10 +79,10 @@ export class OwnNames {
    * @returns what it stood for before
    * @throws {CodedError} E_NAME_CHANGED, with what stands there
    */
-  async set(name: string, cid: string, was?: string | null): Promise<string | null> {
+  async set(name: string, cid: string, was?: string | null, by = this.#self): Promise<string | null> {
     await this.#cell.read()
     const expected = was === undefined ? (this.get(name)?.[0][0] ?? null) : was
-    await this.#submit(name, requestOf(nameSet, { name, cid, by: this.#self, was: expected }))
+    await this.#submit(name, requestOf(nameSet, { name, cid, by, was: expected }))
     return expected
   }
 

@@ -1,3 +1,4 @@
+import { NAMES } from '../../../protocols/names/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import type { NameResolver } from '../content/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -5,6 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { demandNameIn } from './named-paths.ts'
 import { AttestedStates } from './attested-states.ts'
+import { serveGuests } from './guests.ts'
 import { createHandlers, rowOf } from './handlers.ts'
 import type { PinOperations } from '../pins/index.ts'
 import { createFollowing, isForeignName } from './follow-service.ts'
@@ -48,6 +50,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
     }
   }
   const following = createFollowing(node, resolver, ipns.lookup)
+  const stopped = new AbortController()
   let end = (): void => undefined
   return {
     provides: {
@@ -59,9 +62,12 @@ export function create(node: NodeContext): RunningFeature<Names> {
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
+      if (known !== undefined) await serveGuests(node, stopped.signal)
     },
     async stop() {
       end()
+      stopped.abort()
+      if (known !== undefined) await node.network.libp2p.unhandle(NAMES.id)
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),
     checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],

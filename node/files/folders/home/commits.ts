@@ -4,6 +4,7 @@ import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
 import { checkSuccessor, readVersion, type Version } from '../format/index.ts'
@@ -22,6 +23,11 @@ const MAX_TIPS = 980
 
 type Request = Extract<FolderRequest, { op: 'commit' }>
 
+export interface Home {
+  node: NodeContext
+  isShared: (peerId: string, cid: CID) => Promise<boolean>
+}
+
 interface Running {
   version: string
   outcome: Promise<boolean>
@@ -39,13 +45,13 @@ export function getterOf(node: NodeContext, id: string, signal: AbortSignal, pee
 
 /** The commits that this node is fetching. A large one outlasts the call that began it, and the caller asks again. */
 export class Commits {
-  readonly #node: NodeContext
+  readonly #home: Home
   readonly #stopped: AbortSignal
   /** Each peer has one commit at a time in each folder. */
   readonly #running = new Map<string, Running>()
 
-  constructor(node: NodeContext, stopped: AbortSignal) {
-    this.#node = node
+  constructor(home: Home, stopped: AbortSignal) {
+    this.#home = home
     this.#stopped = stopped
   }
 
@@ -69,7 +75,7 @@ export class Commits {
     const abandon = new AbortController()
     const running = {
       version: request.version,
-      outcome: commit(this.#node, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
+      outcome: commit(this.#home, request, peerId, AbortSignal.any([abandon.signal, this.#stopped])),
       abandon,
       timer: setTimeout(() => this.#end(key), ABANDONED_MS).unref(),
     }
@@ -85,7 +91,7 @@ export class Commits {
   }
 }
 
-async function commit(node: NodeContext, request: Request, peerId: string, signal: AbortSignal): Promise<boolean> {
+async function commit({ node, isShared }: Home, request: Request, peerId: string, signal: AbortSignal): Promise<boolean> {
   const { id, base, version } = request
   const cell = node.cellState!
   const head = (): string | null => folders.get(cell.tree, id)?.version ?? null
@@ -95,7 +101,17 @@ async function commit(node: NodeContext, request: Request, peerId: string, signa
   let isHandedOver = false
   try {
     const fetch = getterOf(node, id, signal, peerId)
-    const get: Get = (cid) => lease.add(cid).then(() => fetch(cid))
+    // A limited member could otherwise read any block by linking to it.
+    const mayLink = async (cid: CID): Promise<boolean> =>
+      holds(node.membership.limitOf(peerId), ['content.read']) ||
+      (await isShared(peerId, cid)) ||
+      node.content.isHeldBy(peerId, cid, signal)
+    const get: Get = async (cid) => {
+      await lease.add(cid)
+      if (!(await mayLink(cid)))
+        throw new CodedError('E_FOLDER_INVALID', `the device did not send the block ${cid} of its version`)
+      return fetch(cid)
+    }
     const next = await readVersion(get, version, id)
     if (next.writer !== peerId)
       throw new CodedError('E_FOLDER_INVALID', `version ${version} is signed by ${next.writer}, which did not send it`)

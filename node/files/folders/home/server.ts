@@ -8,7 +8,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import { folders, type Folder } from './commands.ts'
-import { ANSWER_WITHIN_MS, Commits, getterOf } from './commits.ts'
+import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { versionsOf } from './deltas.ts'
 import { changeFolder, foldersOf, roleOf, rootsOf, rootsOfHead, subjectOf, type Proposer } from './records.ts'
 import { holdersOf } from './upkeep.ts'
@@ -22,11 +22,12 @@ export class HomeServer {
   readonly #proposer: Proposer
   readonly #commits: Commits
 
-  constructor(node: NodeContext, stopped: AbortSignal) {
+  constructor(home: Home, stopped: AbortSignal) {
+    const { node } = home
     this.#node = node
     this.#cell = node.cellState!
     this.#proposer = { cell: this.#cell, self: node.membership.self.peerId }
-    this.#commits = new Commits(node, stopped)
+    this.#commits = new Commits(home, stopped)
   }
 
   async answer(request: FolderRequest, peerId: string, signal: AbortSignal): Promise<Partial<FolderAnswers>> {

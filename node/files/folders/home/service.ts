@@ -23,8 +23,9 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
       answers: { async *folders() {} },
     }
   const stopped = new AbortController()
-  const server = new HomeServer(node, stopped.signal)
   const shared = new SharedBlocks(node, stopped.signal)
+  const isSharedWith = shared.isSharedWith.bind(shared)
+  const server = new HomeServer({ node, isShared: isSharedWith }, stopped.signal)
   const upkeep = new Upkeep(node)
   let [tasks, unsubscribe]: [ScheduledTasks | undefined, () => void] = [undefined, () => undefined]
   const scheduleUpkeep = (): void => {
@@ -36,7 +37,7 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
     }
   }
   return {
-    provides: { ...createClient(node, server), isSharedWith: (peerId, cid) => shared.isSharedWith(peerId, cid) },
+    provides: { ...createClient(node, server), isSharedWith },
     async start() {
       await serveCalls(
         network.libp2p,
