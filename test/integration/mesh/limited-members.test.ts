@@ -28,7 +28,7 @@ import { eventually } from '../../helpers/processes.ts'
 
 const SILENT = { KAIROS_SIGNAL_SOURCE: 'none' }
 const SENSOR = ['signal.write:hall', 'kv.read:hall/', 'kv.write:hall/']
-const WRITER = ['content.add', 'content.read', 'pin.read', 'pin.write', 'reg.write', 'name.read']
+const WRITER = ['content.add', 'content.read', 'pin.read', 'pin.write', 'reg.write', 'name.read', 'name.set:own-']
 const PROBE = ['content.add', 'pin.read', 'kv.read:hall/', 'kv.write:hall/']
 const { signal } = new AbortController()
 
@@ -120,6 +120,16 @@ describe('limited members in a mesh of two cells', () => {
     await eventually('the register', async () =>
       (await mesh.stage.kairos('alpha', ['reg', 'get', 'crew/plan'])).stdout.includes('north'),
     )
+  })
+
+  it('lets a light node change the names that its ticket allows', async () => {
+    const cid = await added('writer', 'named by the writer')
+    await did('writer', 'name', 'set', 'own-notes', cid)
+    expect(await did('alpha', 'name', 'history', 'own-notes')).to.include(cid).and.include('writer')
+    expect(await refused('writer', 'name', 'set', 'own-notes', cid, '--was', 'none')).to.include('nothing was changed')
+    expect(await refused('writer', 'name', 'set', 'news', cid)).to.include('name.set:news')
+    await did('writer', 'name', 'rm', 'own-notes')
+    expect(await refused('alpha', 'name', 'get', 'own-notes')).to.include('nothing is called')
   })
 
   it('names the missing right in the commands of the limited node', async () => {

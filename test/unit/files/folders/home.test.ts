@@ -1,0 +1,294 @@
+import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
+import {
+  applyEntry,
+  CORE_COMMANDS,
+  createCommandTable,
+  initialState,
+  pins,
+} from '../../../../consensus/cell-state/index.ts'
+import { linksOf } from '../../../../node/files/content/pins/links.ts'
+import { identityOf, signingKeyOf, writeAccess, writeVersion } from '../../../../node/files/folders/format/index.ts'
+import { putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
+import { createClient } from '../../../../node/files/folders/home/client.ts'
+import { COMMANDS, folders } from '../../../../node/files/folders/home/commands.ts'
+import { buildDeltas } from '../../../../node/files/folders/home/deltas.ts'
+import { DAY_MS } from '../../../../node/files/folders/home/records.ts'
+import { HomeServer } from '../../../../node/files/folders/home/server.ts'
+import { SharedBlocks } from '../../../../node/files/folders/home/shared-blocks.ts'
+import { Upkeep } from '../../../../node/files/folders/home/upkeep.ts'
+import { serveGuest } from '../../../../node/files/pins/serve-guests.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { NEVER } from '../../../helpers/pin-fixtures.ts'
+
+const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS])
+const KEYS = await Promise.all([1, 2, 3, 4].map((n) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n))))
+const [OWNER, WRITER, READER, STRANGER] = KEYS.map((key) => ({ key, peerId: peerIdFromPrivateKey(key).toString() }))
+const MEMBERS = [
+  { peerId: OWNER.peerId, role: 'owner' },
+  { peerId: WRITER.peerId, role: 'writer' },
+  { peerId: READER.peerId, role: 'reader' },
+]
+const nameOf = (cid) => Buffer.from(cid.multihash.bytes).toString('hex')
+const failureOf = (work) => work.then(() => 'it was allowed', codeOf)
+
+/** A full node with the real state machine, a store in memory, and one host. */
+class Home {
+  state = initialState()
+  now = 1_000_000
+  isHeld = true
+  hostState = 'held'
+  isLeader = true
+  readonly blocks = new Map()
+  readonly limits = new Map()
+  readonly unsent = new Set()
+  readonly sent = []
+  readonly listeners = new Set<any>()
+  readonly put = async (cid, bytes) => void this.blocks.set(nameOf(cid), bytes)
+  readonly hosted = new Map()
+  readonly node: any = {
+    cellState: this,
+    clock: { now: () => this.now, system: () => this.now },
+    membership: {
+      self: { peerId: OWNER.peerId, cell: 'alpha' },
+      member: () => ({ cell: 'beta' }),
+      limitOf: (peerId) => this.limits.get(peerId),
+    },
+    content: {
+      put: this.put,
+      fetch: () => async (cid) => this.blocks.get(nameOf(cid)) ?? expect.fail(`${cid} is lost`),
+      isHeldBy: async (_peer, cid) => !this.unsent.has(String(cid)),
+      local: { hold: () => ({ add: async () => undefined, release: () => undefined }) },
+    },
+    operations: {
+      pins: { status: async () => ({ copies: [{ peerId: OWNER.peerId, status: this.isHeld ? 'pinned' : 'pinning' }] }) },
+    },
+    load: async () => ({
+      allowance: async () => undefined,
+      keep: async (host, wanted) => {
+        this.sent.push(wanted)
+        return this.hosted.set(host, { host, state: this.hostState }).get(host)
+      },
+      copies: async ([subject]) => ({ [subject]: [...this.hosted.values()] }),
+      release: async (host) => this.hosted.delete(host),
+    }),
+  }
+  readonly shared = new SharedBlocks(this.node, NEVER)
+  readonly server = new HomeServer({ node: this.node, isShared: this.shared.isSharedWith.bind(this.shared) }, NEVER)
+  readonly client = createClient(this.node, this.server)
+  readonly upkeep = new Upkeep(this.node)
+  head
+  folder
+
+  static async withFolder() {
+    const [home, recovery] = [new Home(), identityOf()]
+    await home.submit({ type: 'member-join', peerId: OWNER.peerId, incarnation: new Uint8Array(16) })
+    const before = { lists: [], hashes: [], recovery: recovery.recipient }
+    home.head = { access: await home.list(await signingKeyOf(recovery), before, MEMBERS), counters: {} }
+    const first = await home.version(OWNER, ['first'])
+    home.folder = { id: first.id, cell: 'alpha' }
+    await home.client.commit(home.folder, { base: null, version: first.cid, hosts: ['beta'] }, NEVER)
+    home.head = first
+    return home
+  }
+
+  get tree() {
+    return this.state.tree
+  }
+
+  async read() {}
+  async requireKnown() {}
+
+  subscribe(listener, onReplaced) {
+    this.listeners.add(onReplaced)
+    return () => this.listeners.delete(onReplaced)
+  }
+
+  async submit({ type, ...fields }: any) {
+    const index = this.state.applied.index + 1
+    const session = { client: 'c', opened: 0, sequence: index }
+    const data = TABLE.codec.encode({ v: TABLE.versionOf(type), id: `c${index}`, session, time: this.now, type, ...fields })
+    const { state, result } = applyEntry(this.state, { index, term: 1, kind: 'normal', data }, undefined, TABLE)
+    this.state = state
+    if (!result.ok) throw new CodedError(result.code, type)
+    for (const listener of this.listeners) listener()
+  }
+
+  list(signer, before, members) {
+    return writeAccess(this.put, signer, before, members, { name: 'photos', identities: [identityOf()] })
+  }
+
+  file(text) {
+    return putFile(this.put, Buffer.from(text))
+  }
+
+  async version({ key }, texts, access = this.head.access) {
+    const files = await Promise.all(texts.map(async (text) => [text, await this.file(text)]))
+    const tree = await putDirectory(this.put, [['below', await putDirectory(this.put, files)]])
+    return writeVersion(this.put, key, { access, tree, counters: this.head.counters, at: 0 })
+  }
+
+  async send({ peerId }, version, base = this.head.cid) {
+    const request = { op: 'commit', id: this.folder.id, base, version: version.cid, hosts: [] }
+    const { commit } = await this.server.answer(request, peerId, NEVER)
+    if (commit === 'committed') this.head = version
+    return commit
+  }
+
+  async save(...texts) {
+    expect(await this.send(WRITER, await this.version(WRITER, texts))).to.equal('committed')
+    return this.head.cid
+  }
+
+  /** Lets time pass, runs the leader's work, and removes every block that no pin reaches. */
+  async pass(days) {
+    this.now += days * DAY_MS + 60_000
+    this.upkeep.begin(NEVER)
+    await this.upkeep.idle()
+    expect(this.upkeep.checks().filter(({ ok }) => !ok)).to.deep.equal([])
+    const kept = new Set([...pins(this.tree)].flatMap(({ cid }) => this.below(CID.parse(cid))))
+    for (const name of this.blocks.keys()) if (!kept.has(name)) this.blocks.delete(name)
+  }
+
+  below(cid) {
+    const bytes = this.blocks.get(nameOf(cid))
+    return bytes === undefined ? [undefined] : [nameOf(cid), ...linksOf(cid, bytes).flatMap((link) => this.below(link))]
+  }
+
+  isWhole(version) {
+    return !this.below(CID.parse(version)).includes(undefined)
+  }
+
+  async history(page = {}) {
+    return (await this.client.history(this.folder, NEVER, page)).map(({ version }) => version)
+  }
+}
+
+describe('the home cell of a folder', () => {
+  let home: Home
+  beforeEach(async () => {
+    home = await Home.withFolder()
+  })
+
+  it('takes one of two commits on the same base, and accepts a repeat of the winner', async () => {
+    const base = home.head.cid
+    const versions = [await home.version(OWNER, ['a']), await home.version(WRITER, ['b'])]
+    const outcomes = await Promise.all([home.send(OWNER, versions[0], base), home.send(WRITER, versions[1], base)])
+    expect(outcomes).to.have.members(['committed', 'lost'])
+    expect(await home.send(home.head === versions[0] ? OWNER : WRITER, home.head, base)).to.equal('committed')
+    expect(await home.history()).to.deep.equal([home.head.cid, base])
+  })
+
+  it('wakes a watcher when the head changes', async () => {
+    const watching = home.client.watch(home.folder, home.head.cid, NEVER)
+    const version = await home.save('next')
+    await watching
+    expect(await home.client.head(home.folder, NEVER)).to.deep.include({ version, hosts: ['beta'] })
+  })
+
+  it('gives each node only what its role allows', async () => {
+    const ask = ({ peerId }, op, fields = {}) =>
+      failureOf(home.server.answer({ op, id: home.folder.id, ...fields }, peerId, NEVER))
+    expect(await ask(READER, 'head')).to.equal('it was allowed')
+    expect(await ask(STRANGER, 'head')).to.equal('E_FOLDER_DENIED')
+    expect(await ask(WRITER, 'remove')).to.equal('E_FOLDER_DENIED')
+    expect(await ask(WRITER, 'hosts', { hosts: [] })).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(home.send(READER, await home.version(READER, ['x'])))).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(home.send(WRITER, await home.version(OWNER, ['x'])))).to.equal('E_FOLDER_INVALID')
+    const foreign = { id: 'a'.repeat(64), base: null, version: home.head.cid, hosts: [] }
+    expect(await ask(STRANGER, 'commit', foreign)).to.equal('E_FOLDER_DENIED')
+  })
+
+  it('refuses an unshared writer, and a version under the list before', async () => {
+    const { access } = home.head
+    await home.send(OWNER, await home.version(OWNER, [], await home.list(OWNER.key, access, MEMBERS.slice(0, 1))))
+    expect(await failureOf(home.send(WRITER, await home.version(WRITER, [], access)))).to.equal('E_FOLDER_DENIED')
+    expect(await failureOf(home.send(OWNER, await home.version(OWNER, [], access)))).to.equal('E_FOLDER_INVALID')
+  })
+
+  it('keeps every version for 30 days, and releases older ones only behind a held checkpoint', async () => {
+    const first = home.head.cid
+    const second = await home.save('first', 'second')
+    await home.pass(1)
+    const later = [await home.save('second', 'third'), await home.save('first')]
+    await home.pass(29)
+    expect([first, second, ...later].map((version) => home.isWhole(version))).not.to.include(false)
+    home.isHeld = false
+    await home.pass(2)
+    expect(home.isWhole(first)).to.equal(true)
+    home.isHeld = true
+    await home.pass(0)
+    expect([first, second, ...later].map((version) => home.isWhole(version))).to.deep.equal([false, true, true, true])
+    expect(await home.history()).to.deep.equal([later[1], later[0], second])
+    await home.pass(400)
+    expect([...pins(home.tree)].map(({ cid }) => cid)).to.deep.equal([later[1]])
+  })
+
+  it('finds the version of a given time by its own clock', async () => {
+    const [first, until] = [home.head.cid, home.now]
+    home.now++
+    await home.save('later')
+    expect(await home.history({ until, limit: 1 })).to.deep.equal([first])
+  })
+
+  it('keeps one pin for a chain of deltas, and stages a large commit', async () => {
+    for (let save = 0; save < 40; save++) await home.save(`save ${save}`)
+    await home.pass(0)
+    expect([...pins(home.tree)]).to.have.length(1)
+    const blocks = new Array(20_001).fill(CID.parse(home.head.cid))
+    const { chain, deltas } = await buildDeltas(undefined, [], { version: home.head.cid, at: 0, blocks })
+    expect(deltas).to.have.length(3)
+    expect(linksOf(deltas[2].cid, deltas[2].bytes).map(String)).to.include(String(deltas[1].cid))
+    expect(chain.tip).to.equal(String(deltas[2].cid))
+  })
+
+  it('reports the newest version that a host has whole', async () => {
+    const first = home.head.cid
+    const copy = async () => (await home.client.copies(home.folder, NEVER)).hosts[0]
+    await home.pass(0)
+    const second = await home.save('second')
+    expect(await copy()).to.include({ state: 'fetching', version: first })
+    home.hostState = 'full'
+    await home.pass(0)
+    expect(await copy()).to.include({ state: 'full', version: first })
+    home.hostState = 'held'
+    await home.pass(0)
+    expect(await copy()).to.include({ state: 'held', version: second })
+    expect(home.sent.at(-1).head).to.include({ version: second, sequence: 2 })
+  })
+
+  it('ends the copies of a removed folder, and lets its claims expire after 30 days', async () => {
+    await home.pass(0)
+    await home.client.remove(home.folder, NEVER)
+    expect(await home.client.head(home.folder, NEVER)).to.equal(null)
+    await home.pass(0)
+    expect([home.hosted.size, folders.use(home.tree).keys]).to.deep.equal([0, 0])
+    expect([...pins(home.tree)].map(({ expires }) => expires)).to.deep.equal([home.now + 30 * DAY_MS])
+  })
+
+  it('claims a root again that was unpinned, and lets no light node unpin one', async () => {
+    const [{ cid }] = pins(home.tree)
+    await home.submit({ type: 'pin-unset', cid })
+    await home.pass(0)
+    expect(home.isWhole(home.head.cid)).to.equal(true)
+    const operations = { get: async () => ({ claims: [{ kind: 'folder' }] }) }
+    for (const which of [{ allClaims: true }, { claim: `folder:${home.folder.id}` }]) {
+      expect(await failureOf(serveGuest(operations, 'remove', [cid, which], NEVER))).to.equal('E_FORBIDDEN')
+    }
+  })
+
+  it('lets a limited member reach the blocks of its folder and no others', async () => {
+    const mayFetch = (cid) => home.shared.isSharedWith(WRITER.peerId, CID.parse(cid))
+    const other = await home.file('not of the folder')
+    home.limits.set(WRITER.peerId, [`folder.sync:${home.folder.id}`])
+    await home.save('new')
+    expect([await mayFetch(await home.file('new')), await mayFetch(other)]).to.deep.equal([true, false])
+    home.unsent.add(other)
+    expect(await failureOf(home.save('not of the folder'))).to.equal('E_FOLDER_INVALID')
+    home.limits.set(WRITER.peerId, [`folder.sync:${'a'.repeat(64)}`])
+    expect(await mayFetch(home.head.cid)).to.equal(false)
+    expect(await failureOf(home.save('more'))).to.equal('E_FORBIDDEN')
+  })
+})
