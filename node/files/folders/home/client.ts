@@ -103,7 +103,7 @@ export function createClient(node: NodeContext, server: HomeServer | undefined):
     async remove({ id, cell }, signal) {
       await home.ask(cell, { op: 'remove', id }, signal)
     },
-    async list(signal, cell = node.membership.self.cell) {
+    async list(cell, signal) {
       const { answer, peerId } = await home.ask<'list'>(cell, { op: 'list' }, signal)
       return answer.map((folder) => ({ ...folder, cell, peerId }))
     },

@@ -3,7 +3,7 @@ import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
-import { holds, requireRight } from '../../../base/host/member-limit.ts'
+import { holds, requireRight, type Limit } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { hosting } from '../../hosting/index.ts'
@@ -34,8 +34,7 @@ export class HomeServer {
     const limit = this.#node.membership.limitOf(peerId)
     requireRight(limit, ['folder.sync'], request.op === 'list' ? undefined : request.id)
     await this.#cell.read()
-    if (request.op === 'list')
-      return { list: foldersOf(this.#cell.tree, peerId).filter(({ id }) => holds(limit, ['folder.sync'], id)) }
+    if (request.op === 'list') return { list: await this.#list(peerId, limit, signal) }
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
     if (request.op === 'head')
@@ -84,18 +83,32 @@ export class HomeServer {
     await Promise.all(hosts.map(async (host) => (await this.#node.load(hosting)).allowance(host, signal)))
   }
 
-  async #watch({ id, known }: RequestOf<'watch'>, signal: AbortSignal): Promise<boolean> {
+  /** A node that was invited to a folder may ask a moment before an owner has sealed the key to it. */
+  async #list(peerId: string, limit: Limit, signal: AbortSignal): Promise<FolderAnswers['list']> {
+    const allowed = (id: string): boolean => holds(limit, ['folder.sync'], id)
+    const listed = () => foldersOf(this.#cell.tree, peerId).filter(({ id }) => allowed(id))
+    const invited = limit && folders.entries(this.#cell.tree).find(([id]) => limit.includes(`folder.sync:${id}`))
+    if (invited !== undefined && listed().length === 0) await this.#until(invited[0], () => listed().length > 0, signal)
+    return listed()
+  }
+
+  #watch({ id, known }: RequestOf<'watch'>, signal: AbortSignal): Promise<boolean> {
     const differs = (): boolean => {
       const folder = folders.get(this.#cell.tree, id)
       return (folder === undefined || folder.isRemoved ? null : folder.version) !== known
     }
-    if (differs()) return true
+    return this.#until(id, differs, signal)
+  }
+
+  /** Waits until a change of the folder makes the condition true, or until the call must be answered. */
+  async #until(id: string, isMet: () => boolean, signal: AbortSignal): Promise<boolean> {
+    if (isMet()) return true
     const [pause, key] = [new Pause(), `${featureMapKeys('folders')}${id}`]
-    const look = (): void => void (differs() && pause.end())
+    const look = (): void => void (isMet() && pause.end())
     const unsubscribe = this.#cell.subscribe((keys) => keys.includes(key) && look(), look)
     try {
       await unlessAborted(pause.for(ANSWER_WITHIN_MS), signal)
-      return differs()
+      return isMet()
     } finally {
       unsubscribe()
       pause.end()

@@ -42,8 +42,8 @@ export interface FolderHome {
   setHosts(folder: FolderAddress, hosts: readonly string[], signal: AbortSignal): Promise<void>
   /** Ends the folder for all devices. The cell and the hosts keep its blocks for 30 days. */
   remove(folder: FolderAddress, signal: AbortSignal): Promise<void>
-  /** Returns the folders of a cell that list this node. The default is the node's own cell. */
-  list(signal: AbortSignal, cell?: string): Promise<(FolderAddress & { version: string; peerId: string })[]>
+  /** Returns the folders of a cell that list this node. */
+  list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
   /** Tells whether a block belongs to a folder that lists this peer. */
   isSharedWith(peerId: string, cid: CID): Promise<boolean>
 }

@@ -39,6 +39,7 @@ describe('the rules for limited members', () => {
 
   it('use only actions that tokens have', async () => {
     const actions = (await loadRoutes(FEATURES)).map(({ action }) => action)
+    actions.push(...FEATURES.flatMap((feature) => feature.actions ?? []))
     expect(actions).to.include.members([...LIMIT_ACTIONS.keys()])
   })
 
