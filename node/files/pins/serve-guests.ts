@@ -70,7 +70,7 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
 async function spareFolders(pins: PinOperations, path: string, which: PinRemoval, signal: AbortSignal): Promise<void> {
   const isMeant = which.claim?.startsWith('folder:') === true
   if (!isMeant && which.allClaims !== true) return
-  if (isMeant || (await pins.get(path, signal)).claims.some(({ kind }) => kind === 'folder'))
+  if (isMeant || (await pins.get(path, signal)).claims?.some(({ kind }) => kind === 'folder'))
     throw new CodedError('E_FORBIDDEN', `${path} belongs to a folder's history, which a light node cannot remove`, {
       hint: 'the cell releases old versions after 30 days',
     })

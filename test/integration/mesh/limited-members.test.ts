@@ -125,7 +125,9 @@ describe('limited members in a mesh of two cells', () => {
   it('lets a light node change the names that its ticket allows', async () => {
     const cid = await added('writer', 'named by the writer')
     await did('writer', 'name', 'set', 'own-notes', cid)
-    expect(await did('alpha', 'name', 'history', 'own-notes')).to.include(cid).and.include('writer')
+    expect(await did('alpha', 'name', 'history', 'own-notes'))
+      .to.include(cid)
+      .and.include('writer')
     expect(await refused('writer', 'name', 'set', 'own-notes', cid, '--was', 'none')).to.include('nothing was changed')
     expect(await refused('writer', 'name', 'set', 'news', cid)).to.include('name.set:news')
     await did('writer', 'name', 'rm', 'own-notes')

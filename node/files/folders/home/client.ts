@@ -35,7 +35,10 @@ class HomeCalls {
     const { self } = this.#node.membership
     if (this.#server !== undefined && cell === self.cell) {
       const checked = FOLDERS.requests.decode(FOLDERS.requests.encode(request))
-      return { answer: answerIn(await this.#server.answer(checked, self.peerId, signal), request.op), peerId: self.peerId }
+      return {
+        answer: answerIn(await this.#server.answer(checked, self.peerId, signal), request.op),
+        peerId: self.peerId,
+      }
     }
     const rank = (peer: PeerId): number => Number(peer.toString() !== this.#preferred.get(cell))
     let failure: unknown
@@ -88,7 +91,11 @@ export function createClient(node: NodeContext, server: HomeServer | undefined):
     },
     async commit({ id, cell }, { base, version, hosts = [] }, signal) {
       for (;;) {
-        const { answer } = await home.ask<'commit'>(cell, { op: 'commit', id, base, version, hosts: [...hosts] }, signal)
+        const { answer } = await home.ask<'commit'>(
+          cell,
+          { op: 'commit', id, base, version, hosts: [...hosts] },
+          signal,
+        )
         if (answer !== 'pending') return answer === 'committed'
       }
     },

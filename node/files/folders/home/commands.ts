@@ -72,7 +72,9 @@ export const folderChange = defineCommand({
         : [folders.set(draft, id, { ...folder, revision: draft.index })]),
       ...(folder === null || roles === null ? [] : [folderRoles.set(draft, id, roles)]),
       ...roots.map(([number, root]) =>
-        root === null ? folderRoots.delete(draft, rootKey(id, number)) : folderRoots.set(draft, rootKey(id, number), root),
+        root === null
+          ? folderRoots.delete(draft, rootKey(id, number))
+          : folderRoots.set(draft, rootKey(id, number), root),
       ),
     ]
     const refused = results.find((result) => !result.ok)

@@ -39,7 +39,9 @@ interface Running {
 export function getterOf(node: NodeContext, id: string, signal: AbortSignal, peerId?: string): Get {
   const { tree } = node.cellState!
   const holders = rootsOfHead(rootsOf(tree, id)).flatMap(({ cid }) => pinOf(tree, cid)?.allocations ?? [])
-  const fetch = node.content.fetch([], { members: [...new Set([...(peerId === undefined ? [] : [peerId]), ...holders])] })
+  const fetch = node.content.fetch([], {
+    members: [...new Set([...(peerId === undefined ? [] : [peerId]), ...holders])],
+  })
   return (cid) => fetch(cid, signal)
 }
 
@@ -91,7 +93,12 @@ export class Commits {
   }
 }
 
-async function commit({ node, isShared }: Home, request: Request, peerId: string, signal: AbortSignal): Promise<boolean> {
+async function commit(
+  { node, isShared }: Home,
+  request: Request,
+  peerId: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   const { id, base, version } = request
   const cell = node.cellState!
   const head = (): string | null => folders.get(cell.tree, id)?.version ?? null
@@ -118,7 +125,8 @@ async function commit({ node, isShared }: Home, request: Request, peerId: string
     if (base !== null) checkSuccessor(await readVersion(get, base, id), next)
     const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get)
     const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease })
-    isHandedOver = tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
+    isHandedOver =
+      tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
     return tip !== undefined || head() === version
   } finally {
     if (isHandedOver) setTimeout(() => lease.release(), HANDOVER_MS).unref()

@@ -109,7 +109,7 @@ export async function* versionsOf(
     // A checkpoint repeats the version before it, unless that version's delta has been released.
     if (chain === null && index === 0 && at <= until) yield { version: cid, at }
     if (chain === null || (tips[index - 1]?.at ?? 0) > until) continue
-    for (let next: CID | null = CID.parse(cid); next !== null; ) {
+    for (let next: CID | null = CID.parse(cid); next !== null;) {
       const delta: Delta = dagCbor.decode(await get(next))
       if (delta.version !== null && delta.at <= until) yield { version: delta.version, at: delta.at }
       next = delta.previous

@@ -104,7 +104,10 @@ function claimEditOf(tree: Tree, id: string, { claim = [], release = [], keepUnt
   for (const { cid } of release) {
     const pin = edit.get(cid)
     if (pin === undefined) continue
-    edit.put(cid, keepUntil === undefined ? without(pin, (one) => one.by === by) : withClaim(pin, by, { expires: keepUntil }))
+    edit.put(
+      cid,
+      keepUntil === undefined ? without(pin, (one) => one.by === by) : withClaim(pin, by, { expires: keepUntil }),
+    )
   }
   return edit
 }

@@ -38,7 +38,9 @@ export class HomeServer {
     const folder = this.#authorize(request, peerId)
     if (request.op === 'watch') return { watch: await this.#watch(request, signal) }
     if (request.op === 'head')
-      return { head: folder === undefined ? null : { version: folder.version, hosts: folder.hosts.map(({ host }) => host) } }
+      return {
+        head: folder === undefined ? null : { version: folder.version, hosts: folder.hosts.map(({ host }) => host) },
+      }
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {
       if (folder === undefined) await this.#checkNew(request, peerId, signal)
       return { commit: await this.#commits.answer(request, peerId, signal) }
@@ -58,23 +60,31 @@ export class HomeServer {
     const role = roleOf(this.#cell.tree, id, peerId)
     const needed = op === 'hosts' || op === 'remove' ? 'owner' : op === 'commit' ? 'writer' : 'reader'
     if (role === 'owner' || role === needed || (role === 'writer' && needed === 'reader')) return folder
-    const message = role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
+    const message =
+      role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
     throw new CodedError('E_FOLDER_DENIED', message, {
       hint: `an owner can run \`kairos folder share FOLDER ${peerId} --as ${needed}\``,
     })
   }
 
   #unknown(id: string): CodedError {
-    return new CodedError('E_FOLDER_UNKNOWN', `cell ${this.#node.membership.self.cell} does not have the folder ${id}`, {
-      hint: 'an owner has removed it, or the cell was restored from an older backup; `kairos folder add` uploads the files anew',
-    })
+    return new CodedError(
+      'E_FOLDER_UNKNOWN',
+      `cell ${this.#node.membership.self.cell} does not have the folder ${id}`,
+      {
+        hint: 'an owner has removed it, or the cell was restored from an older backup; `kairos folder add` uploads the files anew',
+      },
+    )
   }
 
   async #checkNew({ id, hosts }: RequestOf<'commit'>, peerId: string, signal: AbortSignal): Promise<void> {
     const { membership } = this.#node
     const member = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
     if (member?.cell !== membership.self.cell || member.allow !== undefined)
-      throw new CodedError('E_FOLDER_DENIED', `only an unlimited member of cell ${membership.self.cell} can add a folder to it`)
+      throw new CodedError(
+        'E_FOLDER_DENIED',
+        `only an unlimited member of cell ${membership.self.cell} can add a folder to it`,
+      )
     if (folders.get(this.#cell.tree, id) !== undefined) throw this.#unknown(id)
     await this.#checkHosts(hosts, signal)
   }
@@ -140,7 +150,10 @@ export class HomeServer {
 
   async #setHosts({ id, hosts }: RequestOf<'hosts'>, before: Folder, signal: AbortSignal): Promise<null> {
     const had = before.hosts.map(({ host }) => host)
-    await this.#checkHosts(hosts.filter((host) => !had.includes(host)), signal)
+    await this.#checkHosts(
+      hosts.filter((host) => !had.includes(host)),
+      signal,
+    )
     await changeFolder(this.#proposer, id, (folder) => {
       const kept = (host: string) => folder?.hosts.find((one) => one.host === host) ?? { host, version: null }
       return folder && { folder: { ...folder, hosts: [...new Set(hosts)].map(kept) } }

@@ -42,11 +42,15 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
       await serveCalls(
         network.libp2p,
         FOLDERS,
-        async (request, peer, signal) => folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
+        async (request, peer, signal) =>
+          folderAnswerCodec.encode(await server.answer(request, peer.toString(), signal)),
         stopped.signal,
       )
       const prefix = featureMapKeys('folders')
-      unsubscribe = cell.subscribe((keys) => keys.some((key) => key.startsWith(prefix)) && scheduleUpkeep(), scheduleUpkeep)
+      unsubscribe = cell.subscribe(
+        (keys) => keys.some((key) => key.startsWith(prefix)) && scheduleUpkeep(),
+        scheduleUpkeep,
+      )
       scheduleUpkeep()
     },
     async stop() {

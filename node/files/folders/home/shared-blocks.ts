@@ -59,7 +59,9 @@ export class SharedBlocks {
     const walked = new Set<string>()
     while (level.length > 0) {
       for (const { multihash } of level) index.multihashes.add(keyOf(multihash.bytes))
-      const inner = level.filter((cid) => !isLeaf(cid) && !index.walked.has(keyOf(cid.bytes)) && !walked.has(keyOf(cid.bytes)))
+      const inner = level.filter(
+        (cid) => !isLeaf(cid) && !index.walked.has(keyOf(cid.bytes)) && !walked.has(keyOf(cid.bytes)),
+      )
       for (const cid of inner) walked.add(keyOf(cid.bytes))
       level = [...(await linksBelow(inner, get)).values()]
     }

@@ -108,7 +108,10 @@ export class Upkeep {
   }
 
   /** Repeats a change until its plan finds nothing more to do. */
-  async #changeAll(id: string, plan: (folder: Folder) => ReturnType<Parameters<typeof changeFolder>[2]>): Promise<void> {
+  async #changeAll(
+    id: string,
+    plan: (folder: Folder) => ReturnType<Parameters<typeof changeFolder>[2]>,
+  ): Promise<void> {
     while (await changeFolder(this.#proposer, id, (folder) => folder && plan(folder))) continue
   }
 
@@ -130,7 +133,9 @@ export class Upkeep {
       const { state } = await guest.keep(host, wanted, signal)
       if (state === 'held' && had !== version)
         await changeFolder(this.#proposer, id, (now) => {
-          return now && { folder: { ...now, hosts: now.hosts.map((one) => (one.host === host ? { host, version } : one)) } }
+          return (
+            now && { folder: { ...now, hosts: now.hosts.map((one) => (one.host === host ? { host, version } : one)) } }
+          )
         })
       return state
     })

@@ -63,7 +63,9 @@ class Home {
       local: { hold: () => ({ add: async () => undefined, release: () => undefined }) },
     },
     operations: {
-      pins: { status: async () => ({ copies: [{ peerId: OWNER.peerId, status: this.isHeld ? 'pinned' : 'pinning' }] }) },
+      pins: {
+        status: async () => ({ copies: [{ peerId: OWNER.peerId, status: this.isHeld ? 'pinned' : 'pinning' }] }),
+      },
     },
     load: async () => ({
       allowance: async () => undefined,
@@ -109,7 +111,14 @@ class Home {
   async submit({ type, ...fields }: any) {
     const index = this.state.applied.index + 1
     const session = { client: 'c', opened: 0, sequence: index }
-    const data = TABLE.codec.encode({ v: TABLE.versionOf(type), id: `c${index}`, session, time: this.now, type, ...fields })
+    const data = TABLE.codec.encode({
+      v: TABLE.versionOf(type),
+      id: `c${index}`,
+      session,
+      time: this.now,
+      type,
+      ...fields,
+    })
     const { state, result } = applyEntry(this.state, { index, term: 1, kind: 'normal', data }, undefined, TABLE)
     this.state = state
     if (!result.ok) throw new CodedError(result.code, type)
@@ -237,7 +246,7 @@ describe('the home cell of a folder', () => {
     for (let save = 0; save < 40; save++) await home.save(`save ${save}`)
     await home.pass(0)
     expect([...pins(home.tree)]).to.have.length(1)
-    const blocks = new Array(20_001).fill(CID.parse(home.head.cid))
+    const blocks = Array.from({ length: 20_001 }).fill(CID.parse(home.head.cid))
     const { chain, deltas } = await buildDeltas(undefined, [], { version: home.head.cid, at: 0, blocks })
     expect(deltas).to.have.length(3)
     expect(linksOf(deltas[2].cid, deltas[2].bytes).map(String)).to.include(String(deltas[1].cid))
