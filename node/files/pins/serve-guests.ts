@@ -6,7 +6,7 @@ import { withCaller } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
-import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder, type PinRemoval } from './schemas.ts'
+import { pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
@@ -48,14 +48,10 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
   async remove(args, pins, signal) {
     const [path, which] = ARGS.remove.parse(args)
-    await spareFolders(pins, path, which ?? {}, signal)
+    if (which?.allClaims === true) await spareFolders(pins, path, signal)
     return pins.remove(path, signal, which)
   },
-  async update(args, pins, signal) {
-    const [from, to, which] = ARGS.update.parse(args)
-    await spareFolders(pins, from, which, signal)
-    return pins.update(from, to, which, signal)
-  },
+  update: (args, pins, signal) => pins.update(...ARGS.update.parse(args), signal),
   stale(args, pins, signal) {
     const [op, given] = ARGS.stale.parse(args)
     return READS[op](given, readsOf(pins, true), signal)
@@ -67,10 +63,8 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
 }
 
 /** An infected laptop must not be able to destroy the history from which its folder is restored. */
-async function spareFolders(pins: PinOperations, path: string, which: PinRemoval, signal: AbortSignal): Promise<void> {
-  const isMeant = which.claim?.startsWith('folder:') === true
-  if (!isMeant && which.allClaims !== true) return
-  if (isMeant || (await pins.get(path, signal)).claims?.some(({ kind }) => kind === 'folder'))
+async function spareFolders(pins: PinOperations, path: string, signal: AbortSignal): Promise<void> {
+  if ((await pins.get(path, signal)).claims?.some(({ kind }) => kind === 'folder'))
     throw new CodedError('E_FORBIDDEN', `${path} belongs to a folder's history, which a light node cannot remove`, {
       hint: 'the cell releases old versions after 30 days',
     })

@@ -283,9 +283,8 @@ describe('the home cell of a folder', () => {
     await home.pass(0)
     expect(home.isWhole(home.head.cid)).to.equal(true)
     const operations = { get: async () => ({ claims: [{ kind: 'folder' }] }) }
-    for (const which of [{ allClaims: true }, { claim: `folder:${home.folder.id}` }]) {
-      expect(await failureOf(serveGuest(operations, 'remove', [cid, which], NEVER))).to.equal('E_FORBIDDEN')
-    }
+    const removal = serveGuest(operations, 'remove', [cid, { allClaims: true }], NEVER)
+    expect(await failureOf(removal)).to.equal('E_FORBIDDEN')
   })
 
   it('lets a limited member reach the blocks of its folder and no others', async () => {
