@@ -38,7 +38,9 @@ const STREAM_RULES = new Map<string, StreamRule>([
   ['/kairos/MESH/kad/1.0.0', { from: EVERYBODY, to: NOBODY }],
   ['/kairos/query/1.0.0', both(EVERYBODY)],
   // The handlers of these check each request as well.
-  ['/kairos/blocks/1.0.0', both(['content.read', 'content.add'])],
+  ['/kairos/blocks/1.0.0', both(['content.read', 'content.add', 'folder.sync'])],
+  ['/kairos/folders/1.0.0', { from: ['folder.sync'], to: NOBODY }],
+  ['/kairos/names/1.0.0', { from: ['name.set'], to: NOBODY }],
   ['/kairos/pins/1.0.0', { from: ['pin.read', 'pin.write'], to: NOBODY }],
   ['/kairos/kv/1.0.0', { from: KEYS, to: NOBODY }],
   ['/kairos/models/1.0.0', { from: MODELS, to: NOBODY }],
@@ -120,6 +122,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   epochs: ['chain.read'],
   etcd: KEYS,
   hosting: NOBODY,
+  folders: ['folder.sync'],
   jobs: ['job.read'],
   journal: ['journal.read'],
   kv: KEYS,
