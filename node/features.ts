@@ -12,11 +12,13 @@ import { coherence } from './sensing/coherence/feature.ts'
 import { content } from './files/content/feature.ts'
 import { etcd } from './state/etcd-api/feature.ts'
 import { folderHome } from './files/folders/home/feature.ts'
+import { folders } from './files/folders/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
 import { registerFeatures } from './base/host/catalog.ts'
 import type { Feature } from './base/host/feature.ts'
+import { hosting } from './files/hosting/feature.ts'
 import { ipfs } from './files/external-ipfs/feature.ts'
 import { jobs } from './compute/jobs/feature.ts'
 import { journal } from './sensing/journal/feature.ts'
@@ -66,7 +68,9 @@ export const FEATURES: readonly Feature[] = [
   pins,
   ipfs,
   names,
+  hosting,
   folderHome,
+  folders,
   gateway,
   pinning,
   kubo,

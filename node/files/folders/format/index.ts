@@ -1,9 +1,17 @@
 // The stored form of a folder.
-export { openAsNode, openKeyring, roleOf, signingKeyOf, writeAccess, type Access, type Keyring, type Member } from './access.ts'
+export {
+  openAsNode,
+  openKeyring,
+  roleOf,
+  signingKeyOf,
+  writeAccess,
+  type Access,
+  type Keyring,
+  type Member,
+} from './access.ts'
 export { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
-export { decodeDelta, encodeDelta, MAX_COMMIT_BLOCKS, MAX_COMMIT_BYTES } from './delta.ts'
 export type { FileEntry, Piece } from './listing.ts'
 export { readPieces, writePieces } from './pieces.ts'
 export { Tree, type TreeChange } from './tree.ts'
-export { blocksOfFile, type Blocks, type Get, type Put } from './unixfs.ts'
+export type { Blocks, Get, Put } from './unixfs.ts'
 export { checkSuccessor, readVersion, writeVersion, type Version } from './version.ts'

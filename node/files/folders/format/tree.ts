@@ -62,8 +62,6 @@ function byDigit<T>(named: Map<string, T>, level: number): [string, Map<string, 
 }
 
 export class Tree {
-  /** The pieces that `change` has linked at a path that did not have them. */
-  readonly linked = new Set<string>()
   readonly #blocks: Blocks
   readonly #keyring: Keyring
 
@@ -125,11 +123,7 @@ export class Tree {
 
   async #edited(old: Entry | undefined, edit: Edit): Promise<Entry | undefined> {
     if (edit.kind === 'removal') return undefined
-    if (edit.kind === 'file') {
-      const had = new Set(old === undefined ? [] : linksOf(old))
-      for (const { cid } of edit.pieces) if (!had.has(cid)) this.linked.add(cid)
-      return edit
-    }
+    if (edit.kind === 'file') return edit
     const kept = old?.kind === 'directory' && !edit.isEmptied ? old.cid : undefined
     if (kept === undefined ? !edit.isWanted : edit.children.size === 0) return old
     const { cid, files } = await this.#edit(kept, edit.children, 0)
@@ -147,7 +141,10 @@ export class Tree {
     const count = entries.size + sum(parts.values().map((part) => part.entries))
     if (count > MAX_ENTRIES) throw limit(`${MAX_ENTRIES} entries in one directory`)
     const { put } = this.#blocks
-    const list = await putFile(put, encrypt(encodeListing({ entries, parts }), [this.#keyring.identities[0]!.recipient]))
+    const list = await putFile(
+      put,
+      encrypt(encodeListing({ entries, parts }), [this.#keyring.identities[0]!.recipient]),
+    )
     const cid = await putDirectory(put, [[LIST, list], ...links.map((link) => [link, link] as const)])
     const files = sum([...entries.values(), ...parts.values()].map((child) => ('files' in child ? child.files : 1)))
     return { cid, files, entries: count }

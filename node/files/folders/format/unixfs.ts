@@ -15,16 +15,16 @@ export interface Blocks {
   put: Put
 }
 
-export const RAW = 0x55
+const RAW = 0x55
 const LEAF_BYTES = 1_048_576
 const MAX_LEAVES = 17
 
 export const invalid = (message: string): CodedError => new CodedError('E_FOLDER_INVALID', message)
 
-export const cidOf = (codec: number, bytes: Uint8Array): CID =>
+const cidOf = (codec: number, bytes: Uint8Array): CID =>
   CID.createV1(codec, createDigest(0x12, hash('sha256', bytes, 'buffer')))
 
-export function parseCid(text: string): CID {
+function parseCid(text: string): CID {
   try {
     return CID.parse(text)
   } catch {
@@ -66,11 +66,6 @@ export async function getFile(get: Get, file: string): Promise<Uint8Array> {
   if (links.length > MAX_LEAVES || links.some(({ Hash }) => Hash.code !== RAW))
     throw invalid('the folder has a piece that is too large')
   return Buffer.concat(await Promise.all(links.map(({ Hash }) => get(Hash))))
-}
-
-export async function blocksOfFile(get: Get, file: string): Promise<CID[]> {
-  const cid = parseCid(file)
-  return cid.code === RAW ? [cid] : [cid, ...linksIn(await get(cid)).map(({ Hash }) => Hash)]
 }
 
 export async function putDirectory(put: Put, entries: Iterable<readonly [name: string, cid: string]>): Promise<string> {

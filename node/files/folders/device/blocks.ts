@@ -1,0 +1,44 @@
+/** Connects the format to the node's block store, which sees only ciphertext and signed lists. */
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Lease } from '../../content/index.ts'
+import { readPieces, Tree, type FileEntry, type Get, type Keyring, type Piece, type Put } from '../format/index.ts'
+import type { StoredEntry, StoredFile, VersionReader } from '../sync/ports.ts'
+
+/** Reads blocks from the store, or else from the mesh, where it asks these peers first. */
+export function getFrom({ content }: NodeContext, members: readonly string[], signal: AbortSignal): Get {
+  const get = content.fetch([], { members })
+  return (cid) => get(cid, signal)
+}
+
+export const putUnder =
+  ({ content }: NodeContext, lease: Lease): Put =>
+  (cid, bytes) =>
+    content.put(cid, bytes, lease, { makeRoom: true })
+
+export const refOf = (pieces: readonly Piece[]): string => pieces.map(({ cid, hash }) => `${cid}:${hash}`).join(' ')
+
+export function piecesOf({ ref }: StoredFile): Piece[] {
+  return ref.split(' ').map((piece) => {
+    const [cid = '', hash = ''] = piece.split(':')
+    return { cid, hash }
+  })
+}
+
+function storedFile({ pieces, ...facts }: FileEntry): StoredFile {
+  return { ...facts, ref: refOf(pieces) }
+}
+
+const noPut: Put = () => Promise.reject(new Error('a reader stores no blocks'))
+
+export function readerOf(getting: (signal: AbortSignal) => Get, keyring: () => Keyring): VersionReader {
+  return {
+    async list(ref, signal) {
+      const entries = await new Tree({ get: getting(signal), put: noPut }, keyring()).list(ref)
+      return entries.map(([name, entry]): [string, StoredEntry] => [
+        name,
+        entry.kind === 'file' ? storedFile(entry) : { kind: 'directory', ref: entry.cid },
+      ])
+    },
+    read: (file, signal) => readPieces(getting(signal), keyring(), piecesOf(file)),
+  }
+}

@@ -1,0 +1,171 @@
+import { readFile } from 'node:fs/promises'
+import { resolve } from 'node:path'
+import { text as readText } from 'node:stream/consumers'
+import type { Command } from 'commander'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { confirm } from '../../../base/cli/confirm.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
+import { examples, type Register } from '../../../base/cli/program.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
+import { printable, table } from '../../../base/cli/text.ts'
+import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
+import * as routes from './routes.ts'
+import { extractedText, foldersText, membersText, statusText } from './text.ts'
+
+const absolute = async <T extends { directory: string }>(given: T): Promise<T> => ({
+  ...given,
+  directory: resolve(given.directory),
+})
+const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.length > 0 ? EXIT.error : EXIT.ok)
+
+async function readKey(io: Io, file: string): Promise<string> {
+  if (file.toUpperCase().startsWith('AGE-SECRET-KEY-'))
+    throw new CodedError('E_USAGE', '--key takes a file, because other users can see the arguments of a command', {
+      hint: 'write the key to a file, or give --key - and type it',
+    })
+  if (file === '-') return readText(io.stdin)
+  return readFile(file, 'utf8').catch((error: unknown) => {
+    throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${codeOf(error)})`, {
+      hint: 'name the file that holds the key which "kairos folder add" printed',
+    })
+  })
+}
+
+function syncVerbs(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.addFolder, {
+    name: 'add',
+    arguments: ['directory'],
+    flags: { with: { value: 'cells' } },
+    description: 'make a directory an encrypted folder, and print its recovery key once',
+    examples: ['kairos folder add ~/Photos --with beta', 'kairos folder add ~/Photos --with beta > photos.key'],
+    meant: absolute,
+    text({ name, directory, recoveryKey, warnings }) {
+      for (const line of warnings) io.note(printable(line))
+      advise(io, printable(`${directory} is now the folder ${name}. Follow it with \`kairos folder status ${name}\`.`))
+      io.note('Keep the recovery key away from this machine. It opens every file, and it is shown only once.')
+      return recoveryKey
+    },
+  })
+  routeVerb(folder, io, routes.joinFolder, {
+    name: 'join',
+    arguments: ['name', 'directory'],
+    description: 'sync a directory with a folder that is shared with this node',
+    examples: ['kairos folder join photos ~/Photos'],
+    meant: absolute,
+    text: ({ name, directory, cell }) => printable(`${directory} now syncs with ${name} of the cell ${cell}`),
+  })
+  routeVerb(folder, io, routes.pauseFolder, {
+    name: 'pause',
+    description: 'stop syncing a folder on this device for now',
+    examples: ['kairos folder pause photos'],
+    text: ({ name }) => printable(`${name} is paused`),
+  })
+  routeVerb(folder, io, routes.resumeFolder, {
+    name: 'resume',
+    description: 'sync a paused folder again, and accept the changes that paused it',
+    examples: ['kairos folder resume photos'],
+    text: ({ name }) => printable(`${name} is resumed`),
+  })
+  routeVerb(folder, io, routes.removeFolder, {
+    name: 'rm',
+    description: 'stop syncing a folder on this device; its files stay',
+    examples: ['kairos folder rm photos', 'kairos folder rm photos --everywhere'],
+    warning: ({ name, everywhere }) =>
+      everywhere ? `All stored versions of ${name} are removed.` : `This device stops syncing ${name}.`,
+    text: ({ name, everywhere }) =>
+      printable(`${name} is removed from ${everywhere ? 'its cell and hosts' : 'this device'}; local files are kept`),
+  })
+}
+
+function readVerbs(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.listFolders, {
+    name: 'ls',
+    isDefault: true,
+    description: 'list the folders of this device',
+    examples: ['kairos folder ls'],
+    text: ({ folders }) => foldersText(folders),
+  })
+  routeVerb(folder, io, routes.showFolder, {
+    name: 'status',
+    description: 'scan a folder, and show its state, copies, conflicts and skipped files',
+    examples: ['kairos folder status photos', 'kairos folder status photos --wait'],
+    text: statusText,
+    exitCode: ({ state }) => (state === 'failed' ? EXIT.unhealthy : EXIT.ok),
+  })
+  routeVerb(folder, io, routes.folderHistory, {
+    name: 'history',
+    description: 'list the versions that can be restored',
+    examples: ['kairos folder history photos'],
+    text: ({ versions }) =>
+      table(
+        ['TIME', 'VERSION'],
+        versions.map(({ at, version }) => [at, printable(version)]),
+      ),
+  })
+  routeVerb(folder, io, routes.restoreFolder, {
+    name: 'restore',
+    arguments: ['name', 'subpath'],
+    flags: { subpath: { value: 'path' }, at: { value: 'when' }, to: { value: 'directory' } },
+    description: 'write the files of an earlier version, without replacing any file',
+    examples: ['kairos folder restore photos 2025/ --at 3d --to ~/old'],
+    meant: async (given) => (given.to === undefined ? given : { ...given, to: resolve(given.to) }),
+    text: extractedText,
+    exitCode: failIfSkipped,
+  })
+  routeVerb(folder, io, routes.recoverFolder, {
+    name: 'recover',
+    arguments: ['directory'],
+    flags: { key: { value: 'file' }, at: { value: 'when' } },
+    description: 'get a folder back from its hosts, with the file that holds its recovery key',
+    examples: ['kairos folder recover ~/Photos --key photos.key'],
+    meant: async (given) => absolute({ ...given, key: await readKey(io, given.key) }),
+    text(done) {
+      for (const line of done.warnings) io.note(printable(line))
+      advise(io, 'To sync and protect these files again, run `kairos folder add` on the directory.')
+      return extractedText(done)
+    },
+    exitCode: failIfSkipped,
+  })
+}
+
+function shareVerbs(folder: Command, io: Io): void {
+  const share = routeVerb(folder, io, routes.shareFolder, {
+    name: 'share',
+    flags: { as: { value: 'role' } },
+    description: 'let a node of any cell read or change a folder',
+    examples: ['kairos folder share photos laptop --as writer'],
+    async meant(given, client) {
+      if (io.stdin.isTTY !== true || given.dryRun === true || share.getOptionValue('yes') === true) return given
+      const { peerId } = await client.ask(routes.shareFolder, { ...given, dryRun: true })
+      await confirm(io, printable(`The node ${peerId} will be able to read every file of ${given.name}.`))
+      return { ...given, node: peerId }
+    },
+    text: ({ name, peerId, dryRun, members }) =>
+      dryRun ? printable(`${name} would be shared with ${peerId}`) : membersText(members),
+  }).option('-y, --yes', 'do not ask on a terminal')
+  routeVerb(folder, io, routes.unshareFolder, {
+    name: 'unshare',
+    description: 'remove a node from a folder; it keeps what it has, and cannot read later changes',
+    examples: ['kairos folder unshare photos laptop'],
+    text: ({ members }) => membersText(members),
+  })
+  routeVerb(folder, io, routes.hostFolder, {
+    name: 'hosts',
+    flags: { with: { value: 'cells' } },
+    description: 'replace the cells that keep an encrypted copy',
+    examples: ['kairos folder hosts photos --with beta,gamma', 'kairos folder hosts photos --with ""'],
+    meant: async (given) => ({ ...given, with: given.with.filter((cell) => cell !== '') }),
+    text: ({ name, hosts }) => printable(`hosts of ${name}: ${hosts.join(', ') || 'none'}`),
+  })
+}
+
+export const register: Register = (program, io) => {
+  const folder = program
+    .command('folder')
+    .description('sync encrypted folders, with copies at other operators')
+    .helpGroup('Content')
+  examples(folder, 'kairos folder add ~/Photos --with beta', 'kairos folder status photos')
+  syncVerbs(folder, io)
+  readVerbs(folder, io)
+  shareVerbs(folder, io)
+}

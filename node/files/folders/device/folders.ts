@@ -1,0 +1,207 @@
+/** The folders of this device, and the ways to add, find and remove one. */
+import { basename } from 'node:path'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { hosting } from '../../hosting/index.ts'
+import { formatIdentity, identityOf, signingKeyOf, Tree, writeAccess, type Blocks } from '../format/index.ts'
+import { markFolder, unmarkFolder } from '../sync/marker.ts'
+import { getFrom } from './blocks.ts'
+import { Joined, readRecords, type FolderRecord } from './joined.ts'
+import { overlaps, usableDirectory } from './paths.ts'
+import { spaceWarnings } from './space.ts'
+import { commitVersion, Vault, type Device } from './vault.ts'
+
+const NAME = /^[\p{L}\p{N}][\p{L}\p{N}\p{M}._-]{0,63}$/u
+const MIN_ID_CHARS = 8
+
+export interface Found {
+  name: string
+  id: string
+  vault: Vault
+}
+
+const isCalled = (folder: { name: string; id: string }, given: string): boolean =>
+  folder.name === given || (given.length >= MIN_ID_CHARS && folder.id.startsWith(given))
+
+function nameFor(directory: string, given: string | undefined): string {
+  const words = basename(directory).toLowerCase()
+  const name = given ?? words.replace(/[^\p{L}\p{N}\p{M}._-]+/gu, '-').replace(/^[._-]+|-$/g, '')
+  if (NAME.test(name) && name.length <= 64) return name
+  throw new CodedError('E_INVALID_INPUT', `"${name}" cannot be the name of a folder`, {
+    hint: 'give --name with up to 64 letters, digits, dots, hyphens and underscores',
+  })
+}
+
+export class Folders {
+  readonly device: Device
+  readonly joined = new Set<Joined>()
+  readonly #changing = new Semaphore(1)
+
+  constructor(device: Device) {
+    this.device = device
+  }
+
+  async start(): Promise<void> {
+    for (const record of await readRecords(this.device.node)) await this.#run(new Joined(this.device, record))
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(Array.from(this.joined, (folder) => folder.stop()))
+  }
+
+  local(name: string): Joined | undefined {
+    return this.joined.values().find(({ record }) => isCalled(record, name))
+  }
+
+  require(name: string): Joined {
+    const folder = this.local(name)
+    if (folder !== undefined) return folder
+    throw new CodedError('E_FOLDER_UNKNOWN', `this device syncs no folder "${name}"`, {
+      hint: '"kairos folder ls" lists its folders, and "kairos folder join" adds one that is shared with it',
+    })
+  }
+
+  /** Finds a folder that this device syncs, or one that is shared with it. */
+  async find(name: string, signal: AbortSignal): Promise<Found> {
+    const folder = this.local(name)
+    if (folder === undefined) return this.#discover(name, undefined, signal)
+    return { name: folder.record.name, id: folder.record.id, vault: folder.vault }
+  }
+
+  /** Returns the free space that each host allows. A light node cannot ask, and learns of a refusal from the status. */
+  async allowances(hosts: readonly string[], signal: AbortSignal): Promise<[place: string, freeBytes: number][]> {
+    const { node } = this.device
+    if (hosts.length === 0 || node.membership.self.role !== 'full') return []
+    const service = await node.load(hosting)
+    const ask = async (host: string): Promise<[string, number]> => {
+      const { spaceBytes, usedBytes } = await service.allowance(host, signal)
+      return [`the allowance at ${host}`, spaceBytes - usedBytes]
+    }
+    return Promise.all(hosts.map(ask))
+  }
+
+  add(given: { directory: string; name?: string | undefined; with?: string[] | undefined }, signal: AbortSignal) {
+    return this.#changing.run(async () => {
+      const { node } = this.device
+      const { cell, peerId } = node.membership.self
+      const directory = await this.#vacant(given.directory, true)
+      const name = nameFor(directory, given.name)
+      this.#refuseTaken(name)
+      if ((await this.#shared(cell, signal)).some((folder) => folder.name === name))
+        throw new CodedError('E_FOLDER_EXISTS', `the cell already has a folder "${name}"`, {
+          hint: `sync with it by "kairos folder join ${name} DIRECTORY", or choose another --name`,
+        })
+      const hosts = [...new Set(given.with)]
+      const warnings = await spaceWarnings(node, directory, await this.allowances(hosts, signal), signal)
+      const recovery = identityOf()
+      const keyring = { name, identities: [identityOf()] }
+      const draft = async (blocks: Blocks) => {
+        const none = { lists: [], hashes: [], recovery: recovery.recipient }
+        const owner = { peerId, role: 'owner' } as const
+        const access = await writeAccess(blocks.put, await signingKeyOf(recovery), none, [owner], keyring)
+        return { access, tree: await new Tree(blocks, keyring).change(undefined, []) }
+      }
+      const marker = await markFolder(directory)
+      try {
+        const version = await commitVersion(this.device, { cell, hosts, get: getFrom(node, [], signal) }, draft, signal)
+        if (version === undefined) throw new CodedError('E_FOLDER_EXISTS', 'the cell already has this folder')
+        await this.#begin({ id: version.id, cell, name, directory, marker, lists: version.access.hashes })
+        return { name, id: version.id, directory, recoveryKey: formatIdentity(recovery), warnings }
+      } catch (error) {
+        await unmarkFolder(directory, marker)
+        throw error
+      }
+    })
+  }
+
+  join(given: { name: string; directory: string; cell?: string | undefined }, signal: AbortSignal): Promise<Joined> {
+    return this.#changing.run(async () => {
+      const directory = await this.#vacant(given.directory, false)
+      const { name, id, vault } = await this.#discover(given.name, given.cell, signal)
+      this.#refuseTaken(id)
+      const lists = vault.opened!.version.access.hashes
+      // Two operators may have chosen the same name.
+      const ownName = this.local(name) === undefined && NAME.test(name) ? name : id.slice(0, 12)
+      return this.#begin({ ...vault.address, name: ownName, directory, marker: await markFolder(directory), lists })
+    })
+  }
+
+  remove(given: string, everywhere: boolean, signal: AbortSignal): Promise<{ name: string; id: string }> {
+    return this.#changing.run(async () => {
+      const { name, id } = everywhere ? await this.#removeAtHome(given, signal) : this.require(given).record
+      const folder = this.local(id)
+      await folder?.forget()
+      if (folder !== undefined) this.joined.delete(folder)
+      return { name, id }
+    })
+  }
+
+  async #removeAtHome(name: string, signal: AbortSignal): Promise<Found> {
+    const found = await this.find(name, signal)
+    await this.device.home.remove(found.vault.address, signal)
+    return found
+  }
+
+  async #begin(record: FolderRecord): Promise<Joined> {
+    return this.#run(await Joined.create(this.device, record))
+  }
+
+  async #run(folder: Joined): Promise<Joined> {
+    await folder.start()
+    this.joined.add(folder)
+    return folder
+  }
+
+  #refuseTaken(name: string): void {
+    const taken = this.local(name)?.record
+    if (taken !== undefined)
+      throw new CodedError('E_FOLDER_EXISTS', `this device already syncs "${taken.name}" in ${taken.directory}`, {
+        hint: `to add a different folder, give it another --name; to move this one, run "kairos folder rm ${taken.name}" first`,
+      })
+  }
+
+  async #vacant(given: string, mustExist: boolean): Promise<string> {
+    const directory = await usableDirectory(this.device.node.paths, given, { mustExist })
+    const other = this.joined.values().find(({ record }) => overlaps(record.directory, directory))?.record
+    if (other === undefined) return directory
+    throw new CodedError('E_FOLDER_PATH', `${given} overlaps the folder "${other.name}" in ${other.directory}`, {
+      hint: 'folders cannot contain each other; choose another directory',
+    })
+  }
+
+  /** Opens the folders of a cell that list this node, because only their keyrings hold their names. */
+  async #shared(cell: string, signal: AbortSignal): Promise<Found[]> {
+    const open = async ({ id }: { id: string }): Promise<Found[]> => {
+      const vault = new Vault(this.device, { id, cell })
+      try {
+        return [{ id, vault, name: (await vault.open(signal)).keyring.name }]
+      } catch (error) {
+        if (codeOf(error).startsWith('E_FOLDER_')) return []
+        throw error
+      }
+    }
+    return (await Promise.all((await this.device.home.list(cell, signal)).map(open))).flat()
+  }
+
+  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found> {
+    const { membership } = this.device.node
+    const { self } = membership
+    const matching = async (where: string): Promise<Found[]> =>
+      (await this.#shared(where, signal)).filter((folder) => isCalled(folder, name))
+    let found = await matching(cell ?? self.cell)
+    if (found.length === 0 && cell === undefined) {
+      const others = new Set(Array.from(membership.members(), (member) => member.cell))
+      others.delete(self.cell)
+      found = (await Promise.all(Array.from(others, (other) => matching(other).catch(() => [])))).flat()
+    }
+    if (found.length === 1) return found[0]!
+    const choices = found.map(({ id, vault }) => `${id.slice(0, 12)} (cell ${vault.address.cell})`)
+    if (found.length > 1)
+      throw new CodedError('E_FOLDER_UNKNOWN', `several folders are called "${name}"`, {
+        hint: `name one by its id: ${choices.join(', ')}`,
+      })
+    throw new CodedError('E_FOLDER_UNKNOWN', `no cell that answered has a folder "${name}" for this node`, {
+      hint: `run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`,
+    })
+  }
+}

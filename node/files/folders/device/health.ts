@@ -1,0 +1,39 @@
+/** Findings and metrics leave the device, so they name a folder by its id and name no file. */
+import { counted } from '../../../base/cli/text.ts'
+import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
+import type { Folders } from './folders.ts'
+import type { Joined } from './joined.ts'
+
+const CHECK = 'folders'
+const STATES = ['syncing', 'in sync', 'incomplete', 'paused', 'failed'] as const
+
+export function checkFolder(folder: Joined): Finding {
+  const id = folder.record.id.slice(0, 12)
+  const { state, skipped, conflicts } = folder.status()
+  const look = `\`kairos folder status ${id}\``
+  if (state === 'failed') return bad(CHECK, `folder ${id} cannot sync`, `${look} says why`)
+  if (state === 'paused')
+    return warning(CHECK, `folder ${id} is paused`, `${look} says why; \`kairos folder resume ${id}\` continues`)
+  if (skipped.length > 0)
+    return warning(CHECK, `folder ${id} skips ${counted(skipped.length, 'file')}`, `${look} names each with the reason`)
+  if (conflicts.length > 0)
+    return warning(CHECK, `folder ${id} has ${counted(conflicts.length, 'conflict')}`, `${look} names the copies`)
+  return good(CHECK, `folder ${id} is ${state}`)
+}
+
+export function measureFolders({ device, joined }: Folders): void {
+  const { metrics } = device.node
+  const states = metrics.gauge('kairos_folders_joined_entries', 'Folders that this device syncs, by state', ['state'])
+  const size = metrics.gauge('kairos_folders_synced_bytes', 'Size of the files in the folders of this device')
+  const pending = metrics.gauge('kairos_folders_pending_bytes', 'Size of the files that are yet to be transferred')
+  const skipped = metrics.gauge('kairos_folders_skipped_entries', 'Files that cannot be synced')
+  const conflicts = metrics.gauge('kairos_folders_conflict_entries', 'Conflict copies in the folders of this device')
+  metrics.beforeScrape(() => {
+    const all = Array.from(joined, (folder) => folder.status())
+    for (const state of STATES) states.set({ state }, all.filter((one) => one.state === state).length)
+    size.set(all.reduce((sum, one) => sum + one.bytes, 0))
+    pending.set(all.reduce((sum, one) => sum + one.pending.bytes, 0))
+    skipped.set(all.reduce((sum, one) => sum + one.skipped.length, 0))
+    conflicts.set(all.reduce((sum, one) => sum + one.conflicts.length, 0))
+  })
+}

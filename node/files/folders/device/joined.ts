@@ -1,0 +1,165 @@
+/** A folder that this device syncs: its record, its loop, and the watch on the home cell. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
+import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { rest } from '../../../../protocols/shared/pause.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { roleOf, type Version } from '../format/index.ts'
+import { startSync } from '../sync/loop.ts'
+import { unmarkFolder } from '../sync/marker.ts'
+import type { FolderSync, SyncStatus } from '../sync/ports.ts'
+import type { FolderRow } from './routes.ts'
+import { Vault, type Device } from './vault.ts'
+
+const record = z.strictObject({
+  id: z.string(),
+  cell: z.string(),
+  name: z.string(),
+  directory: z.string(),
+  marker: z.string(),
+  /** The hashes of the access lists that this device has seen. */
+  lists: z.array(z.string()),
+})
+const codec = defineCodec('folder record', 65_536, record)
+export type FolderRecord = z.infer<typeof record>
+
+const storeOf = (node: NodeContext) => node.store('folder-devices')
+const stateOf = (node: NodeContext, id: string): string => join(node.paths.root, 'folders', id)
+
+export async function readRecords(node: NodeContext): Promise<FolderRecord[]> {
+  const records: FolderRecord[] = []
+  for await (const [, value] of storeOf(node).entries()) records.push(codec.decode(value))
+  return records
+}
+
+export class Joined {
+  readonly record: FolderRecord
+  readonly vault: Vault
+  readonly #device: Device
+  readonly #stop = new AbortController()
+  readonly #saving = new Semaphore(1)
+  #sync: FolderSync | undefined
+  #watching: Promise<void> | undefined
+  #failure = 'the folder has not started'
+
+  constructor(device: Device, given: FolderRecord) {
+    this.record = given
+    this.#device = device
+    this.vault = new Vault(device, given, (version) => this.#saving.run(() => this.#accept(version)))
+  }
+
+  /** Records a new folder. An index from an earlier time is dropped, because it would turn missing files into deletions. */
+  static async create(device: Device, given: FolderRecord): Promise<Joined> {
+    await rm(stateOf(device.node, given.id), { recursive: true, force: true })
+    await storeOf(device.node).put(given.id, codec.encode(given))
+    return new Joined(device, given)
+  }
+
+  get sync(): FolderSync {
+    if (this.#sync !== undefined) return this.#sync
+    throw new CodedError('E_FOLDER_PATH', this.#failure, { hint: 'check the disk, and restart the node' })
+  }
+
+  /** A folder that cannot start is reported as failed, and does not keep the others from starting. */
+  async start(): Promise<void> {
+    const { node } = this.#device
+    const { id, directory, marker } = this.record
+    const { peerId, name } = node.membership.self
+    try {
+      this.#sync = await startSync({
+        directory,
+        marker,
+        stateDirectory: stateOf(node, id),
+        device: name,
+        store: this.vault,
+        readOnly: () =>
+          this.vault.opened !== undefined && roleOf(this.vault.opened.version.access, peerId) === 'reader',
+        now: () => node.clock.system(),
+        onState: this.#announcer(),
+      })
+      this.#watching = this.#watch(this.#sync)
+    } catch (error) {
+      this.#failure = `the folder's index cannot be opened (${codeOf(error)})`
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all([this.#sync?.stop(), this.#watching])
+    this.vault.release()
+  }
+
+  async forget(): Promise<void> {
+    const { node } = this.#device
+    const { id, directory, marker } = this.record
+    await this.stop()
+    await this.#saving.run(() => storeOf(node).del(id))
+    await rm(stateOf(node, id), { recursive: true, force: true })
+    // The disk may be gone, which is a usual reason to remove a folder.
+    await unmarkFolder(directory, marker).catch(() => undefined)
+  }
+
+  status(): SyncStatus {
+    const nothing = { files: 0, bytes: 0 }
+    const failed = { reason: this.#failure, ...nothing, pending: nothing, conflicts: [], skipped: [] }
+    return this.#sync?.status() ?? { state: 'failed', ...failed }
+  }
+
+  /** Scans and merges, but waits only until `patience` aborts. An unfinished scan is never reported as in sync. */
+  async scanned(patience: AbortSignal): Promise<SyncStatus> {
+    const done = new AbortController()
+    const waited = rest(2 ** 31 - 1, AbortSignal.any([patience, done.signal]))
+    const fresh = await Promise.race([this.#sync?.syncNow(), waited]).finally(() => done.abort())
+    const status = fresh ?? this.status()
+    const isUnproven = fresh === undefined && (status.state === 'in sync' || status.state === 'incomplete')
+    return isUnproven ? { ...status, state: 'syncing' } : status
+  }
+
+  row({ state, reason, version, files, bytes, pending }: SyncStatus = this.status()): FolderRow {
+    const { id, cell, name, directory } = this.record
+    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, files, bytes, pending }
+  }
+
+  /** Events reach the journal, so they hold only the id, and mark trouble and its end rather than every save. */
+  #announcer(): (status: SyncStatus) => void {
+    let announced: string | undefined
+    return ({ state }) => {
+      if (state === 'syncing' || state === announced) return
+      announced = state
+      this.#device.node.events.publish('folder', { id: this.record.id, state })
+    }
+  }
+
+  async #accept({ access: { hashes } }: Version): Promise<void> {
+    const { id, lists, cell } = this.record
+    if (lists.some((hash, index) => hashes[index] !== hash))
+      throw new CodedError('E_FOLDER_INVALID', `the cell ${cell} offers an older or forked access list`, {
+        hint: 'if that cell was restored from a backup, run "kairos folder rm" and "kairos folder join", and repeat any unshare',
+      })
+    if (hashes.length === lists.length || this.#stop.signal.aborted) return
+    await storeOf(this.#device.node).put(id, codec.encode({ ...this.record, lists: hashes }))
+    this.record.lists = hashes
+  }
+
+  async #watch(sync: FolderSync): Promise<void> {
+    const { signal } = this.#stop
+    const { home } = this.#device
+    const { address } = this.vault
+    for (let failures = 0; !signal.aborted;) {
+      try {
+        const version = (await home.head(address, signal))?.version ?? null
+        if (failures > 0 || version !== this.vault.opened?.version.cid) sync.wake()
+        failures = 0
+        await home.watch(address, version, signal)
+      } catch {
+        // The loop meets the same failure and reports it.
+        if (failures === 0 && !signal.aborted) sync.wake()
+        await rest(jittered(backoffMs(failures++, 500, 15_000)), signal)
+      }
+    }
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * The journal leaves the device, so no call has a subject. Routes that name a directory on the node's machine, or change
+ * who can read a folder, have no action: only the node's owner may call them.
+ */
+import { z } from 'zod'
+import { defineRoute } from '../../../base/http/route.ts'
+import { nothing } from '../../../base/http/shapes.ts'
+
+const name = z.string().min(1).max(64).describe('The name or id of the folder')
+const directory = z.string().min(1).max(4096).describe('A directory on the machine of the node')
+const cells = z.array(z.string().min(1).max(64)).max(8)
+const role = z.enum(['owner', 'writer', 'reader'])
+const at = z.string().max(128).optional().describe('An age such as 3d, a date, or a version; the default is the newest')
+const skipped = z.array(z.object({ path: z.string(), reason: z.string() }))
+const named = z.object({ name: z.string(), id: z.string() })
+const byName = { resources: (params: { name: string }) => [params.name] }
+
+const folder = named
+  .extend({
+    cell: z.string().describe('The home cell'),
+    directory: z.string(),
+    state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed']),
+    reason: z.string().nullable(),
+    version: z.string().nullable(),
+    files: z.number(),
+    bytes: z.number(),
+    pending: z.object({ files: z.number(), bytes: z.number() }),
+  })
+  .meta({ id: 'Folder' })
+const member = z.object({ peerId: z.string(), name: z.string().nullable(), role })
+const copy = z.object({ host: z.string(), state: z.string(), message: z.string(), version: z.string().nullable() })
+const status = folder
+  .extend({
+    conflicts: z.array(z.string()),
+    skipped,
+    members: z.array(member),
+    copies: z
+      .object({ holders: z.number().describe('Nodes of the home cell that hold everything'), hosts: z.array(copy) })
+      .nullable()
+      .describe('Null if the home cell did not answer'),
+  })
+  .meta({ id: 'FolderStatus' })
+const extracted = named
+  .extend({ version: z.string(), at: z.string(), directory: z.string(), files: z.number(), bytes: z.number(), skipped })
+  .meta({ id: 'ExtractedFolder' })
+
+export type FolderRow = z.output<typeof folder>
+export type FolderStatus = z.output<typeof status>
+export type Extracted = z.output<typeof extracted>
+
+export const listFolders = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders',
+  policy: 'read',
+  action: 'folder.read',
+  resources: () => [],
+  summary: 'The folders that this device syncs.',
+  params: nothing,
+  answers: { document: z.object({ folders: z.array(folder) }) },
+})
+
+export const showFolder = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders/{name}',
+  policy: 'read',
+  action: 'folder.read',
+  ...byName,
+  summary: 'Scans a folder, and reports its state, conflicts, skipped files, nodes and copies.',
+  params: z.strictObject({ name, wait: z.boolean().optional().describe('Wait until the current changes are synced') }),
+  answers: { document: status },
+})
+
+export const folderHistory = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders/{name}/versions',
+  policy: 'read',
+  action: 'folder.read',
+  ...byName,
+  summary: 'The versions of a folder that can be restored, newest first, and at most 1000.',
+  params: z.strictObject({ name, at: at.describe('List the versions up to this age or date, such as 3d') }),
+  answers: { document: named.extend({ versions: z.array(z.object({ version: z.string(), at: z.string() })) }) },
+})
+
+export const addFolder = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders',
+  policy: 'admin',
+  subject: [],
+  summary: 'Makes a directory a new folder, and returns its recovery key, which is stored nowhere.',
+  params: z.strictObject({
+    directory,
+    name: name.optional().describe("The folder's name; the default is the directory's, in lower case"),
+    with: cells.optional().describe('The cells that keep an encrypted copy'),
+  }),
+  answers: {
+    document: named.extend({ directory: z.string(), recoveryKey: z.string(), warnings: z.array(z.string()) }),
+  },
+})
+
+export const joinFolder = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders/{name}/join',
+  policy: 'admin',
+  subject: [],
+  summary: 'Syncs a directory with a folder that is shared with this node.',
+  params: z.strictObject({
+    name,
+    directory,
+    cell: z.string().max(64).optional().describe("The folder's home cell; the default is this node's, then any other"),
+  }),
+  answers: { document: folder },
+})
+
+const switchRoute = (verb: string, summary: string) =>
+  defineRoute({
+    method: 'POST',
+    path: `/api/v1/folders/{name}/${verb}`,
+    policy: 'admin',
+    action: 'folder.write',
+    ...byName,
+    subject: [],
+    summary,
+    params: z.strictObject({ name }),
+    answers: { document: folder },
+  })
+export const pauseFolder = switchRoute('pause', 'Stops syncing a folder on this device until it is resumed.')
+export const resumeFolder = switchRoute(
+  'resume',
+  'Syncs a paused folder again, and accepts the changes that paused it.',
+)
+
+export const removeFolder = defineRoute({
+  method: 'DELETE',
+  path: '/api/v1/folders/{name}',
+  policy: 'admin',
+  subject: [],
+  summary: 'Stops syncing a folder on this device. Its files stay.',
+  params: z.strictObject({
+    name,
+    everywhere: z.boolean().optional().describe('Also remove its versions from the home cell and from its hosts'),
+  }),
+  answers: { document: named.extend({ everywhere: z.boolean() }) },
+})
+
+const node = z.string().min(1).max(128).describe('The name or peer id of a node')
+const members = named.extend({ members: z.array(member) }).meta({ id: 'FolderMembers' })
+
+export const shareFolder = defineRoute({
+  method: 'PUT',
+  path: '/api/v1/folders/{name}/nodes/{node}',
+  policy: 'admin',
+  subject: [],
+  summary: "Seals the folder's key to a node, and gives it a role.",
+  params: z.strictObject({
+    name,
+    node,
+    as: role.default('writer').describe('The role of the node'),
+    dryRun: z.boolean().optional().describe('Only show which node is meant'),
+  }),
+  answers: { document: members.extend({ peerId: z.string(), dryRun: z.boolean() }) },
+})
+
+export const unshareFolder = defineRoute({
+  method: 'DELETE',
+  path: '/api/v1/folders/{name}/nodes/{node}',
+  policy: 'admin',
+  subject: [],
+  summary: 'Removes a node from a folder, and makes a new key for later changes.',
+  params: z.strictObject({ name, node }),
+  answers: { document: members },
+})
+
+export const hostFolder = defineRoute({
+  method: 'PUT',
+  path: '/api/v1/folders/{name}/hosts',
+  policy: 'admin',
+  subject: [],
+  summary: 'Replaces the cells that keep an encrypted copy of a folder.',
+  params: z.strictObject({ name, with: cells.describe('All cells that are to keep a copy') }),
+  answers: { document: named.extend({ hosts: z.array(z.string()) }) },
+})
+
+export const restoreFolder = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders/{name}/restore',
+  policy: 'admin',
+  subject: [],
+  summary: 'Writes the files of a version to a directory. It replaces no file.',
+  params: z.strictObject({
+    name,
+    subpath: z.string().max(4096).optional().describe('A file or directory in the folder; the default is everything'),
+    at,
+    to: directory.optional().describe('Where to write; the default is the folder itself'),
+  }),
+  answers: { document: extracted },
+})
+
+export const recoverFolder = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folder-recovery',
+  policy: 'admin',
+  subject: [],
+  summary: 'Finds a folder at its hosts by its recovery key, and writes its files to a directory.',
+  params: z.strictObject({ directory, key: z.string().max(4096).describe('The recovery key'), at }),
+  answers: { document: extracted.extend({ host: z.string(), warnings: z.array(z.string()) }) },
+})

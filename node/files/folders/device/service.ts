@@ -1,0 +1,116 @@
+import type { RunningFeature } from '../../../base/host/feature.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { demand, mayAccess } from '../../../base/http/rights.ts'
+import { serve, type Handler } from '../../../base/http/serve.ts'
+import type { Member } from '../format/index.ts'
+import { folderHome } from '../home/feature.ts'
+import { Folders } from './folders.ts'
+import { checkFolder, measureFolders } from './health.ts'
+import { recover, restore, timeOf } from './recovery.ts'
+import * as routes from './routes.ts'
+import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
+
+/** How long a status waits for the scan, and then for the home cell's report of the copies. */
+const PATIENCE_MS = 3000
+
+/** What an invitation to a folder needs from the device that owns it. */
+export interface FolderSharing {
+  /** @throws {CodedError} E_FOLDER_UNKNOWN, and E_FOLDER_DENIED unless this device owns the folder */
+  idOf(name: string, signal: AbortSignal): Promise<string>
+  share(id: string, peerId: string, role: Member['role'], signal: AbortSignal): Promise<void>
+}
+
+const briefly = (signal: AbortSignal): AbortSignal => AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)])
+
+function reading(folders: Folders): Handler[] {
+  const { node, home } = folders.device
+  return [
+    serve(routes.listFolders, ({ caller }) => ({
+      folders: Array.from(folders.joined, (folder) => folder.row())
+        .filter(({ name }) => mayAccess(caller, 'folder.read', name))
+        .sort((a, b) => a.name.localeCompare(b.name)),
+    })),
+    serve(routes.showFolder, async ({ params, caller, signal }) => {
+      const folder = folders.require(params.name)
+      demand(caller, 'folder.read', folder.record.name)
+      const status = await folder.scanned(params.wait === true ? signal : briefly(signal))
+      const copies = await home.copies(folder.vault.address, briefly(signal)).catch(() => null)
+      const { conflicts, skipped } = status
+      return { ...folder.row(status), conflicts, skipped, members: membersOf(node, folder.vault), copies }
+    }),
+    serve(routes.folderHistory, async ({ params, caller, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      demand(caller, 'folder.read', name)
+      const until = timeOf(params.at, node.clock.now())
+      const versions = await home.history(vault.address, signal, until === undefined ? {} : { until })
+      return { name, id, versions: versions.map(({ version, at }) => ({ version, at: new Date(at).toISOString() })) }
+    }),
+    serve(routes.restoreFolder, ({ params, signal }) => restore(folders, params, signal)),
+    serve(routes.recoverFolder, ({ params, signal }) => recover(node, params, signal)),
+  ]
+}
+
+function changing(folders: Folders): Handler[] {
+  const { node, home } = folders.device
+  const switching = (route: typeof routes.pauseFolder, verb: 'pause' | 'resume'): Handler =>
+    serve(route, async ({ params, caller }) => {
+      const folder = folders.require(params.name)
+      demand(caller, 'folder.write', folder.record.name)
+      await folder.sync[verb]()
+      return folder.row()
+    })
+  return [
+    serve(routes.addFolder, ({ params, signal }) => folders.add(params, signal)),
+    serve(routes.joinFolder, async ({ params, signal }) => (await folders.join(params, signal)).row()),
+    switching(routes.pauseFolder, 'pause'),
+    switching(routes.resumeFolder, 'resume'),
+    serve(routes.removeFolder, async ({ params: { name, everywhere = false }, signal }) => ({
+      ...(await folders.remove(name, everywhere, signal)),
+      everywhere,
+    })),
+    serve(routes.shareFolder, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      const { dryRun = false } = params
+      const peerId = peerIdFor(node, params.node)
+      if (dryRun) requireOwner(node, (await vault.open(signal)).version.access)
+      else await setRole(node, vault, { peerId, role: params.as }, signal)
+      return { name, id, peerId, dryRun, members: membersOf(node, vault) }
+    }),
+    serve(routes.unshareFolder, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      await setRole(node, vault, { peerId: peerIdFor(node, params.node), role: undefined }, signal)
+      return { name, id, members: membersOf(node, vault) }
+    }),
+    serve(routes.hostFolder, async ({ params, signal }) => {
+      const { name, id, vault } = await folders.find(params.name, signal)
+      const hosts = [...new Set(params.with)]
+      const present = (await home.head(vault.address, signal))?.hosts ?? []
+      await folders.allowances(
+        hosts.filter((host) => !present.includes(host)),
+        signal,
+      )
+      await home.setHosts(vault.address, hosts, signal)
+      return { name, id, hosts }
+    }),
+  ]
+}
+
+export async function create(node: NodeContext): Promise<RunningFeature<FolderSharing>> {
+  const folders = new Folders({ node, home: await node.load(folderHome) })
+  measureFolders(folders)
+  return {
+    start: () => folders.start(),
+    stop: () => folders.stop(),
+    provides: {
+      async idOf(name, signal) {
+        const { id, vault } = await folders.find(name, signal)
+        requireOwner(node, (await vault.open(signal)).version.access)
+        return id
+      },
+      share: async (id, peerId, role, signal) =>
+        setRole(node, (await folders.find(id, signal)).vault, { peerId, role }, signal),
+    },
+    handlers: [...reading(folders), ...changing(folders)],
+    checks: () => Array.from(folders.joined, checkFolder),
+  }
+}

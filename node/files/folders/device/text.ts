@@ -1,0 +1,64 @@
+import { counted, humanSize, list, printable, table } from '../../../base/cli/text.ts'
+import type { Extracted, FolderRow, FolderStatus } from './routes.ts'
+
+const amount = ({ files, bytes }: { files: number; bytes: number }): string =>
+  `${counted(files, 'file')}, ${humanSize(bytes)}`
+
+const section = (title: string, lines: string[]): string[] =>
+  lines.length === 0 ? [] : ['', `${title}:`, ...lines.map((line) => `  ${printable(line)}`)]
+
+const skippedLines = (skipped: Extracted['skipped']): string[] =>
+  section(
+    'Skipped',
+    skipped.map(({ path, reason }) => `${path}: ${reason}`),
+  )
+
+export function foldersText(folders: FolderRow[]): string {
+  if (folders.length === 0) return 'This device syncs no folders. Add one with: kairos folder add DIRECTORY'
+  const rows = folders.map((one) => [one.name, one.id.slice(0, 12), one.state, amount(one), one.directory])
+  return table(
+    ['NAME', 'ID', 'STATE', 'SIZE', 'DIRECTORY'],
+    rows.map((row) => row.map(printable)),
+  )
+}
+
+export const membersText = (members: FolderStatus['members']): string =>
+  table(
+    ['NODE', 'ROLE', 'PEER ID'],
+    members.map(({ name, role, peerId }) => [printable(name ?? '-'), role, printable(peerId)]),
+  )
+
+function copyLines({ copies, cell }: FolderStatus): string[] {
+  if (copies === null) return [`unknown, because the home cell ${cell} did not answer`]
+  const hosts = copies.hosts.map(({ host, state, message }) => `${host}: ${state}${message && ` (${message})`}`)
+  const none = 'no other operator keeps a copy; "kairos folder hosts" adds one'
+  return [`${cell} (home): ${counted(copies.holders, 'node')}`, ...(hosts.length > 0 ? hosts : [none])]
+}
+
+export function statusText(status: FolderStatus): string {
+  const { name, id, directory, state, reason, pending, version, members } = status
+  const pairs: [string, string][] = [
+    ['folder', `${name} (${id.slice(0, 12)})`],
+    ['directory', directory],
+    ['state', reason === null ? state : `${state}: ${reason}`],
+    ['size', amount(status)],
+  ]
+  if (pending.files > 0) pairs.push(['pending', amount(pending)])
+  if (version !== null) pairs.push(['version', version])
+  return [
+    list(pairs.map(([label, value]) => [label, printable(value)])),
+    ...section('Copies', copyLines(status)),
+    ...section(
+      'Nodes',
+      members.map((member) => `${member.name ?? member.peerId}: ${member.role}`),
+    ),
+    ...section('Conflict copies', status.conflicts),
+    ...skippedLines(status.skipped),
+  ].join('\n')
+}
+
+export function extractedText(done: Extracted): string {
+  const { name, at, directory, version, skipped } = done
+  const summary = printable(`Wrote ${amount(done)} of ${name} to ${directory}.`)
+  return [summary, `The version is ${version}, from ${at}.`, ...skippedLines(skipped)].join('\n')
+}

@@ -1,0 +1,174 @@
+/** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Lease } from '../../content/index.ts'
+import {
+  openAsNode,
+  readVersion,
+  Tree,
+  writePieces,
+  writeVersion,
+  type Blocks,
+  type Get,
+  type Keyring,
+  type TreeChange,
+  type Version,
+} from '../format/index.ts'
+import type { FolderAddress, FolderHome } from '../home/types.ts'
+import type { Change, StoredFile, Version as SyncVersion, VersionReader, VersionStore } from '../sync/ports.ts'
+import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
+
+export interface Device {
+  node: NodeContext
+  home: FolderHome
+}
+
+export interface Opened {
+  version: Version
+  keyring: Keyring
+}
+
+type Draft = Pick<Version, 'access' | 'tree'>
+
+/** Signs what `draft` builds and offers it to the home cell. It returns undefined if another device committed first. */
+export async function commitVersion(
+  { node, home }: Device,
+  place: { cell: string; parent?: Version; get: Get; hosts?: string[] },
+  draft: (blocks: Blocks) => Promise<Draft>,
+  signal: AbortSignal,
+): Promise<Version | undefined> {
+  const { cell, parent, get, hosts } = place
+  const lease = node.content.local.hold()
+  const put = putUnder(node, lease)
+  try {
+    const { access, tree } = await draft({ get, put })
+    const head = { access, tree, counters: parent?.counters ?? {}, at: node.clock.now() }
+    const version = await writeVersion(put, node.privateKey, head)
+    const offer = { base: parent?.cid ?? null, version: version.cid, hosts }
+    return (await home.commit({ id: version.id, cell }, offer, signal)) ? version : undefined
+  } finally {
+    lease.release()
+  }
+}
+
+const syncVersionOf = ({ cid, tree, counters }: Version): SyncVersion => ({ id: cid, root: tree, counters })
+
+/** The loop shows only the message of an error as the reason for a failure, so the hint joins the message. */
+function withRemedy(error: unknown): never {
+  if (!(error instanceof CodedError) || error.hint === undefined) throw error
+  throw new CodedError(error.code, `${error.message}; ${error.hint}`, { cause: error })
+}
+
+export class Vault implements VersionStore {
+  readonly address: FolderAddress
+  readonly writer: string
+  readonly list: VersionReader['list']
+  readonly read: VersionReader['read']
+  /** The newest version that this node has verified. */
+  opened: Opened | undefined
+  readonly #device: Device
+  readonly #accept: (version: Version) => Promise<void>
+  #source: string[] = []
+  /** Keeps written pieces from gc until their commit. */
+  #written: { lease: Lease; identities: number } | undefined
+
+  /** @param accept - sees each new head before it is used, and may refuse it */
+  constructor(
+    device: Device,
+    { id, cell }: FolderAddress,
+    accept: (version: Version) => Promise<void> = async () => {},
+  ) {
+    this.address = { id, cell }
+    this.writer = device.node.membership.self.peerId
+    this.#device = device
+    this.#accept = accept
+    const reader = readerOf(
+      (signal) => this.get(signal),
+      () => this.opened!.keyring,
+    )
+    this.list = reader.list
+    this.read = reader.read
+  }
+
+  get(signal: AbortSignal): Get {
+    return getFrom(this.#device.node, this.#source, signal)
+  }
+
+  /** Asks the home cell for the head, verifies it, and opens its keyring. */
+  async open(signal: AbortSignal): Promise<Opened> {
+    const head = await this.#device.home.head(this.address, signal)
+    if (head === null)
+      throw new CodedError('E_FOLDER_UNKNOWN', `the cell ${this.address.cell} no longer has the folder`, {
+        hint: 'your files are untouched; run "kairos folder rm" and then "kairos folder add" to upload them again',
+      })
+    this.#source = [head.peerId]
+    if (this.opened?.version.cid === head.version) return this.opened
+    return this.#adopt(await readVersion(this.get(signal), head.version, this.address.id), signal)
+  }
+
+  async head(signal: AbortSignal): Promise<SyncVersion> {
+    return syncVersionOf((await this.open(signal).catch(withRemedy)).version)
+  }
+
+  async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
+    const { node } = this.#device
+    const { keyring } = this.opened!
+    this.#written ??= { lease: node.content.local.hold(), identities: keyring.identities.length }
+    const { lease } = this.#written
+    try {
+      return refOf(await writePieces(putUnder(node, lease), keyring, content, previous && piecesOf(previous)))
+    } catch (error) {
+      if (codeOf(error) === 'E_QUOTA') this.release()
+      throw error
+    }
+  }
+
+  async commit(parent: SyncVersion, changes: Change[], signal: AbortSignal): Promise<SyncVersion | undefined> {
+    const opened = this.opened!
+    if (opened.version.cid !== parent.id) return undefined
+    const stored = changes.map(({ path, entry }): TreeChange => ({
+      path,
+      entry: entry?.kind === 'file' ? { ...entry, pieces: piecesOf(entry) } : entry,
+    }))
+    const draft = async (blocks: Blocks) => {
+      if (this.#written !== undefined && this.#written.identities !== opened.keyring.identities.length)
+        throw new CodedError('E_FOLDER_KEY', 'a node was removed from the folder, so the changes are encrypted again')
+      return { access: opened.version.access, tree: await new Tree(blocks, opened.keyring).change(parent.root, stored) }
+    }
+    const version = await this.amend(opened.version, draft, signal).catch((error: unknown) => {
+      this.release()
+      return withRemedy(error)
+    })
+    // After a lost race the loop commits the same pieces again.
+    if (version === undefined) return undefined
+    this.release()
+    return syncVersionOf(version)
+  }
+
+  /** Commits a successor of `parent`, or returns undefined if another device committed first. */
+  async amend(
+    parent: Version,
+    draft: Parameters<typeof commitVersion>[2],
+    signal: AbortSignal,
+  ): Promise<Version | undefined> {
+    const place = { cell: this.address.cell, parent, get: this.get(signal) }
+    const version = await commitVersion(this.#device, place, draft, signal)
+    if (version !== undefined) await this.#adopt(version, signal)
+    return version
+  }
+
+  /** Lets gc take the pieces that were written but not committed. */
+  release(): void {
+    this.#written?.lease.release()
+    this.#written = undefined
+  }
+
+  async #adopt(version: Version, signal: AbortSignal): Promise<Opened> {
+    await this.#accept(version)
+    const keyring =
+      this.opened?.version.access.cid === version.access.cid
+        ? this.opened.keyring
+        : await openAsNode(this.get(signal), version.access, this.#device.node.privateKey)
+    return (this.opened = { version, keyring })
+  }
+}

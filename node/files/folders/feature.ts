@@ -1,0 +1,19 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { hasStoredState } from '../../base/host/stored-state.ts'
+import type { FolderSharing } from './device/service.ts'
+import { ERRORS } from './errors.ts'
+
+/** Encrypted folders that sync between devices and have copies at other operators. This is the device's side. */
+export const folders = defineFeature<FolderSharing>({
+  name: 'folders',
+  roles: ['full', 'light'],
+  verbs: { folder: () => import('./device/cli.ts') },
+  errors: ERRORS,
+  routes: () => import('./device/routes.ts'),
+  events: ['folder'],
+  onDemand: {
+    paths: ['/api/v1/folders', '/api/v1/folder-'],
+    isNeeded: (node) => hasStoredState(node, 'folder-devices'),
+  },
+  service: () => import('./device/service.ts'),
+})

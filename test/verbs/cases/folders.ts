@@ -1,0 +1,50 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { Cases } from '../scene.ts'
+
+async function directory(s) {
+  const path = await s.file()
+  await mkdir(path)
+  await writeFile(join(path, 'note'), 'text')
+  return path
+}
+
+async function added(s) {
+  const path = await directory(s)
+  await s.did('folder', 'add', path)
+  await s.did('folder', 'status', basename(path), '--wait')
+  return [basename(path)]
+}
+
+async function left(s) {
+  const [name] = await added(s)
+  await s.did('folder', 'rm', name)
+  return [name, await s.file()]
+}
+
+async function shared(s) {
+  const [name] = await added(s)
+  await s.did('folder', 'share', name, 'two')
+  return [name, 'two']
+}
+
+async function unhosted(s) {
+  const path = await directory(s)
+  return [await s.file(), '--key', await s.file(await s.did('folder', 'add', path))]
+}
+
+export const CASES: Cases = {
+  'folder add': { args: async (s) => [await directory(s)], says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
+  'folder join': { args: left, says: /now syncs/, has: 'directory' },
+  'folder ls': { args: async (s) => (await added(s), []), says: /1 file/, has: 'folders' },
+  'folder status': { args: added, says: /Copies/, has: 'skipped' },
+  'folder history': { args: added, says: /baf/, has: 'versions' },
+  'folder restore': { args: async (s) => [...(await added(s)), '--to', await s.file()], says: /1 file/, has: 'files' },
+  'folder recover': { args: unhosted, says: /no host that answered/, has: false, codes: [8] },
+  'folder pause': { args: added, says: /is paused/, has: 'state' },
+  'folder resume': { args: added, says: /is resumed/, has: 'state' },
+  'folder share': { args: async (s) => [...(await added(s)), 'two'], says: /two +writer/, has: 'members' },
+  'folder unshare': { args: shared, says: /owner/, has: 'members' },
+  'folder hosts': { args: async (s) => [...(await added(s)), '--with', ''], says: /none/, has: 'hosts' },
+  'folder rm': { args: added, says: /local files are kept/, has: 'id' },
+}
