@@ -71,6 +71,8 @@ export function leaseObstacles(holders: readonly Holder[], node: Seen): Missing[
 
 export interface Taken {
   untilMs: number
+  /** The value of the label. */
+  text: string
   /** Gives the lease back, unless another caller may be about to stop the node under it. */
   withdraw(): Promise<unknown>
 }
@@ -91,7 +93,7 @@ export async function takeLease(source: Source, node: Seen): Promise<Taken | Mis
     const missing = leaseObstacles(holdersAmong(await source.members()), node)
     if (missing.length > 0 && earlier === undefined) await source.label(peerId, LEASE_LABEL, null)
     const withdraw = async () => earlier ?? endLeaseIf(source, peerId, text, true)
-    return missing.length > 0 ? missing : { untilMs, withdraw }
+    return missing.length > 0 ? missing : { untilMs, text, withdraw }
   })
   return taken ?? [{ check: 'lease', message: 'another caller is taking or ending a lease; ask again' }]
 }
@@ -100,6 +102,10 @@ export async function takeLease(source: Source, node: Seen): Promise<Taken | Mis
 export function checkLease({ members, cellProblem }: Survey, node: Seen): Missing[] {
   if (cellProblem !== undefined || holdersAmong(members).some(({ peerId }) => peerId === node.peerId)) return []
   return [{ check: 'lease', message: `the lease of ${node.name} was ended during the checks; ask again` }]
+}
+
+export function isStillOwn({ members }: Survey, node: Seen, { text, untilMs }: Taken, now: number): boolean {
+  return untilMs > now && members.some(({ peerId, labels }) => peerId === node.peerId && labels[LEASE_LABEL] === text)
 }
 
 /** Moves the node's vote to the other members of its cell, and waits until the chain no longer needs it. */

@@ -1,7 +1,16 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { LEASE_LABEL, leaseOf } from './lease.ts'
-import { checkLease, endFinishedLeases, endLease, handOver, leaseObstacles, readLeases, takeLease } from './leases.ts'
+import {
+  checkLease,
+  endFinishedLeases,
+  endLease,
+  handOver,
+  isStillOwn,
+  leaseObstacles,
+  readLeases,
+  takeLease,
+} from './leases.ts'
 import type { Source } from './source.ts'
 import { canHandOver, checkCell, checkChain, checkPins, hasVeto, type Obstacle } from './stop-checks.ts'
 import { statusOf, survey, type Seen, type Survey } from './survey.ts'
@@ -63,7 +72,11 @@ async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun:
       [...checkLease(later, node), ...checkCell(later, node), ...checkChain(later, node), ...pinsNow],
       [...advice, ...notes],
     )
-    return last.isStable ? { ...last, leaseUntil: new Date(taken.untilMs).toISOString() } : last
+    if (!last.isStable) return last
+    // A lease that another caller wrote may still be withdrawn by that caller, and an expired one protects nothing.
+    const kept = isStillOwn(later, node, taken, source.now()) ? taken : await takeLease(source, node)
+    last = Array.isArray(kept) ? verdict(kept, []) : { ...last, leaseUntil: new Date(kept.untilMs).toISOString() }
+    return last
   } finally {
     if (last?.isStable !== true) await taken.withdraw()
   }

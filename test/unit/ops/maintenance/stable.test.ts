@@ -3,53 +3,10 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { LEASE_MS, leaseText } from '../../../../node/ops/maintenance/lease.ts'
 import { endFinishedLeases } from '../../../../node/ops/maintenance/leases.ts'
-import { askToStop } from '../../../../node/ops/maintenance/stop.ts'
+import { askToStop, releaseLease } from '../../../../node/ops/maintenance/stop.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
-
-const NOW = 1_800_000_000_000
-const NAMES = ['a', 'b', 'c']
-const HEALTHY = {
-  version: '1',
-  uptimeSeconds: 1000,
-  ready: true,
-  reasons: [],
-  cells: [{ leader: 'a', appliedIndex: 1, problem: null }],
-  pins: { agreed: 0, pinned: 0, underWay: 0, failed: 0 },
-  chain: { height: 1, problem: null },
-}
-
-/** A cell of three as `b` sees it. The chain lists `a`, which is its validator, and `b`. */
-function cellOf(changes = {}) {
-  const labels = { a: {}, b: {}, c: {} }
-  const down = new Set()
-  const listed = ['a', 'b'].map((name) => ({
-    peerId: name,
-    name,
-    isValidator: name === 'a',
-    power: name === 'a' ? 1 : 0,
-  }))
-  const source = {
-    self: { peerId: 'b', name: 'b', cell: 'home', role: 'full' },
-    signal: new AbortController().signal,
-    now: () => NOW,
-    members: async () => NAMES.map((name) => ({ peerId: name, name, counts: 'voter', labels: { ...labels[name] } })),
-    validators: async () => ({
-      height: 1,
-      total: 1,
-      operators: [{ cell: 'home', members: listed }],
-      next: { validators: [listed[0]] },
-    }),
-    peers: async () => NAMES.map((name) => ({ peerId: name, name, cell: 'home', role: 'full' })),
-    status: async (peerId) => (down.has(peerId) ? undefined : HEALTHY),
-    pinStatuses: async () => ({ statuses: [], next: null }),
-    label: async (peerId, key, value) => (value === null ? delete labels[peerId][key] : (labels[peerId][key] = value)),
-    ...changes,
-  }
-  const ask = (peer) => askToStop(source, { peer, allowPause: false, dryRun: false })
-  const reasons = async (peer) => (await ask(peer)).missing.map(({ message }) => message).join()
-  return { source, labels, down, ask, reasons }
-}
+import { cellOf, NAMES, NOW } from '../../../helpers/stop-source.ts'
 
 describe('the question whether a node can be stopped', () => {
   it('is answered with a lease, which keeps others from stopping', async () => {
@@ -153,6 +110,42 @@ describe('callers that ask at the same time', () => {
 
   it('keep the first yes when all have surveyed before it', async () => {
     expect(await race(THREE, [0, 1, 2, ...Array(8).fill(0), 1, 2, 1, 1, 2])).to.eql(['b'])
+  })
+
+  it('do not rely on the lease of a caller that may still withdraw it', async () => {
+    const { source, labels, ask, reasons } = cellOf()
+    const [checking, failing] = [Promise.withResolvers(), Promise.withResolvers()]
+    let second
+    /** Runs `between` before the survey that follows the taking of the lease. */
+    const askWith = (between, changes = {}) => {
+      let hasLease = false
+      const label = (peerId, key, value) => ((hasLease ||= key === 'stopping'), source.label(peerId, key, value))
+      let isFirst = true
+      const members = async () => {
+        if (hasLease && isFirst && Object.keys(labels.b).length === 1) await ((isFirst = false), between())
+        return source.members()
+      }
+      return askToStop({ ...source, label, members, ...changes }, { peer: 'b', allowPause: false, dryRun: false })
+    }
+    const first = await askWith(async () => {
+      await releaseLease(source, 'b')
+      let isDown = false
+      const status = async (peerId) => (isDown && peerId === 'a' ? undefined : source.status(peerId))
+      const fail = () => ((isDown = true), checking.resolve(), failing.promise)
+      second = askWith(fail, { status, now: () => NOW + 1 })
+      await checking.promise
+    })
+    failing.resolve()
+    expect([first.isStable, (await second).isStable]).to.eql([true, false])
+    expect(await reasons('c')).to.include('b has the lease')
+    expect(await ask('b')).to.include({ isStable: true })
+  })
+
+  it('renew a lease that has expired during the checks', async () => {
+    const cell = cellOf()
+    cell.source.now = () => (Object.keys(cell.labels.b).join() === 'stopping' ? (now = NOW + LEASE_MS) : now)
+    let now = NOW
+    expect(await cell.ask('b')).to.include({ leaseUntil: new Date(NOW + 2 * LEASE_MS).toISOString() })
   })
 
   it('get a yes for exactly one node in any order', async () => {
