@@ -70,6 +70,8 @@ export class Validating {
   /** The number of epochs that arrived, while the driver ran, with a signature of ours that the log does not know. */
   #unknownOwnSignatures = 0
   #hasForgotten = false
+  /** Whether an epoch has shown forgotten votes before the release. Any later epoch may then be followed by one too. */
+  #isCatchingUp = false
 
   constructor(init: ValidatingInit) {
     this.#init = init
@@ -97,7 +99,10 @@ export class Validating {
   /** Allows voting, which begins once this node has all epochs before the height of its write-ahead log. */
   release(): Promise<void> {
     this.#isReleased = true
-    return this.#turn.run(() => this.#startIfReady())
+    return this.#turn.run(() => {
+      this.#isCatchingUp = false
+      return this.#startIfReady()
+    })
   }
 
   /** Stops the driver. It starts again only when `mayVote` allows it. */
@@ -162,7 +167,8 @@ export class Validating {
   /** Commits consecutive epochs that others decided. */
   synced(decided: readonly Decided[]): Promise<void> {
     return this.#turn.run(async () => {
-      if (this.#driver === undefined && !decided.some(({ certificate }) => this.#hasUnknownOwnSignature(certificate))) {
+      const isForgotten = this.#isCatchingUp || decided.some((one) => this.#hasUnknownOwnSignature(one.certificate))
+      if (this.#driver === undefined && !isForgotten) {
         await this.#init.record.application.commitAll(decided)
         await this.#startIfReady()
       } else for (const each of decided) await this.#take(each)
@@ -174,7 +180,7 @@ export class Validating {
     if (isForgotten && this.#driver !== undefined) await this.#pause(certificate.height)
     if (this.#driver !== undefined) return void (await this.#driver.synced(block, certificate))
     await this.#init.record.application.commit(block, certificate)
-    if (isForgotten) await this.#abstainAfter(certificate.height)
+    if (isForgotten || this.#isCatchingUp) await this.#abstainAfter(certificate.height)
     await this.#startIfReady()
   }
 
@@ -191,6 +197,7 @@ export class Validating {
     if (!this.#hasForgotten)
       log.warn('this node was restored from an older copy, and fetches what it signed since then', {})
     this.#hasForgotten = true
+    if (!this.#isReleased) this.#isCatchingUp = true
     if (record.state.validators.length > 1) await wal.append(height + 2, [])
   }
 
