@@ -12,6 +12,14 @@ export function floorAt({ height, time, policy }: MeshState, now: number): numbe
   return height + MIN_SKIP + Math.ceil(Math.max(0, now - time) / policy.epochMs)
 }
 
+/**
+ * Raises a floor above the log, to a multiple of four. Signers that have given up statements at neighbouring heights
+ * then meet at one height. They could otherwise overtake each other for ever (recovery.pml).
+ */
+export function floorAbove(votedHeight: number, floor: number): number {
+  return votedHeight < floor ? floor : Math.ceil((votedHeight + 1) / 4) * 4
+}
+
 /** The number of heights by which honest floors may differ, because the clocks do. */
 export function floorSpread(state: MeshState): number {
   return heightsIn(state, CLOCK_SPREAD_MS)

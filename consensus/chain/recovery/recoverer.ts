@@ -7,7 +7,7 @@ import { DOMAIN } from '../signed-bytes.ts'
 import { cidOfState, encodedState, stateCodec } from '../state-codec.ts'
 import type { MeshState } from '../types.ts'
 import { includesKey, powerOf, totalPower } from '../validators.ts'
-import { floorAt, floorSpread, heightLimit, MIN_SKIP } from './heights.ts'
+import { floorAbove, floorAt, floorSpread, heightLimit, MIN_SKIP } from './heights.ts'
 import { planRecovery, type Pledged } from './plan.ts'
 import { openRecovery, sealRecovery, signedBody, statementOf, type Recovery, type Statement } from './statement.ts'
 import type {
@@ -337,7 +337,7 @@ export class Recoverer {
     }
     if (this.#signed === undefined) {
       const voted = this.#votedBeforeSigning ?? ports.votedHeight()
-      return { ...said, floor: Math.max(stopped.floor, voted + 1), signed: null }
+      return { ...said, floor: floorAbove(voted, stopped.floor), signed: null }
     }
     const { statement, signature } = this.#signed
     const signed = { height: statement.record.height, value: statement.block.value, signature }

@@ -158,6 +158,25 @@ describe('the statement of a recovery', () => {
     expect([second.disk.recovery.certificate.height, first.disk.log, second.disk.log]).to.deep.equal([6, 7, 7])
   })
 
+  it('is completed by signers that begin one height apart, and hear each other only between two statements', async () => {
+    const signers = [await signerOf('a', ['b']), await signerOf('c', ['b'])]
+    const tell = (from, to, changes = {}) => {
+      const { pledge, ...standing } = from.recoverer.standing
+      to.recoverer.hear(from.node, { ...standing, pledge: pledge && { ...pledge, ...changes } })
+    }
+    for (const { recoverer } of signers) await recoverer.step()
+    tell(signers[1], signers[0], { floor: 7 })
+    tell(signers[0], signers[1])
+    for (const { recoverer } of signers) await recoverer.step()
+    for (let round = 0; round < 10 && signers.every(({ disk }) => disk.recovery === undefined); round++) {
+      const [one, other] = round % 2 === 0 ? signers : signers.toReversed()
+      // The pledge was sent after its signer chose the height, and before it signed.
+      tell(one, other, one.disk.log === other.disk.log ? {} : { signed: null })
+      await other.recoverer.step()
+    }
+    expect(signers.some(({ disk }) => disk.recovery !== undefined)).to.equal(true)
+  })
+
   it('moves no log while the clock of one signer is far ahead, and finishes when that clock is set', async () => {
     let aheadMs = 365 * DAY_MS
     const signers = [await signerOf('a', ['b']), await signerOf('c', ['b'], () => mesh.state.time + aheadMs)]
