@@ -35,6 +35,8 @@ export class AgentSimulation {
   readonly violations: string[] = []
   /** The commands of former owners that reached the log. */
   fenced = 0
+  /** Is told of each command that was applied, with the member that proposed it. */
+  observe = (_request, _verdicts, _tree, _by) => {}
   readonly #dice: Dice
   readonly #vault = new Vault(new Uint8Array(32))
   readonly #log = [{ state: initialState(), keys: [] }]
@@ -51,12 +53,12 @@ export class AgentSimulation {
     for (const name of MEMBERS) this.#boot(name)
   }
 
-  get #tree() {
+  get tree() {
     return this.#log.at(-1).state.tree
   }
 
   stateOf(name: string) {
-    return Object.fromEntries(entriesOf(this.#tree, this.#vault, name, 's').map(([, entry]) => entry))
+    return Object.fromEntries(entriesOf(this.tree, this.#vault, name, 's').map(([, entry]) => entry))
   }
 
   async run(turns: number): Promise<void> {
@@ -68,7 +70,7 @@ export class AgentSimulation {
     }
     this.#faultRate = 0
     for (const member of this.#members.values()) member.isCut = false
-    const isBusy = () => mail.use(this.#tree).keys > 0 || !data.keys(this.#tree, 'first/o/').next().done
+    const isBusy = () => mail.use(this.tree).keys > 0 || !data.keys(this.tree, 'first/o/').next().done
     for (let calm = 0, turn = 0; calm < 100; turn++) {
       if (turn > 5000) throw new Error('the agents do not finish their work')
       calm = isBusy() ? 0 : calm + 1
@@ -97,13 +99,14 @@ export class AgentSimulation {
     await nextTurn()
   }
 
-  #append(request) {
+  #append(request, by) {
     const index = this.#log.length
     const head = { v: 5, id: `c.${index}`, session: { client: 'c', opened: 0, sequence: index }, time: this.time }
     const entry = { index, term: 1, kind: 'normal', data: TABLE.codec.encode({ ...head, ...request }) }
     const { state, result, changes } = applyEntry(this.#log.at(-1).state, entry, undefined, TABLE)
     if (!result.ok) this.violations.push(`${request.type}: ${result.code}`)
     this.#log.push({ state, keys: changes.map(({ key }) => key) })
+    this.observe(request, result.value, state.tree, by)
     return result.value
   }
 
@@ -111,14 +114,14 @@ export class AgentSimulation {
     if (member.isCut) return
     const keys = this.#log.slice(member.applied + 1).flatMap((entry) => entry.keys)
     member.applied = this.#log.length - 1
-    member.tree = this.#tree
+    member.tree = this.tree
     member.host.update(keys)
   }
 
   #commit(member, type, items) {
-    const isFormer = ({ agent }) => type === 'agent-steps' && agentRecords.get(this.#tree, agent).owner !== member.name
+    const isFormer = ({ agent }) => type === 'agent-steps' && agentRecords.get(this.tree, agent).owner !== member.name
     const former = items.map(isFormer)
-    const verdicts = this.#append({ type, items })
+    const verdicts = this.#append({ type, items }, member.name)
     if (former.includes(true)) this.fenced += 1
     if (former.some((is, at) => is && verdicts[at] === 'd')) this.violations.push('a former owner changed an agent')
     return verdicts
@@ -139,7 +142,7 @@ export class AgentSimulation {
   }
 
   #boot(name) {
-    const member = { name, isCut: false, applied: this.#log.length - 1, tree: this.#tree }
+    const member = { name, isCut: false, applied: this.#log.length - 1, tree: this.tree }
     const run = async (guest, message) => {
       const opening = guest.opening()
       if (this.#dice.chance(0.3)) await this.#pause()

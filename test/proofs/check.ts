@@ -1,0 +1,101 @@
+import { readFileSync } from 'node:fs'
+import { forLiveness, forSafety, forTraces, MAX_ARGS, readModel, type Source } from './promela.ts'
+import { compile, output, search } from './spin.ts'
+import type { Event, Model, Mutant } from './types.ts'
+
+export interface Options {
+  readonly directory: string
+  readonly isLarge: boolean
+  readonly seeds: number | undefined
+}
+
+/** @returns the checks of one model. Each yields the lines of its report, or throws. */
+export function checksOf(name: string, model: Model, options: Options): Promise<string[]>[] {
+  const source = readModel(model.file)
+  if (source.defects.length < 2 || model.mutants.length === 0)
+    return [Promise.reject(new Error('a model needs two planted defects and a mutant of the real code'))]
+  const kinds = model.liveness === undefined ? [false] : [false, true]
+  return [
+    ...kinds.map((isLiveness) => explore(source, model, options, isLiveness)),
+    validate(name, source, model, options),
+  ]
+}
+
+async function explore(source: Source, model: Model, { directory, isLarge }: Options, isLiveness: boolean) {
+  const bounds = { ...model.bounds, ...(isLarge && model.larger), ...(isLiveness && model.liveness) }
+  const cwd = isLiveness
+    ? await compile(directory, forLiveness(source, bounds), ['-O1', '-DNFAIR=12'])
+    : await compile(directory, forSafety(source, bounds), ['-O1', '-DSAFETY'])
+  const [kind, flags] = isLiveness ? ['liveness', ['-a', '-f']] : ['safety', ['-E']]
+  const { states, error, schedule } = await search(cwd, flags, 0)
+  if (error !== undefined) throw new Error(`${kind} fails: ${error}\n${schedule}`)
+  const limits = Object.entries(bounds).map((bound) => bound.join('='))
+  const lines = [`${kind} holds in ${states} states (${limits.join(' ')})`]
+  for (const defect of source.defects.filter(({ isEndless }) => isEndless === isLiveness)) {
+    const found = await search(cwd, flags, defect.number)
+    if (found.error === undefined) throw new Error(`the planted defect ${defect.name} was not found`)
+    lines.push(`found the planted defect ${defect.name}`)
+  }
+  return lines
+}
+
+async function record(name: string, seeds: number, mutant?: Mutant): Promise<Event[][]> {
+  if (mutant !== undefined) requireText(mutant.file, mutant.from, 'update its mutant in test/proofs/models.ts')
+  const args = ['--no-warnings', 'test/proofs/record.ts', JSON.stringify({ name, seeds, mutant })]
+  return JSON.parse(await output(process.execPath, args)) as Event[][]
+}
+
+function requireText(file: string, text: string, remedy: string): void {
+  if (!readFileSync(file, 'utf8').includes(text)) throw new Error(`${file} no longer contains "${text}"; ${remedy}`)
+}
+
+/** @returns the first event that the model cannot explain, with the events before it */
+async function firstRejected(cwd: string, { steps }: Source, traces: readonly Event[][]) {
+  for (const [at, events] of traces.entries()) {
+    if (events.length === 0) throw new Error(`the run with seed ${at + 1} recorded no event`)
+    const rows = events.map(({ step, args, view = -1 }) => [
+      steps.findIndex(({ name }) => name === step),
+      view,
+      ...Array.from({ length: MAX_ARGS }, (_, index) => args[index] ?? 0),
+    ])
+    const report = await output('./pan', ['-n', '-E', '-w10', '-m100000'], { cwd, input: rows.flat().join(' ') })
+    const explained = report.match(/^explained /gm)?.length ?? 0
+    if (explained === events.length) continue
+    const texts = events.slice(0, explained + 1).map(({ step, args, view }) => `${step}(${args.join()})=${view ?? ''}`)
+    return { where: `seed ${at + 1}, event ${explained + 1}, ${texts.at(-1)}`, before: texts.slice(-40, -1).join(' ') }
+  }
+  return undefined
+}
+
+async function validate(name: string, source: Source, model: Model, options: Options): Promise<string[]> {
+  const seeds = options.seeds ?? model.seeds * (options.isLarge ? 20 : 1)
+  const cwd = await compile(options.directory, forTraces(source, { ...model.bounds, ...model.traced }), ['-DSAFETY'])
+  const traces = await record(name, seeds)
+  const rejected = await firstRejected(cwd, source, traces)
+  if (rejected !== undefined)
+    throw new Error(`the model cannot explain the real code at ${rejected.where}, after\n${rejected.before}`)
+  const taken = new Set(traces.flat().map(({ step }) => step))
+  const unused = source.steps.filter((step) => !taken.has(step.name)).map((step) => step.name)
+  if (unused.length > 0) throw new Error(`no trace has the steps ${unused.join(', ')}; try more seeds`)
+  const lines = [`accepted ${seeds} traces with ${traces.flat().length} events, which cover all ${taken.size} steps`]
+  for (const mutant of model.mutants) {
+    const caught = await firstRejected(cwd, source, await record(name, model.seeds, mutant))
+    if (caught === undefined)
+      throw new Error(`the model accepts ${mutant.file} with "${mutant.to}" for "${mutant.from}"`)
+    lines.push(`rejected a mutant of ${mutant.file} at ${caught.where}`)
+  }
+  return lines
+}
+
+/** Each claim echoes `holds:` or `fails:` before z3 looks for a counterexample. */
+export async function checkArithmetic(file: string): Promise<string[]> {
+  const text = readFileSync(file, 'utf8')
+  for (const [, path, code] of text.matchAll(/^; code (\S+): (.*)/gm)) requireText(path!, code!, `update ${file}`)
+  const answers = [...(await output('z3', [file])).matchAll(/^((holds|fails): .*)\n(.*)/gm)]
+  if (answers.length !== text.match(/\(check-sat\)/g)?.length)
+    throw new Error(`z3 did not answer every claim of ${file}`)
+  return answers.map(([, claim, kind, answer]) => {
+    if (answer !== (kind === 'holds' ? 'unsat' : 'sat')) throw new Error(`z3 answers ${answer} to "${claim}"`)
+    return claim!.replace(/^fails:/, 'refuted as expected:')
+  })
+}

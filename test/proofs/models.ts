@@ -1,0 +1,88 @@
+import type { Model } from './types.ts'
+
+export const ARITHMETIC = 'consensus/chain/quorums.smt2'
+
+/** The runs of the real code for each model are in the file of the same name in `runs`. */
+export const MODELS: Readonly<Record<string, Model>> = {
+  lease: {
+    file: 'node/ops/maintenance/lease.pml',
+    bounds: { CALLERS: 4, TRIES: 1, FAULTS: 1 },
+    larger: { TRIES: 2, FAULTS: 2 },
+    traced: { TRIES: 12, FAULTS: 99 },
+    liveness: { CALLERS: 3 },
+    seeds: 100,
+    mutants: [
+      { file: 'node/ops/maintenance/turn.ts', from: 'isInTime && others.every(', to: 'isInTime || others.every(' },
+    ],
+  },
+  recovery: {
+    file: 'consensus/chain/recovery/recovery.pml',
+    bounds: { LIES: 2, CRASHES: 1 },
+    larger: { LIES: 3 },
+    traced: { LIES: 99, CRASHES: 99 },
+    liveness: { LIES: 1 },
+    seeds: 40,
+    mutants: [
+      {
+        file: 'consensus/chain/recovery/recoverer.ts',
+        from: 'voteFrom(state.height + 2)',
+        to: 'voteFrom(state.height + 1)',
+      },
+    ],
+  },
+  generations: {
+    file: 'node/mesh/cell/generations.pml',
+    bounds: { NODES: 3, GENERATIONS: 3, ENTRIES: 1 },
+    larger: { GENERATIONS: 4 },
+    traced: { GENERATIONS: 60, ENTRIES: 60 },
+    seeds: 15,
+    mutants: [
+      { file: 'node/mesh/cell/succession.ts', from: 'Number(time) - ownTime', to: 'ownTime - Number(time)' },
+      { file: 'node/mesh/cell/directory-swap.ts', from: 'await move(readyOf(directory), directory)', to: '' },
+    ],
+  },
+  restored: {
+    file: 'node/mesh/chain/restored.pml',
+    bounds: { HEIGHTS: 5, INDEXES: 3 },
+    larger: { HEIGHTS: 7, INDEXES: 4 },
+    traced: { HEIGHTS: 100, INDEXES: 100 },
+    seeds: 60,
+    mutants: [
+      { file: 'node/mesh/chain/validating.ts', from: 'wal.append(height + 2, [])', to: 'wal.append(height + 1, [])' },
+      { file: 'consensus/raft/lost-entries.ts', from: 'isVote && index < this.#had', to: 'false' },
+    ],
+  },
+  pins: {
+    file: 'node/files/pins/moving.pml',
+    bounds: { NODES: 3, MOVES: 2 },
+    larger: { MOVES: 4 },
+    traced: { MOVES: 60 },
+    liveness: { MOVES: 1 },
+    seeds: 60,
+    mutants: [{ file: 'node/files/pins/reconciler.ts', from: ' || !isHeldEnough(seen[at]!)', to: '' }],
+  },
+  folders: {
+    file: 'node/files/folders/versions.pml',
+    bounds: { DEVICES: 3, VERSIONS: 5 },
+    larger: { VERSIONS: 6 },
+    traced: { VERSIONS: 60 },
+    seeds: 12,
+    mutants: [
+      { file: 'node/files/folders/format/version.ts', from: 'next.access.hashes[index] !== hash', to: 'false' },
+    ],
+  },
+  agents: {
+    file: 'node/compute/agents/ownership.pml',
+    bounds: { NODES: 3, GENERATIONS: 3, LETTERS: 3 },
+    larger: { GENERATIONS: 4, LETTERS: 4 },
+    traced: { GENERATIONS: 100, LETTERS: 200 },
+    seeds: 12,
+    mutants: [
+      {
+        file: 'node/compute/agents/step-commands.ts',
+        from: 'agent?.generation !== item.generation',
+        to: 'agent === undefined',
+      },
+    ],
+  },
+}

@@ -1,0 +1,89 @@
+// The real `askToStop` and `endFinishedLeases`, whose reads and writes of labels are let through one at a time.
+import { LEASE_LABEL, LEASE_MS, leaseOf } from '../../../node/ops/maintenance/lease.ts'
+import { endFinishedLeases } from '../../../node/ops/maintenance/leases.ts'
+import { askToStop, releaseLease } from '../../../node/ops/maintenance/stop.ts'
+import { cellOf, NOW } from '../../helpers/stop-source.ts'
+
+const NODES = ['b', 'c']
+const READ_AFTER = { enter: 'look', write: 'reread', leave: 'check' }
+
+// The pauses between two tries are real, so they are made as short as possible.
+Math.random = () => 0
+
+/** A caller whose next call waits in `next`. */
+function callerOf(shared, number) {
+  const caller = { number, last: '', key: '', next: undefined, answer: 0, isHealthy: true, isBusy: false, wake() {} }
+  const gate = (step, call) =>
+    new Promise((resolve) => {
+      caller.next = { step, take: () => resolve(call()) }
+      caller.wake()
+    })
+  const source = {
+    ...shared,
+    status: async (peerId) => (peerId === 'a' && !caller.isHealthy ? undefined : shared.status(peerId)),
+    members: () => gate(READ_AFTER[caller.last] ?? 'survey', shared.members),
+    label(peerId, key, value) {
+      const call = () => shared.label(peerId, key, value)
+      if (key === LEASE_LABEL) return gate(value === null ? 'erase' : 'write', call)
+      if (value !== null) caller.key = key
+      // The model has no expired turn labels, so their removal is no step.
+      return key === caller.key ? gate(value === null ? 'leave' : 'enter', call) : call()
+    },
+  }
+  const ask = async () => {
+    if (number === 0) return void (await endFinishedLeases(source, await source.members()))
+    const question = { peer: NODES[Number(number === 2)], allowPause: false, dryRun: false }
+    caller.answer = (await askToStop(source, question)).isStable ? 4 : 8
+  }
+  const until = (action) => new Promise((resolve) => ((caller.wake = resolve), action()))
+  const begin = () => {
+    Object.assign(caller, { last: '', isBusy: true })
+    return until(() => ask().then(() => ((caller.isBusy = false), caller.wake())))
+  }
+  return Object.assign(caller, { begin, until })
+}
+
+export default async function run(dice, note) {
+  let now = NOW
+  const { source, labels } = cellOf({ now: () => now })
+  // No node restarts, so its uptime grows with the clock.
+  const { status } = source
+  source.status = async (peerId) => ({ ...(await status(peerId)), uptimeSeconds: 1000 + (now - NOW) / 1000 })
+  const callers = [0, 1, 2, 3].map((number) => callerOf(source, number))
+  for (const caller of callers) await caller.begin()
+  const leases = () => NODES.map((name) => leaseOf(labels[name][LEASE_LABEL]))
+  const hasExpired = () => leases().some((lease) => lease?.untilMs <= now)
+  const isInTurn = ({ next }) => next !== undefined && !['survey', 'enter', 'check'].includes(next.step)
+  const hasTurnLabel = ({ key }) => NODES.some((name) => key in labels[name])
+  const deadInTurn = []
+  let caller = callers[1]
+  for (let count = 0; count < 150; count++, now++) {
+    const node = leases().findIndex(Boolean)
+    // A caller that waits to enter has read the clock for its turn label already.
+    const isQuiet = callers.every((one) => !isInTurn(one) && one.next?.step !== 'enter')
+    if (isQuiet && deadInTurn.length > 0) {
+      now += 30_000
+      for (const number of deadInTurn.splice(0)) note('lapse', [number])
+    } else if (node >= 0 && !hasExpired() && isQuiet && dice.chance(0.2)) {
+      now += LEASE_MS + 1000
+      note('expire')
+    } else if (node >= 0 && dice.chance(0.04)) {
+      await releaseLease(source, NODES[node])
+      note('release', [node])
+    }
+    if (dice.chance(0.3)) caller = dice.pick(callers)
+    const { next, number } = caller
+    if (next === undefined || (number === 0 && next.step === 'survey' && !hasExpired())) continue
+    caller.next = undefined
+    if (number > 0 && dice.chance(0.01)) {
+      if (hasTurnLabel(caller)) deadInTurn.push(number)
+      note('die', [number])
+      continue
+    }
+    Object.assign(caller, { last: next.step, isHealthy: next.step !== 'check' || dice.chance(0.7) })
+    await caller.until(next.take)
+    const view = leases().reduce((sum, lease, at) => sum + (lease ? 1 << at : 0), caller.answer)
+    note(next.step, next.step === 'check' ? [number, Number(caller.isHealthy)] : [number], view)
+    if (number === 0 && !caller.isBusy) await caller.begin()
+  }
+}
