@@ -4,6 +4,7 @@ import { auditCodecs } from './audit/index.ts'
 import { bftCodecs } from './bft/index.ts'
 import { blocksCodecs } from './blocks/index.ts'
 import { foldersCodecs } from './folders/index.ts'
+import { hostCodecs } from './host/index.ts'
 import { journalCodecs } from './journal/index.ts'
 import { jobsCodecs } from './jobs/index.ts'
 import { kvCodecs } from './kv/index.ts'
@@ -41,6 +42,7 @@ export const DECODERS: readonly Decoder[] = [
   ...bftCodecs,
   ...blocksCodecs,
   ...foldersCodecs,
+  ...hostCodecs,
   ...journalCodecs,
   ...jobsCodecs,
   ...kvCodecs,
