@@ -28,13 +28,13 @@ export function refusal(): string | undefined {
  * Runs a program where there is no network but `lo`, and no process but what it starts; all of them end with it.
  *
  * @param program - calls `answer`; its first argument is a directory of its own
- * @throws Error with what the program threw, or when it needs more than four minutes
+ * @throws Error with what the program threw, or when it needs more than `longestMs`
  */
-export async function onLoopbackOnly<T>(program: string, args: readonly string[]): Promise<T> {
+export async function onLoopbackOnly<T>(program: string, args: readonly string[], longestMs = LONGEST_MS): Promise<T> {
   const root = await mkdtemp(join(tmpdir(), 'k-peers-'))
   const command = [...UNSHARE, process.execPath, ...process.execArgv, program, root, ...args]
   const child = spawn('unshare', command, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
-  const late = setTimeout(() => child.kill('SIGKILL'), LONGEST_MS)
+  const late = setTimeout(() => child.kill('SIGKILL'), longestMs)
   try {
     return await answerOf<T>(child)
   } finally {

@@ -33,6 +33,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   content: async () => (await import('./content.ts')).benchContent,
   files: async () => (await import('./many-files.ts')).benchManyFiles,
   pins: async () => (await import('./pins.ts')).benchPins,
+  folders: async () => (await import('./folders.ts')).benchFolders,
   gateway: async () => (await import('./gateway.ts')).benchGateway,
   backup: async () => (await import('./backup.ts')).benchBackup,
   internet: async () => (await import('./internet.ts')).benchInternet,

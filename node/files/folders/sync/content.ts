@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Disk, Facts } from './disk.ts'
 
 /** The coarsest file times in use, those of FAT, count in steps of two seconds. */
 const RACY_MS = 2000
-const PARALLEL = 16
+const PARALLEL = 64
+/** The store holds a file in memory in pieces of 16 MiB, and two such pieces may be under way. */
+const PIECE_BYTES = 16 * 1024 * 1024
 
 /** The disk no longer has what the scan saw. The path is scanned and planned again. */
 export class Changed extends Error {
@@ -69,4 +72,13 @@ export async function inParallel<Item>(items: Item[], task: (item: Item) => Prom
   }
   await Promise.all(Array.from({ length: Math.min(PARALLEL, items.length) }, work))
   if (errors.length > 0) throw errors[0]
+}
+
+/** Lets many small files be transferred at once, but few large ones. */
+export class TransferBudget {
+  readonly #bytes = new Semaphore(2 * PIECE_BYTES)
+
+  run<T>(size: number, task: () => Promise<T>): Promise<T> {
+    return size === 0 ? task() : this.#bytes.run(task, undefined, Math.min(size, PIECE_BYTES))
+  }
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdir, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hashOf, inParallel, verified } from './content.ts'
+import { hashOf, inParallel, TransferBudget, verified } from './content.ts'
 import { ensureDirectory, moveUnlessTaken, realDisk as disk, reasonOf } from './disk.ts'
 import { MAX_ENTRIES, OWN_DIRECTORY, TOO_MANY_FILES } from './names.ts'
 import type { Skipped, StoredEntry, StoredFile, VersionReader } from './ports.ts'
@@ -48,6 +48,7 @@ class Extraction {
   readonly #target: string
   readonly #scratch: string
   readonly #signal: AbortSignal
+  readonly #budget = new TransferBudget()
   #entries = 0
 
   constructor(reader: VersionReader, target: string, signal: AbortSignal) {
@@ -105,7 +106,7 @@ class Extraction {
     const there = await disk.stat(path)
     const isDone =
       there === undefined
-        ? await this.#create(path, file)
+        ? await this.#budget.run(file.size, () => this.#create(path, file))
         : there.kind === 'file' && there.size === file.size && (await hashOf(disk.read(path, file.size))) === file.hash
     if (!isDone) throw new Error('something else already has its name, and was left as it is')
     this.result.files++

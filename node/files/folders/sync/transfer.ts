@@ -1,4 +1,4 @@
-import { Changed, inParallel, readUnchanged, verified } from './content.ts'
+import { Changed, inParallel, readUnchanged, TransferBudget, verified } from './content.ts'
 import { isAbsence, reasonOf } from './disk.ts'
 import type { Folder } from './folder.ts'
 import { conflictPath, MAX_DIRECTORY_ENTRIES, MAX_FILES, TOO_MANY_FILES, TOO_WIDE } from './names.ts'
@@ -10,7 +10,8 @@ import { DIRECTORY, nameOf, parentOf } from './tree.ts'
 import type { BaseEntry, LocalFile } from './tree.ts'
 import type { Writer } from './writer.ts'
 
-const BATCH_STEPS = 2000
+/** Other devices fetch one batch while the next one is prepared. */
+const BATCH_STEPS = 1000
 const BATCH_BYTES = 256 * 1024 * 1024
 
 type Work = LocalStep | RemoteStep
@@ -56,6 +57,7 @@ export class Transfer {
   readonly failures = new Map<string, string>()
   readonly #parts: Parts
   readonly #signal: AbortSignal
+  readonly #budget = new TransferBudget()
   readonly #heldBack = new Set<string>()
 
   constructor(parts: Parts, steps: Work[], signal: AbortSignal) {
@@ -230,7 +232,7 @@ export class Transfer {
   async #attempt(step: Work, task: () => Promise<void>): Promise<void> {
     this.#signal.throwIfAborted()
     try {
-      if (!this.#isHeldBack(step.path)) await task()
+      if (!this.#isHeldBack(step.path)) await this.#budget.run(bytesOf(step), task)
     } catch (error) {
       this.#signal.throwIfAborted()
       this.#heldBack.add(step.path)

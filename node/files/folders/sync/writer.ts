@@ -85,6 +85,7 @@ export class Writer {
 
   async makeDirectory(path: string): Promise<void> {
     await this.#checkFree(path)
+    await this.#folder.checkDirectories(parentOf(path))
     await this.#folder.disk.mkdir(this.#folder.at(path))
   }
 
@@ -105,8 +106,8 @@ export class Writer {
     const name = nameOf(path)
     if (decomposes && name !== name.normalize('NFD'))
       throw new Error('this disk would change the Unicode form of the name')
-    await this.#folder.checkDirectories(parentOf(path))
     if ((await disk.stat(this.#folder.at(path))) === undefined) return undefined
+    await this.#folder.checkDirectories(parentOf(path))
     if ((await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
     throw new Error('this disk cannot tell the name from another one in its directory')
   }
