@@ -13,6 +13,7 @@ import { content } from './files/content/feature.ts'
 import { etcd } from './state/etcd-api/feature.ts'
 import { folderHome } from './files/folders/home/feature.ts'
 import { folders } from './files/folders/feature.ts'
+import { folderMembers } from './files/folders/members/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
@@ -71,6 +72,7 @@ export const FEATURES: readonly Feature[] = [
   hosting,
   folderHome,
   folders,
+  folderMembers,
   gateway,
   pinning,
   kubo,

@@ -59,6 +59,15 @@ export interface Feature<Provided = unknown> {
   service?: Load<{ create: CreateFeature<NodeContext, Provided> }>
   /** Withdraws what a member has issued. It is called on the node that has removed the member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
+  /** Returns what a person must still do about a member that was removed as stolen. */
+  adviseOnStolen?(node: NodeContext, peerId: string): Promise<string[]>
+  /** Serves `invite --folder`. `issue` makes a ticket with these rights, and returns its expiry in Unix milliseconds. */
+  inviteToFolder?(
+    node: NodeContext,
+    request: { folder: string; as: 'owner' | 'writer' | 'reader' },
+    issue: (rights: string[]) => Promise<number>,
+    signal: AbortSignal,
+  ): Promise<void>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
   /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */

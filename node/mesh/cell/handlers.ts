@@ -63,5 +63,8 @@ async function remove(node: NodeContext, { peer, reason, stolen }: ParamsOf<type
     const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
     throw new CodedError(codeOf(error), message, { hint: `run \`kairos member rm ${removal.peerId} --stolen\`` })
   }
-  return removal
+  const advice: string[] = []
+  if (stolen === true)
+    for (const feature of allFeatures()) advice.push(...((await feature.adviseOnStolen?.(node, removal.peerId)) ?? []))
+  return advice.length === 0 ? removal : { ...removal, advice }
 }

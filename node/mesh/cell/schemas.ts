@@ -101,7 +101,12 @@ export const grantDocument = member
   })
   .meta({ id: 'GrantDocument' })
 export type GrantDocument = z.output<typeof grantDocument>
-export const removalDocument = member.extend({ reason: z.string() }).meta({ id: 'RemovalDocument' })
+export const removalDocument = member
+  .extend({
+    reason: z.string(),
+    advice: z.array(z.string()).exactOptional().describe('What is left to do about a stolen member'),
+  })
+  .meta({ id: 'RemovalDocument' })
 export type RemovalDocument = z.output<typeof removalDocument>
 export const labelDocument = member
   .extend({ key: z.string(), value: z.string().nullable() })

@@ -95,8 +95,9 @@ function columns({ counts, isLeader, isSelf, behind, isActive, ...member }: Cell
   ]
 }
 
-export function removalText({ peerId, name }: RemovalDocument): string {
-  return `removed ${printable(name === peerId ? peerId : `${name} (${peerId})`)}; its key can no longer connect`
+export function removalText({ peerId, name, advice = [] }: RemovalDocument): string {
+  const removed = `removed ${name === peerId ? peerId : `${name} (${peerId})`}; its key can no longer connect`
+  return [removed, ...advice].map((line) => printable(line)).join('\n')
 }
 
 export function grantText({ name, needUpgrade }: GrantDocument): string {

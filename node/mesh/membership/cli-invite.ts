@@ -12,6 +12,8 @@ interface Flags {
   cell?: string
   rights?: Right[]
   allow?: string[]
+  folder?: string
+  as?: 'owner' | 'writer' | 'reader'
   expires?: number
   uses?: number
 }
@@ -28,6 +30,12 @@ export const register: Register = (program, io) => {
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
     .option('--allow <rights...>', 'limit a light node to these rights, each as ACTION or ACTION:PREFIX')
+    .addOption(
+      new Option('--folder <folder>', 'invite a light node that is limited to this folder').implies({ role: 'light' }),
+    )
+    .addOption(
+      new Option('--as <role>', 'its role in the folder; writer by default').choices(['owner', 'writer', 'reader']),
+    )
     .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
     .action(async ({ expires, ...flags }: Flags) => {
@@ -44,6 +52,7 @@ export const register: Register = (program, io) => {
     command,
     'kairos invite --role light',
     'kairos invite --role light --allow signal.write kv.read:config/',
+    'kairos invite --folder photos --as reader',
     'kairos invite --role full --for 2h --uses 3',
   )
 }

@@ -1,11 +1,14 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { Guests } from './guests.ts'
 import { checkAddresses } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
-import { inviteMember } from './routes.ts'
+import { inviteMember, type InviteDocument } from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { role } = node.membership.self
@@ -18,7 +21,33 @@ export function create(node: NodeContext): RunningFeature {
     },
     stop: async () => guests?.stop(),
     answers: { issuers: () => answerIssuers(node) },
-    handlers: [serve(inviteMember, ({ params }) => node.operations.invite(params))],
+    handlers: [serve(inviteMember, ({ params, signal }) => inviteWithFolder(node, params, signal))],
     checks: async () => [await checkAddresses(node)],
   }
+}
+
+async function inviteWithFolder(
+  node: NodeContext,
+  { folder, as, ...request }: ParamsOf<typeof inviteMember>,
+  signal: AbortSignal,
+): Promise<InviteDocument> {
+  if (folder === undefined) {
+    if (as === undefined) return node.operations.invite(request)
+    throw new CodedError('E_INVALID_INPUT', '--as gives a role in a folder', { hint: 'add --folder FOLDER' })
+  }
+  const { self } = node.membership
+  if (request.role !== 'light' || (request.uses ?? 1) !== 1 || (request.cell ?? self.cell) !== self.cell)
+    throw new CodedError('E_INVALID_INPUT', 'a ticket for a folder admits one light node to this cell', {
+      hint: 'leave out --role, --uses and --cell, or use `kairos folder share` after the node has joined',
+    })
+  const feature = allFeatures().find((one) => one.inviteToFolder !== undefined)
+  if (feature?.roles?.includes(self.role) !== true)
+    throw new CodedError('E_NOT_IN_ROLE', `a ${self.role} node has no folders`, { hint: 'use a device that owns it' })
+  let document: InviteDocument | undefined
+  const issue = async (rights: string[]): Promise<number> => {
+    document = await node.operations.invite({ ...request, allow: [...rights, ...(request.allow ?? [])] })
+    return Date.parse(document.expires)
+  }
+  await feature.inviteToFolder!(node, { folder, as: as ?? 'writer' }, issue, signal)
+  return document!
 }

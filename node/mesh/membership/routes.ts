@@ -44,7 +44,10 @@ export const inviteMember = defineRoute({
   path: '/api/v1/invite',
   policy: 'admin',
   summary: 'Creates a ticket that lets other nodes join the mesh.',
-  params: inviteRequest,
+  params: inviteRequest.extend({
+    folder: z.string().min(1).max(64).exactOptional().describe('Limits a light node to this folder, and shares it'),
+    as: z.enum(['owner', 'writer', 'reader']).exactOptional().describe('Its role in the folder; writer by default'),
+  }),
   answers: { document: inviteDocument },
 })
 

@@ -1,0 +1,15 @@
+import { defineFeature, type Feature } from '../../../base/host/feature.ts'
+import { hasStoredState } from '../../../base/host/stored-state.ts'
+import type { Invitations } from './service.ts'
+
+export const STORE = 'folder-invitations'
+
+/** Connects folders with membership: `invite --folder`, and the folders that a stolen member can still open. */
+export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
+  name: 'folder-members',
+  roles: ['full', 'light'],
+  service: () => import('./service.ts'),
+  onDemand: { paths: [], isNeeded: (node) => hasStoredState(node, STORE) },
+  inviteToFolder: async (node, ...given) => (await node.load(folderMembers)).invite(...given),
+  adviseOnStolen: async (node, peerId) => (await import('./stolen.ts')).adviceAbout(node, peerId),
+})
