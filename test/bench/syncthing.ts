@@ -31,7 +31,9 @@ export async function twoSyncthings(root: string) {
   const sides = [0, 1].map((side) => {
     const [home, directory] = [join(root, `syncthing-${side}`), join(root, `syncthing-files-${side}`)]
     mkdirSync(join(directory, '.stfolder'), { recursive: true })
-    execFileSync('syncthing', ['generate', `--home=${home}`, '--no-default-folder', '--skip-port-probing'], { stdio: 'ignore' })
+    execFileSync('syncthing', ['generate', `--home=${home}`, '--no-default-folder', '--skip-port-probing'], {
+      stdio: 'ignore',
+    })
     const id = execFileSync('syncthing', ['serve', `--home=${home}`, '--device-id'], { encoding: 'utf8' }).trim()
     return { home, directory, id, address: `tcp://127.0.0.1:${22_000 + side}`, gui: `127.0.0.1:${8384 + side}` }
   })
