@@ -42,6 +42,7 @@ export class BlockStore implements Blockstore {
   readonly #init: BlockStoreInit
   readonly #shelf: BlockStorage
   readonly #inFlight = new Semaphore(IN_FLIGHT_BYTES)
+  #deletions = 0
   /** how many blocks were asked for */
   reads = 0
 
@@ -118,8 +119,12 @@ export class BlockStore implements Blockstore {
     if (bytes.byteLength > maxBlockBytes) throw tooLarge(cid, bytes.byteLength, maxBlockBytes)
     if (isIdentity(cid)) return cid
     requireCheckable(cid)
-    const makeRoom = options?.makeRoom === false ? undefined : this.#init.makeRoom
-    const put = (): Promise<void> => this.#shelf.put(cid, bytes, options?.isDeferred)
+    let deletions = 0
+    const put = (): Promise<void> => {
+      deletions = this.#deletions
+      return this.#shelf.put(cid, bytes, options?.isDeferred)
+    }
+    const makeRoom = options?.makeRoom === false ? undefined : (): Promise<boolean> => this.#makeRoom(deletions)
     await withRoom(() => this.#inOrder(bytes.byteLength, put), makeRoom, options?.signal)
     return cid
   }
@@ -157,12 +162,15 @@ export class BlockStore implements Blockstore {
     options?.signal?.throwIfAborted()
     if (isIdentity(cid)) return
     await this.#inOrder(0, () => this.#shelf.delete(cid))
+    this.#deletions += 1
   }
 
   /** As `delete`, in one batch. @param cids - must be distinct blocks */
   async deleteAll(cids: readonly CID[]): Promise<void> {
     const stored = cids.filter((cid) => !isIdentity(cid))
-    if (stored.length > 0) await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
+    if (stored.length === 0) return
+    await this.#inOrder(0, () => this.#shelf.deleteAll(stored))
+    this.#deletions += 1
   }
 
   async *deleteMany(source: Iterable<CID> | AsyncIterable<CID>, options?: AbortOptions): AsyncGenerator<CID> {
@@ -171,6 +179,18 @@ export class BlockStore implements Blockstore {
       await this.delete(cid, options)
       return cid
     })
+  }
+
+  /** Returns whether a write that was refused after so many deletions should be tried again. */
+  async #makeRoom(deletions: number): Promise<boolean> {
+    const { makeRoom } = this.#init
+    if (makeRoom === undefined) return false
+    // Blocks that are being written count towards the quota, but a sweep sees them only when they are stored.
+    await this.#inOrder(IN_FLIGHT_BYTES, async () => {})
+    if (this.#deletions !== deletions || (await makeRoom())) return true
+    // Another writer's sweep may have left nothing for this one to free.
+    await this.#inOrder(IN_FLIGHT_BYTES, async () => {})
+    return this.#deletions !== deletions
   }
 
   /** Puts and deletes wait in one line, so that none overtakes an earlier one of the same block. */

@@ -138,6 +138,25 @@ describe('BlockStore', () => {
     })
   }
 
+  it('makes room only when the blocks that fill it are stored, so that a sweep can see them', async () => {
+    const blocks = await randomBlocks(6, LARGE)
+    const makeRoom = async () => {
+      const stored = await store.list({ limit: 10 })
+      await store.deleteAll(stored.map(({ cid }) => cid))
+      return stored.length > 0
+    }
+    const store = await openStore({ quotaBytes: 5 * LARGE, makeRoom })
+    await Promise.all(blocks.map(({ cid, bytes }) => store.put(cid, bytes)))
+    expect(await store.usedBytes()).to.equal(LARGE)
+  })
+
+  it('writes again when somebody else has made the room', async () => {
+    const [first, second] = await randomBlocks(2, SMALL)
+    const store = await openStore({ quotaBytes: SMALL, makeRoom: () => store.delete(first!.cid).then(() => false) })
+    for (const { cid, bytes } of [first!, second!]) await store.put(cid, bytes)
+    expect(await holds(store, second!)).to.equal(true)
+  })
+
   it('has a deferred block at once, and after it is put again and the store is reopened', async () => {
     const [store, block] = [await openStore(), await blockOf(randomBytes(SMALL))]
     await store.put(block.cid, block.bytes, { isDeferred: true })
