@@ -9,6 +9,7 @@ import { bundle } from '../bundle.js'
 import { buildPage } from '../page.js'
 import { raiseAlert } from './alert.ts'
 import { documentOf } from './document.ts'
+import { keepExampleFolder } from './example-folder.ts'
 import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
@@ -88,9 +89,10 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
       const submitted = pinned.then(() => runExampleJob(nodes[0]!, either))
+      const kept = pinned.then(() => keepExampleFolder(nodes[0]!, nodes[1]!, root, either))
       await watch(mesh, options.for, stop.signal)
       over.abort()
-      await Promise.all([submitted, alerted])
+      await Promise.all([submitted, alerted, kept])
     }
     return 0
   } catch (error) {

@@ -3,6 +3,7 @@ import { deChain } from './de-chain.ts'
 import { deClock } from './de-clock.ts'
 import { deCoherence } from './de-coherence.ts'
 import { deContent } from './de-content.ts'
+import { deFolders } from './de-folders.ts'
 import { deJournal } from './de-journal.ts'
 import { deLearn } from './de-learn.ts'
 import { deMesh } from './de-mesh.ts'
@@ -23,6 +24,7 @@ export const de = {
   ...deMesh,
   ...deCoherence,
   ...deContent,
+  ...deFolders,
   ...deChain,
   ...deJournal,
   // The frame

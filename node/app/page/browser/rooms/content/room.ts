@@ -6,6 +6,7 @@ import { get, list } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import './folders.ts'
 import './models.ts'
 import './pin.ts'
 import './plans.ts'
@@ -53,6 +54,7 @@ export default class ContentRoom extends Room {
         ${this.canChange ? this.#adding() : nothing}
       </header>
       <content-uploads></content-uploads>
+      <synced-folders .canChange=${this.canChange}></synced-folders>
       ${this.#links()}
       <input
         type="search"
@@ -115,12 +117,13 @@ export default class ContentRoom extends Room {
   #row(pin: PinStatusDocument): TemplateResult {
     const { cid, name, copies } = pin
     const holders = copies.filter(({ status }) => status === 'pinned').map(({ name }) => name)
+    const hosts = pin.hosts?.flatMap(({ host, state }) => (state === 'held' ? host : [])) ?? []
     const lacking = copies.find(({ status }) => status !== 'pinned')
     const tone = holders.length === copies.length ? 'good' : lacking?.status.endsWith('_error') ? 'bad' : 'watch'
     return html`<tr>
       <th scope="row"><button class="link" @click=${() => this.#open(cid)}>${name || t('without a name')}</button></th>
       <td><span class=${tone}>${t('{0} of {1}', holders.length, copies.length)}</span></td>
-      <td class="wide">${holders.join(', ')}</td>
+      <td class="wide">${[...holders, ...hosts].join(', ')}</td>
       <td class="wide"><code title=${cid}>${shortCid(cid)}</code></td>
     </tr>`
   }
