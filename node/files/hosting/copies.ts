@@ -1,6 +1,6 @@
 import type { Tree } from '../../../consensus/cell-state/index.ts'
+import type { HostedCopy } from '../pins/index.ts'
 import { copies, type Report } from './commands.ts'
-import type { HostedCopy } from './schemas.ts'
 
 export interface CopyRow extends Report {
   subject: string

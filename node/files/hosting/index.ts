@@ -1,5 +1,3 @@
 // What other features may import from this one.
 export { copiesOf } from './copies.ts'
 export { hosting } from './feature.ts'
-export { cellName, hostedCopy, type HostedCopy } from './schemas.ts'
-export { hostedCopyText } from './text.ts'

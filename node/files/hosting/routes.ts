@@ -1,7 +1,8 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
-import { cellName, guestDocument, hostingDocument } from './schemas.ts'
+import { cellName } from '../pins/index.ts'
+import { guestDocument, hostingDocument } from './schemas.ts'
 
 export const showHosting = defineRoute({
   method: 'GET',

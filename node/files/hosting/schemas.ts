@@ -1,23 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime } from '../../base/http/shapes.ts'
 
-export const cellName = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'give the name of a cell, such as beta')
-
-export const hostedCopy = z
-  .object({
-    host: z.string().describe('The cell that keeps the copy'),
-    state: z.enum(['fetching', 'held', 'full', 'refused', 'unreachable', 'failed']),
-    message: z.string().describe('Why the copy is not held; may be empty'),
-    since: isoTime,
-    proven: isoTime.nullable().describe('When the copy last passed an audit'),
-    fault: z
-      .object({ at: isoTime, message: z.string() })
-      .nullable()
-      .describe('When the host last lost, altered or rolled back something, even if that is mended'),
-  })
-  .meta({ id: 'HostedCopy' })
-export type HostedCopy = z.output<typeof hostedCopy>
-
 export const guestDocument = z
   .object({
     cell: z.string(),

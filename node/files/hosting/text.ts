@@ -1,17 +1,5 @@
 import { counted, humanDuration, humanSize, printable, table } from '../../base/cli/text.ts'
-import type { GuestDocument, HostedCopy, HostingDocument } from './schemas.ts'
-
-/** For example `at beta: held, proven 3h ago`. */
-export function hostedCopyText({ host, state, message, proven, fault }: HostedCopy, now: number): string {
-  const ago = (time: string): string => `${humanDuration(Math.max(0, now - Date.parse(time)) / 1000)} ago`
-  const parts = [
-    `at ${host}: ${state}`,
-    message === '' ? '' : ` (${message})`,
-    proven === null ? '' : `, proven ${ago(proven)}`,
-    fault === null || fault.message === message ? '' : `; ${ago(fault.at)}, ${fault.message}`,
-  ]
-  return printable(parts.join(''))
-}
+import type { GuestDocument, HostingDocument } from './schemas.ts'
 
 export function allowedText({ cell, spaceBytes, usedBytes, retainSeconds }: GuestDocument): string {
   const kept = `what it releases stays for ${humanDuration(retainSeconds)}`

@@ -1,5 +1,5 @@
 import type { HostedHead, KeptHead } from '../../../protocols/host/index.ts'
-import type { HostedCopy } from './schemas.ts'
+import type { HostedCopy } from '../pins/index.ts'
 
 /** What a host is to keep of one pin or folder. */
 export interface Wanted {

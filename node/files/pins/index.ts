@@ -9,6 +9,7 @@ export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli-f
 export { showWaiting } from './cli-waiting.ts'
 export { claimDocumentOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
+export { cellName, type HostedCopy } from './hosted-copies.ts'
 export { utf8Of } from './import-lines.ts'
 export {
   current,

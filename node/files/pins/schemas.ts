@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
-import { cellName, hostedCopy } from '../hosting/index.ts'
+import { cellName, hostedCopy } from './hosted-copies.ts'
 
 /** The bounds of what a caller may send. The cell decides what its state accepts. */
 export const pinName = lineOfText(255)

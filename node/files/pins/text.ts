@@ -12,7 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
-import { hostedCopyText } from '../hosting/index.ts'
+import { hostedCopyText } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
 export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary): string {

@@ -55,7 +55,9 @@ class FolderDetails extends Room {
   readonly #status = new Live(this, (signal) => get<typeof showFolder>(this.#path(''), {} as never, signal), {
     everyMs: 15_000,
   })
-  readonly #history = new Live(this, (signal) => get<typeof folderHistory>(this.#path('/versions'), {} as never, signal))
+  readonly #history = new Live(this, (signal) =>
+    get<typeof folderHistory>(this.#path('/versions'), {} as never, signal),
+  )
 
   #path(end: string): never {
     return `/api/v1/folders/${encodeURIComponent(this.folder.name)}${end}` as never
@@ -104,7 +106,9 @@ class SyncedFolders extends Room {
     const details = keyed(`${version} ${state === 'paused'}`, html`<folder-details .folder=${folder}></folder-details>`)
     return html`<li>
       <h3>${name} <span class=${tone}>${text}</span></h3>
-      <p class="quiet"><code>${directory}</code> · ${t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))}</p>
+      <p class="quiet">
+        <code>${directory}</code> · ${t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))}
+      </p>
       ${
         pending.files === 0
           ? nothing
@@ -120,7 +124,8 @@ class SyncedFolders extends Room {
   }
 
   #switch({ name, state }: FolderRow): TemplateResult {
-    const [verb, label] = state === 'paused' ? ['resume', t('Accept the changes and resume')] : ['pause', t('Pause syncing')]
+    const [verb, label] =
+      state === 'paused' ? ['resume', t('Accept the changes and resume')] : ['pause', t('Pause syncing')]
     const run = async (): Promise<void> => {
       await this.#action.run(() => post(`/api/v1/folders/${encodeURIComponent(name)}/${verb}`, {}))
       this.#folders.refresh()
