@@ -69,6 +69,11 @@ export const MODELS: Readonly<Record<string, Model>> = {
     seeds: 12,
     mutants: [
       { file: 'node/files/folders/format/version.ts', from: 'next.access.hashes[index] !== hash', to: 'false' },
+      {
+        file: 'node/files/folders/device/sharing.ts',
+        from: '[identityOf(), ...keyring.identities]',
+        to: 'keyring.identities',
+      },
     ],
   },
   agents: {

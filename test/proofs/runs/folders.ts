@@ -1,7 +1,9 @@
 // The real versions, access lists and keyrings, with real signatures and encryption. The head is a variable here.
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import { setRole } from '../../../node/files/folders/device/sharing.ts'
 import * as format from '../../../node/files/folders/format/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
+import { NEVER } from '../../helpers/pin-fixtures.ts'
 
 const KEYS = await Promise.all([1, 2, 3].map((seed) => generateKeyPairFromSeed('Ed25519', Buffer.alloc(32, seed))))
 const PEERS = KEYS.map((key) => peerIdOf(key.publicKey.raw))
@@ -36,11 +38,17 @@ class Folder {
     this.view = readers + 8 * (identities.length - 1) + 512 * (head.sequence - 1)
   }
 
-  async withRole(device, { access }, peerId, role) {
-    const keyring = await format.openKeyring(this.get, access, this.recovery)
-    if (role === undefined) keyring.identities = [format.identityOf(), ...keyring.identities]
-    const members = [...access.members.filter((one) => one.peerId !== peerId), ...(role ? [{ peerId, role }] : [])]
-    return format.writeAccess(this.put, KEYS[device], access, members, keyring)
+  /** Runs the real `setRole`. A device that is no owner cheats, and passes its own check as one. */
+  async withRole(device, base, peerId, role) {
+    const keyring = await format.openKeyring(this.get, base.access, this.recovery)
+    const owner = base.access.members.find((member) => member.role === 'owner' && member.peerId !== peerId)
+    const node = { privateKey: KEYS[device], membership: { self: owner } }
+    // Only another device could remove the last owner, and it has no right to.
+    if (owner === undefined) return format.writeAccess(this.put, KEYS[device], base.access, [], keyring)
+    let access
+    const amend = async (_version, draft) => ({ access } = await draft(this))
+    await setRole(node, { open: async () => ({ version: base, keyring }), amend }, { peerId, role }, NEVER)
+    return access
   }
 
   /** Makes the checks of the home cell, and swaps the head if they pass. */
