@@ -3,13 +3,15 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { Lost, WINDOW, type Connection, type Inbox, type Item } from './connection.ts'
 import type { Session } from './session.ts'
-import type { CallOptions, MethodInfo, Stream } from './types.ts'
+import type { CallOptions, Dial, MethodInfo, Stream } from './types.ts'
 
 /** A call is given up when this many attempts in a row have brought nothing. */
 const MAX_ATTEMPTS = 8
 const RETRY_PAUSE_MS = 100
 /** The node is stopping, or has dropped a watcher that fell behind. Neither is the call's fault. */
 const INTERRUPTIONS = ['E_STOPPING', 'E_KV_SLOW']
+/** The positions in these streams are those of one node, so they cannot resume at another. */
+const OF_ONE_NODE = ['events', 'journal']
 
 /** One call of a program. It may span several connections. */
 export class Call {
@@ -22,6 +24,9 @@ export class Call {
   /** A read can be repeated until it has delivered something, and afterwards if the node has said where to resume. */
   #isRepeatable: boolean
   #attempts = 0
+  /** The node that has sent a part of the answer. */
+  #source: Dial | undefined
+  #nodesWithoutQuorum = 0
 
   constructor(session: Session, method: MethodInfo, params: object, { signal }: CallOptions) {
     this.#session = session
@@ -74,6 +79,7 @@ export class Call {
       signal.throwIfAborted()
       // Nothing has been sent yet, so even a write may wait for the next connection.
       if (connection.isClosed) continue
+      this.#checkSource(connection)
       const inbox = connection.start(this.#method.name, this.#params)
       const onAbort = (): void => {
         connection.cancel(inbox)
@@ -83,7 +89,8 @@ export class Call {
       try {
         return yield* this.#read(connection, inbox)
       } catch (error) {
-        this.#checkRepeatable(error)
+        if (this.#isForNextNode(error)) connection.close()
+        else this.#checkRepeatable(error)
       } finally {
         signal.removeEventListener('abort', onAbort)
         connection.cancel(inbox)
@@ -97,6 +104,7 @@ export class Call {
       const step = await inbox.next()
       this.#signal.throwIfAborted()
       if ('result' in step) return this.#answer === 'document' ? yield step.result : undefined
+      this.#source = connection.dial
       if (count % (WINDOW / 2) === 0) connection.notify('rpc.ack', { id: inbox.id, items: WINDOW / 2 })
       yield* this.#unpack(step.item)
     }
@@ -109,6 +117,20 @@ export class Call {
     if (values.length > 0) this.#isRepeatable = false
     if (resume !== undefined) [this.#params, this.#isRepeatable] = [{ ...this.#params, ...resume }, true]
     return values
+  }
+
+  #checkSource({ dial }: Connection): void {
+    const { name } = this.#method
+    if (this.#source === undefined || this.#source === dial || !OF_ONE_NODE.includes(name)) return
+    throw new CodedError('E_NODE_UNREACHABLE', `the node that streamed ${name} was lost`, {
+      hint: `each node has its own ${name}; call the method again to read from the node that the client uses now`,
+    })
+  }
+
+  /** A node without a quorum has changed nothing, so even a write may be sent to the next node. */
+  #isForNextNode(error: unknown): boolean {
+    if (codeOf(error) !== 'E_NO_QUORUM' || (this.#source !== undefined && !this.#isRepeatable)) return false
+    return ++this.#nodesWithoutQuorum < this.#session.nodes
   }
 
   #checkRepeatable(error: unknown): void {

@@ -6,6 +6,8 @@ import type { Dial, Wire } from './types.ts'
 export const WINDOW = 256
 /** A connection is given up when it has been silent for two pings. */
 const PING_EVERY_MS = 15_000
+/** A client that has another node to turn to gives up sooner. */
+export const FAILOVER_PING_MS = 3000
 
 export interface Item {
   rows?: unknown[]
@@ -59,16 +61,22 @@ export class Inbox {
 /** One JSON-RPC connection. It never reconnects. */
 export class Connection {
   isClosed = false
+  /** Connections with the same `dial` lead to the same node. */
+  readonly dial: Dial
   readonly #calls = new Map<number, Inbox>()
   #wire: Wire | undefined
   #lastId = 0
   #silentPings = 0
   #pinger: ReturnType<typeof setInterval> | undefined
 
-  static async open(dial: Dial): Promise<Connection> {
-    const connection = new Connection()
+  private constructor(dial: Dial) {
+    this.dial = dial
+  }
+
+  static async open(dial: Dial, pingMs = PING_EVERY_MS): Promise<Connection> {
+    const connection = new Connection(dial)
     connection.#wire = await dial({ onMessage: (text) => connection.#receive(text), onClose: () => connection.close() })
-    if (!connection.isClosed) connection.#pinger = setInterval(() => connection.#ping(), PING_EVERY_MS)
+    if (!connection.isClosed) connection.#pinger = setInterval(() => connection.#ping(), pingMs)
     return connection
   }
 

@@ -19,7 +19,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   const paths = resolvePaths({ path: options.path })
   const token = options.token ?? (async () => (await readApiFiles(paths)).token)
   const mayBeOutdated = options.token === undefined
-  return openMesh((events) => dialLocal(paths, events), { ...options, token, mayBeOutdated })
+  return openMesh([(events) => dialLocal(paths, events)], { ...options, token, mayBeOutdated })
 }
 
 async function dialLocal(paths: Paths, events: WireEvents): Promise<Wire> {

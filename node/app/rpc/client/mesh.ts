@@ -17,17 +17,19 @@ export interface Client {
 
 export type Mesh = Methods & Client
 
-/** Connects to the node at `url` over a WebSocket. In Node, the default is the socket of the local node. */
+/** Connects to a node at `url` over a WebSocket. In Node, the default is the socket of the local node. */
 export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   const { url, token } = options
   if (url === undefined) throw new CodedError('E_USAGE', 'a browser has no local socket, so connect() needs a url')
-  if (token === undefined) throw new CodedError('E_TOKEN_NEEDED', `a token is needed to connect to ${url}`)
-  return openMesh(dialWebSocket(url), { ...options, token })
+  const urls = [...new Set([url].flat())]
+  if (urls.length === 0) throw new CodedError('E_USAGE', 'the list of urls is empty')
+  if (token === undefined) throw new CodedError('E_TOKEN_NEEDED', `a token is needed to connect to ${urls.join(', ')}`)
+  return openMesh(urls.map(dialWebSocket), { ...options, token })
 }
 
 /** The node names its methods, so the client needs no table of its own and works with other versions. */
-export async function openMesh(dial: Dial, options: SessionOptions): Promise<Mesh> {
-  const session = new Session(dial, options)
+export async function openMesh(dials: readonly Dial[], options: SessionOptions): Promise<Mesh> {
+  const session = new Session(dials, options)
   try {
     const { methods } = await (await session.open()).ask<{ methods: MethodInfo[] }>('rpc.methods', {})
     return meshOf(session, methods)

@@ -1,7 +1,7 @@
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
-import { Connection, NodeError, WINDOW } from './connection.ts'
+import { Connection, FAILOVER_PING_MS, NodeError, WINDOW } from './connection.ts'
 import type { ConnectOptions, Dial } from './types.ts'
 
 const RECONNECT_MS = 60_000
@@ -18,7 +18,7 @@ export interface SessionOptions extends ConnectOptions {
 
 /** Keeps an authenticated connection and a valid token. */
 export class Session {
-  readonly #dial: Dial
+  readonly #dials: readonly Dial[]
   readonly #options: SessionOptions
   readonly #closing = new AbortController()
   #token: SessionOptions['token']
@@ -26,8 +26,8 @@ export class Session {
   #connecting: Promise<Connection> | undefined
   #renewal: ReturnType<typeof setTimeout> | undefined
 
-  constructor(dial: Dial, options: SessionOptions) {
-    this.#dial = dial
+  constructor(dials: readonly Dial[], options: SessionOptions) {
+    this.#dials = dials
     this.#options = options
     this.#token = options.token
   }
@@ -36,10 +36,31 @@ export class Session {
     return this.#closing.signal
   }
 
-  /** Makes one attempt to connect. */
+  get nodes(): number {
+    return this.#dials.length
+  }
+
+  /** Tries each node once. The node that was just lost comes last. */
   async open(): Promise<Connection> {
+    const next = this.#dials.indexOf(this.#current?.dial as Dial) + 1
+    const errors: unknown[] = []
+    for (const dial of [...this.#dials.slice(next), ...this.#dials.slice(0, next)]) {
+      try {
+        return await this.#openAt(dial)
+      } catch (error) {
+        this.closed.throwIfAborted()
+        errors.push(error)
+      }
+    }
+    if (errors.length === 1) throw errors[0]
+    const message = `no node answers: ${errors.map(messageOf).join('; ')}`
+    const hint = 'check that a node runs; a web page also needs its origin in api.cors_origins'
+    throw errors.find((error) => !isTransient(error)) ?? new CodedError('E_NODE_UNREACHABLE', message, { hint })
+  }
+
+  async #openAt(dial: Dial): Promise<Connection> {
     const token = typeof this.#token === 'string' ? this.#token : await this.#token()
-    const connection = await Connection.open(this.#dial)
+    const connection = await Connection.open(dial, this.nodes > 1 ? FAILOVER_PING_MS : undefined)
     try {
       await this.#authenticate(connection, token)
       return (this.#current = connection)

@@ -1,6 +1,9 @@
 export interface ConnectOptions {
-  /** The address of the API, such as `http://127.0.0.1:3333`. Without it, Node connects to the local node's socket. */
-  url?: string | undefined
+  /**
+   * The address of the API, such as `http://127.0.0.1:3333`, or the addresses of several nodes of one cell, which are
+   * tried in turn. Without it, Node connects to the local node's socket.
+   */
+  url?: string | readonly string[] | undefined
   /** The directory of the local node. The default is the same as for the `kairos` command. */
   path?: string | undefined
   /**

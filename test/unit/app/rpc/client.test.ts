@@ -66,6 +66,60 @@ describe('kairos-mesh/client', () => {
     expect(await failureOf(rows)).to.include({ code: 'E_NODE_UNREACHABLE' })
   })
 
+  describe('with several addresses', () => {
+    let other, both
+    beforeEach(async () => {
+      other = await startScene({ hasJournal: true })
+      both = await connect({ url: [other.url, scene.url], token: TOKEN })
+    })
+    afterEach(async () => {
+      both.close()
+      await other.stop()
+    })
+
+    it('moves to the next node when one stops, and resumes a watch there', async () => {
+      const changes = both.kv.watch()[Symbol.asyncIterator]()
+      await eventually('it watches', () => other.state.watchers === 1)
+      for (const node of [scene, other]) node.put('a')
+      expect((await changes.next()).value.key).to.equal('a')
+      await other.stop()
+      scene.put('b')
+      expect((await changes.next()).value.key).to.equal('b')
+      expect(await both.kv.put({ keys: ['c'] })).to.deep.equal({ revision: 3 })
+    })
+
+    it('does not resume the journal of one node in that of another', async () => {
+      const rows = both.journal()[Symbol.asyncIterator]()
+      await eventually('it follows', () => other.state.watchers === 1)
+      other.put('b')
+      await rows.next()
+      await other.stop()
+      const rest = failureOf(Array.fromAsync({ [Symbol.asyncIterator]: () => rows }))
+      expect((await rest).message).to.equal('the node that streamed journal was lost')
+    })
+
+    it('sends a write that found no quorum to each other node once', async () => {
+      other.state.hasQuorum = false
+      expect(await both.kv.put({ keys: ['a'] })).to.deep.equal({ revision: 1 })
+      scene.state.hasQuorum = false
+      expect(await failureOf(both.kv.put({ keys: ['b'] }))).to.include({ code: 'E_NO_QUORUM' })
+      expect([other.state.revision, scene.state.revision]).to.deep.equal([0, 1])
+    })
+
+    it('skips a node that is down, and reports a wrong token or names every address', async () => {
+      const url = [other.url, scene.url]
+      await other.stop()
+      const late = await connect({ url, token: TOKEN })
+      expect(await late.echo({ text: 'a' })).to.deep.equal({ text: 'a' })
+      late.close()
+      expect(await failureOf(connect({ url, token: 'wrong' }))).to.include({ code: 'E_UNAUTHORIZED' })
+      expect(await failureOf(connect({ url: [], token: TOKEN }))).to.include({ code: 'E_USAGE' })
+      await scene.stop()
+      const { message } = await failureOf(connect({ url, token: TOKEN }))
+      for (const address of url) expect(message).to.include(new URL(address).host)
+    })
+  })
+
   it('cancels a call by its signal', async () => {
     const stop = new AbortController()
     const call = failureOf(mesh.slowRead({}, { signal: stop.signal }))

@@ -38,14 +38,17 @@ const routes = {
   slowWrite: route('POST', 'slow-write', {}, { document: change }),
 }
 
+const journal = route('GET', 'journal', { from: z.number().optional() }, { rows: change }, { live })
+
 /** The real listener, dispatcher and transports, with a few routes whose progress a test can see. */
-export async function startScene({ api = {}, takeovers = {} } = {}) {
+export async function startScene({ api = {}, takeovers = {}, hasJournal = false } = {}) {
   const directory = await temporaryDirectory()
   const log = createLog({ level: 'silent', format: 'structured' })
   const metrics = createMetrics()
   const config = configSchema.parse({ api: { port: 0, ...api } })
-  const host = new ApiHost({ loadRoutes: async () => Object.values(routes), token: TOKEN, config, log, metrics })
-  const state = { changes: [], revision: 0, watchers: 0, produced: 0, waiting: 0, slowCalls: 0 }
+  const loadRoutes = async () => [...Object.values(routes), ...(hasJournal ? [journal] : [])]
+  const host = new ApiHost({ loadRoutes, token: TOKEN, config, log, metrics })
+  const state = { changes: [], revision: 0, watchers: 0, produced: 0, waiting: 0, slowCalls: 0, hasQuorum: true }
   const bus = new EventEmitter().setMaxListeners(0)
   const ends = new Map()
   host.hooks.admit(({ headers }) => {
@@ -57,6 +60,7 @@ export async function startScene({ api = {}, takeovers = {} } = {}) {
   const node = { api: host.hooks.api, events: new EventLog(), log, metrics, clock: { now: Date.now } }
   const feature = await create(node)
   const put = (...keys) => {
+    if (!state.hasQuorum) throw new CodedError('E_NO_QUORUM', 'the cell has no quorum')
     const revision = ++state.revision
     state.changes.push(...keys.map((key, at) => ({ revision, key, ...(at < keys.length - 1 && { more: true }) })))
     bus.emit('change')
@@ -77,19 +81,21 @@ export async function startScene({ api = {}, takeovers = {} } = {}) {
     serve(routes.count, async function* ({ params: { to, width } }) {
       for (state.produced = 0; state.produced < to;) yield { revision: ++state.produced, key: 'x'.repeat(width) }
     }),
-    serve(routes.watch, async function* ({ params: { from = state.revision + 1 }, signal }) {
-      state.watchers++
-      try {
-        yield { revision: from - 1 }
-        for (let at = 0; ; at++) {
-          while (at === state.changes.length) await once(bus, 'change', { signal })
-          if (state.changes[at].revision >= from) yield state.changes[at]
-        }
-      } finally {
-        state.watchers--
-      }
-    }),
+    serve(routes.watch, watch),
+    ...(hasJournal ? [serve(journal, watch)] : []),
   ]
+  async function* watch({ params: { from = state.revision + 1 }, signal }) {
+    state.watchers++
+    try {
+      yield { revision: from - 1 }
+      for (let at = 0; ; at++) {
+        while (at === state.changes.length) await once(bus, 'change', { signal })
+        if (state.changes[at].revision >= from) yield state.changes[at]
+      }
+    } finally {
+      state.watchers--
+    }
+  }
   const sockets = new Set()
   const lines = async () => (connection) => {
     sockets.add(connection.socket)
