@@ -152,7 +152,8 @@ export class Joined {
     for (let failures = 0; !signal.aborted;) {
       try {
         const version = (await home.head(address, signal))?.version ?? null
-        if (failures > 0 || version !== this.vault.opened?.version.cid) sync.wake()
+        // Other verbs open the head too, so only the loop knows which version it has merged.
+        if (failures > 0 || version !== sync.status().version) sync.wake()
         failures = 0
         await home.watch(address, version, signal)
       } catch {

@@ -44,6 +44,15 @@ export async function writePieces(
   return pieces
 }
 
+/** Fetches the next piece while the caller takes the current one. */
 export async function* readPieces(get: Get, { identities }: Keyring, pieces: readonly Piece[]): AsyncGenerator<Buffer> {
-  for (const { cid } of pieces) yield decrypt(await getFile(get, cid), identities)
+  let ahead: Promise<Uint8Array> | undefined
+  for (const [index, { cid }] of pieces.entries()) {
+    const current = ahead ?? getFile(get, cid)
+    const next = pieces[index + 1]
+    ahead = next && getFile(get, next.cid)
+    // A failure is thrown when its piece is due, and not at all if the caller stops earlier.
+    ahead?.catch(() => undefined)
+    yield decrypt(await current, identities)
+  }
 }

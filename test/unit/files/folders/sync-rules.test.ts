@@ -18,7 +18,8 @@ function once(device: Device, wanted: string, act: () => void, at = ''): void {
   }
 }
 
-describe('the rules of folder sync', () => {
+describe('the rules of folder sync', function () {
+  this.timeout(120_000)
   let versions: MemoryVersions
   let a: Device
   let b: Device
@@ -247,6 +248,29 @@ describe('the rules of folder sync', () => {
     await start({ [`${'d/'.repeat(63)}f`]: 'fits', [`${'d/'.repeat(64)}f`]: 'too deep' })
     expect(texts(b)).to.deep.equal(['fits'])
     expect(a.merger!.skipped[0]!.reason).to.contain('64 levels')
+  })
+
+  it('blocks a stored directory with more than 50,000 entries', async () => {
+    await start({ 'd/f': 'one' })
+    const { root } = versions.commit('c', [{ path: 'd', entry: { kind: 'directory' } }])
+    const listing = versions.listings.get(versions.listings.get(root!)![0]![1].ref)!
+    for (let name = 0; name < 50_000; name++) listing.push([String(name), listing[0]![1]])
+    await b.sync()
+    expect(b.merger!.skipped).to.deep.equal([{ path: 'd', reason: 'the directory has more than 50,000 entries' }])
+    expect(texts(b)).to.deep.equal(['one'])
+  })
+
+  it('merges what changed below a directory while it was unreadable', async () => {
+    await start({ 'd/f': 'one' })
+    b.disk.before = (call, path) => {
+      if (call === 'list' && path === '/f/d') throw diskError('EACCES')
+    }
+    b.merger!.scanner.hint()
+    a.write({ 'd/g': 'two' })
+    await syncAll()
+    b.disk.before = () => {}
+    await b.sync()
+    expect(texts(b)).to.have.members(['one', 'two'])
   })
 
   it('touches only the changed path after a small edit', async () => {
