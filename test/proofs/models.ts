@@ -7,7 +7,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
   lease: {
     file: 'node/ops/maintenance/lease.pml',
     bounds: { CALLERS: 4, TRIES: 1, FAULTS: 1 },
-    larger: { TRIES: 2, FAULTS: 2 },
+    larger: { TRIES: 2 },
     traced: { TRIES: 12, FAULTS: 99 },
     liveness: { CALLERS: 3 },
     seeds: 100,

@@ -5,19 +5,23 @@
 #define IGNORES_TURNS (defect == 1)
 #define WITHDRAWS_A_RENEWAL (defect == 2)
 #define RELIES_ON_ANY_LEASE (defect == 3)
-#define KEEPS_EXPIRED_LEASES (defect == 4) /* never ends */
+#define OVERLOOKS_A_RESTART (defect == 4)
+#define WRITES_AN_OLD_UPTIME (defect == 5)
+#define KEEPS_EXPIRED_LEASES (defect == 6) /* never ends */
 
 mtype = { surveying, entering, looking, writing, rereading, erasing, leaving, checking, yes, no, dead };
 mtype = { sweep, take, renew, withdraw };  /* why a caller wants a turn */
 mtype = { blocked, refused, done };        /* how its turn went */
 
 byte lease[2];          /* the text of each node's label, or 0 */
-bool expired[2];
+bool expired[2];        /* the lease has run out, or its node has restarted since */
+bool predates[2];       /* the label names an earlier start of its node */
 byte turns;             /* a bit for each caller whose turn label is written and has not expired */
 mtype at[CALLERS] = surveying;
 mtype purpose[CALLERS], outcome[CALLERS];
 byte target[CALLERS], text[CALLERS], tries[CALLERS];
 bool extended[CALLERS]; /* the node had a lease already, so the caller must not withdraw it */
+bool outdated[CALLERS]; /* the node has restarted since the caller's last survey */
 bool relies[CALLERS];   /* the caller's yes is valid */
 byte faults;
 hidden byte i;
@@ -37,8 +41,8 @@ inline invariants() {
 }
 
 inline wantTurn(c, why) { purpose[c] = why; at[c] = entering; tries[c] = 0 }
-inline finish(c, answer) { at[c] = answer; purpose[c] = 0; target[c] = 0; text[c] = 0; tries[c] = 0; extended[c] = false }
-inline remove(n) { lease[n] = 0; expired[n] = false }
+inline finish(c, answer) { at[c] = answer; purpose[c] = 0; target[c] = 0; text[c] = 0; tries[c] = 0; extended[c] = false; outdated[c] = false }
+inline remove(n) { lease[n] = 0; expired[n] = false; predates[n] = false }
 
 inline survey(c) { /* fair step: c < CALLERS */
   at[c] == surveying && (c > 0 || expired[0] || expired[1]) ->
@@ -59,7 +63,12 @@ inline look(c) { /* fair step: c < CALLERS */
   :: else ->
     if
     :: purpose[c] == take || purpose[c] == renew ->
-      if :: OTHER(c) -> outcome[c] = refused :: else -> extended[c] = (lease[NODE(c)] > 0); at[c] = writing fi
+      if
+      :: OTHER(c) -> outcome[c] = refused
+      :: else ->
+        extended[c] = (lease[NODE(c)] > 0); at[c] = writing;
+        outdated[c] = outdated[c] && (!extended[c] || predates[NODE(c)] || WRITES_AN_OLD_UPTIME)
+      fi
     :: else ->
       if
       :: lease[target[c]] == text[c] -> at[c] = erasing
@@ -72,7 +81,8 @@ inline look(c) { /* fair step: c < CALLERS */
 inline write(c) { /* fair step: c < CALLERS */
   at[c] == writing ->
   target[c] = NODE(c); text[c] = 2 * c + (purpose[c] == renew);
-  lease[NODE(c)] = text[c]; expired[NODE(c)] = false; relies[c] = (purpose[c] == renew); at[c] = rereading
+  lease[NODE(c)] = text[c]; expired[NODE(c)] = outdated[c]; predates[NODE(c)] = outdated[c];
+  relies[c] = (purpose[c] == renew && !outdated[c]); at[c] = rereading
 }
 
 /* This read finds another lease only if a node of an earlier release wrote one, and those are not modelled. */
@@ -108,8 +118,9 @@ inline check(c, isHealthy) { /* fair step: c < CALLERS, isHealthy < 2 */
   if
   :: isHealthy && lease[NODE(c)] > 0 ->
     if
-    :: (lease[NODE(c)] == text[c] || RELIES_ON_ANY_LEASE) && !expired[NODE(c)] -> relies[c] = true; finish(c, yes)
-    :: else -> wantTurn(c, renew)
+    :: (lease[NODE(c)] == text[c] || RELIES_ON_ANY_LEASE) && (!expired[NODE(c)] || (outdated[c] && OVERLOOKS_A_RESTART)) ->
+      relies[c] = true; finish(c, yes)
+    :: else -> outdated[c] = false; wantTurn(c, renew)
     fi
   :: else -> if :: extended[c] && !WITHDRAWS_A_RENEWAL -> finish(c, no) :: else -> wantTurn(c, withdraw) fi
   fi
@@ -133,6 +144,16 @@ inline release(n) { /* step: n < 2 */
   faults < FAULTS && lease[n] > 0 ->
   for (i : 1 .. CALLERS - 1) { relies[i] = relies[i] && NODE(i) != n }
   faults++; remove(n)
+}
+
+/* A restart ends the lease, and uses up the answers that were given so far. */
+inline restart(n) { /* step: n < 2 */
+  faults < FAULTS ->
+  for (i : 1 .. CALLERS - 1) {
+    relies[i] = relies[i] && NODE(i) != n;
+    outdated[i] = outdated[i] || (NODE(i) == n && at[i] != surveying && !IS_OVER(i))
+  }
+  faults++; expired[n] = (lease[n] > 0); predates[n] = expired[n]
 }
 
 inline die(c) { /* step: c < CALLERS */

@@ -87,7 +87,10 @@ export async function takeLease(source: Source, node: Seen): Promise<Taken | Mis
     const [now, earlier] = [source.now(), holders[0]?.lease]
     // The text must differ from the earlier lease's, so that the caller who wrote that one no longer withdraws it.
     const untilMs = Math.max(now + LEASE_MS, (earlier?.untilMs ?? 0) + 1)
-    const text = leaseText({ untilMs, uptimeMs: Math.max(0, now - (node.status?.startedAt ?? now)) })
+    // The earlier lease may know of a restart since this caller's survey. Without it, the new lease would count as finished.
+    const knownStart = earlier === undefined ? 0 : earlier.untilMs - LEASE_MS - earlier.uptimeMs
+    const startedAt = Math.max(node.status?.startedAt ?? now, knownStart)
+    const text = leaseText({ untilMs, uptimeMs: Math.max(0, now - startedAt) })
     await source.label(peerId, LEASE_LABEL, text)
     // Released nodes take no turns. They also write and then read, so at least one of two callers sees the other.
     const missing = leaseObstacles(holdersAmong(await source.members()), node)
@@ -104,7 +107,9 @@ export function checkLease({ members, cellProblem }: Survey, node: Seen): Missin
   return [{ check: 'lease', message: `the lease of ${node.name} was ended during the checks; ask again` }]
 }
 
+/** Whether the label is still the caller's, and nobody would remove it as finished. */
 export function isStillOwn({ members }: Survey, node: Seen, { text, untilMs }: Taken, now: number): boolean {
+  if (node.status !== undefined && hasRestarted(leaseOf(text)!, node.status.startedAt)) return false
   return untilMs > now && members.some(({ peerId, labels }) => peerId === node.peerId && labels[LEASE_LABEL] === text)
 }
 

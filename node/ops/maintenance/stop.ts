@@ -73,8 +73,9 @@ async function askInOwnCell(source: Source, found: Survey, node: Seen, isDryRun:
       [...advice, ...notes],
     )
     if (!last.isStable) return last
-    // A lease that another caller wrote may still be withdrawn by that caller, and an expired one protects nothing.
-    const kept = isStillOwn(later, node, taken, source.now()) ? taken : await takeLease(source, node)
+    // A lease that another caller wrote may still be withdrawn by that caller, and a finished one protects nothing.
+    const current = later.nodes.find(({ peerId }) => peerId === node.peerId) ?? node
+    const kept = isStillOwn(later, current, taken, source.now()) ? taken : await takeLease(source, current)
     last = Array.isArray(kept) ? verdict(kept, []) : { ...last, leaseUntil: new Date(kept.untilMs).toISOString() }
     return last
   } finally {

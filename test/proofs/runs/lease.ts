@@ -1,5 +1,5 @@
 // The real `askToStop` and `endFinishedLeases`, whose reads and writes of labels are let through one at a time.
-import { LEASE_LABEL, LEASE_MS, leaseOf } from '../../../node/ops/maintenance/lease.ts'
+import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf } from '../../../node/ops/maintenance/lease.ts'
 import { endFinishedLeases } from '../../../node/ops/maintenance/leases.ts'
 import { askToStop, releaseLease } from '../../../node/ops/maintenance/stop.ts'
 import { cellOf, NOW } from '../../helpers/stop-source.ts'
@@ -46,13 +46,15 @@ function callerOf(shared, number) {
 export default async function run(dice, note) {
   let now = NOW
   const { source, labels } = cellOf({ now: () => now })
-  // No node restarts, so its uptime grows with the clock.
+  const restarts = {}
+  const startOf = (peerId) => restarts[peerId] ?? NOW - 1e9
   const { status } = source
-  source.status = async (peerId) => ({ ...(await status(peerId)), uptimeSeconds: 1000 + (now - NOW) / 1000 })
+  source.status = async (peerId) => ({ ...(await status(peerId)), uptimeSeconds: (now - startOf(peerId)) / 1000 })
   const callers = [0, 1, 2, 3].map((number) => callerOf(source, number))
   for (const caller of callers) await caller.begin()
   const leases = () => NODES.map((name) => leaseOf(labels[name][LEASE_LABEL]))
-  const hasExpired = () => leases().some((lease) => lease?.untilMs <= now)
+  const hasExpired = () =>
+    leases().some((lease, at) => lease && (lease.untilMs <= now || hasRestarted(lease, startOf(NODES[at]))))
   const isInTurn = ({ next }) => next !== undefined && !['survey', 'enter', 'check'].includes(next.step)
   const hasTurnLabel = ({ key }) => NODES.some((name) => key in labels[name])
   const deadInTurn = []
@@ -70,6 +72,10 @@ export default async function run(dice, note) {
     } else if (node >= 0 && dice.chance(0.04)) {
       await releaseLease(source, NODES[node])
       note('release', [node])
+    } else if (Object.keys(restarts).length === 0 && dice.chance(0.02)) {
+      const restarted = dice.whole(0, 1)
+      restarts[NODES[restarted]] = now - 10
+      note('restart', [restarted])
     }
     if (dice.chance(0.3)) caller = dice.pick(callers)
     const { next, number } = caller

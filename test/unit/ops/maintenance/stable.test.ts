@@ -1,8 +1,8 @@
 import { setTimeout as delay, setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import * as fc from 'fast-check'
-import { LEASE_MS, leaseText } from '../../../../node/ops/maintenance/lease.ts'
-import { endFinishedLeases } from '../../../../node/ops/maintenance/leases.ts'
+import { hasRestarted, LEASE_MS, leaseOf, leaseText } from '../../../../node/ops/maintenance/lease.ts'
+import { endFinishedLeases, takeLease } from '../../../../node/ops/maintenance/leases.ts'
 import { askToStop, releaseLease } from '../../../../node/ops/maintenance/stop.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rounds, SEED } from '../../../helpers/seeds.ts'
@@ -139,6 +139,24 @@ describe('callers that ask at the same time', () => {
     expect([first.isStable, (await second).isStable]).to.eql([true, false])
     expect(await reasons('c')).to.include('b has the lease')
     expect(await ask('b')).to.include({ isStable: true })
+  })
+
+  it('renew a lease whose node has restarted during the checks', async () => {
+    const { source, labels, ask, reasons } = cellOf()
+    const { status } = source
+    source.status = async (peerId) => ({
+      ...(await status(peerId)),
+      ...(labels[peerId].stopping && { uptimeSeconds: 1 }),
+    })
+    expect(await ask('b')).to.include({ isStable: true })
+    expect(await reasons('c')).to.include('b has the lease')
+  })
+
+  it('do not finish a new lease by overwriting it with what they saw before a restart', async () => {
+    const { source, labels } = cellOf()
+    labels.b.stopping = leaseText({ untilMs: NOW + LEASE_MS, uptimeMs: 1000 })
+    await takeLease(source, { peerId: 'b', status: { startedAt: NOW - 1_000_000 } })
+    expect(hasRestarted(leaseOf(labels.b.stopping), NOW - 1000)).to.equal(false)
   })
 
   it('renew a lease that has expired during the checks', async () => {
