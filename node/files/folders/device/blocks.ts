@@ -13,7 +13,7 @@ export function getFrom({ content }: NodeContext, members: readonly string[], si
 export const putUnder =
   ({ content }: NodeContext, lease: Lease): Put =>
   (cid, bytes) =>
-    content.put(cid, bytes, lease, { makeRoom: true })
+    content.put(cid, bytes, lease)
 
 export const refOf = (pieces: readonly Piece[]): string => pieces.map(({ cid, hash }) => `${cid}:${hash}`).join(' ')
 

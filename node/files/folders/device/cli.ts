@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
@@ -77,6 +78,29 @@ function syncVerbs(folder: Command, io: Io): void {
   })
 }
 
+function statusVerb(folder: Command, io: Io): void {
+  const command = folder
+    .command('status')
+    .description('scan a folder, and show its state, copies, conflicts and skipped files')
+    .argument('[name]', 'the name or id of the folder; the default is every folder')
+    .option('--wait', 'wait until the current changes are synced')
+    .action(async (given: string | undefined, { wait = false }: { wait?: boolean }) => {
+      const client = createClient(io)
+      const show = async (name: string): Promise<routes.FolderStatus> => {
+        const status = await client.ask(routes.showFolder, { name, wait })
+        if (status.state === 'failed') io.exitCode = EXIT.unhealthy
+        return status
+      }
+      if (given !== undefined) {
+        const status = await show(given)
+        return io.document(status, () => statusText(status))
+      }
+      const folders = await Promise.all((await client.ask(routes.listFolders, {})).folders.map(({ name }) => show(name)))
+      return io.document({ folders }, () => folders.map(statusText).join('\n\n') || foldersText([]))
+    })
+  examples(command, 'kairos folder status', 'kairos folder status photos --wait')
+}
+
 function readVerbs(folder: Command, io: Io): void {
   routeVerb(folder, io, routes.listFolders, {
     name: 'ls',
@@ -84,13 +108,6 @@ function readVerbs(folder: Command, io: Io): void {
     description: 'list the folders of this device',
     examples: ['kairos folder ls'],
     text: ({ folders }) => foldersText(folders),
-  })
-  routeVerb(folder, io, routes.showFolder, {
-    name: 'status',
-    description: 'scan a folder, and show its state, copies, conflicts and skipped files',
-    examples: ['kairos folder status photos', 'kairos folder status photos --wait'],
-    text: statusText,
-    exitCode: ({ state }) => (state === 'failed' ? EXIT.unhealthy : EXIT.ok),
   })
   routeVerb(folder, io, routes.folderHistory, {
     name: 'history',
@@ -166,6 +183,7 @@ export const register: Register = (program, io) => {
     .helpGroup('Content')
   examples(folder, 'kairos folder add ~/Photos --with beta', 'kairos folder status photos')
   syncVerbs(folder, io)
+  statusVerb(folder, io)
   readVerbs(folder, io)
   shareVerbs(folder, io)
 }

@@ -4,7 +4,7 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { parseDuration } from '../../../base/config/units.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hosting } from '../../hosting/index.ts'
-import { openKeyring, parseIdentities, readVersion, signingKeyOf, type Version } from '../format/index.ts'
+import { continuesAccess, newestFirst, openKeyring, parseIdentities, readVersion, signingKeyOf, type Version } from '../format/index.ts'
 import { extract } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { getFrom, readerOf } from './blocks.ts'
@@ -97,7 +97,7 @@ async function findHeads(node: NodeContext, publicKey: Uint8Array, signal: Abort
   }
 }
 
-/** Asks all cells for their heads and verifies each. The newest access list wins, and then the most commits. */
+/** Asks all cells for their heads and verifies each. */
 async function verifiedHeads(node: NodeContext, publicKey: Uint8Array, signal: AbortSignal) {
   const { heads, silent } = await findHeads(node, publicKey, signal)
   const warnings = new Set(silent.map((cell) => `The cell ${cell} did not answer. It may hold a newer version.`))
@@ -113,12 +113,23 @@ async function verifiedHeads(node: NodeContext, publicKey: Uint8Array, signal: A
   }
   const valid = (await Promise.all(heads.map(verify))).flat()
   signal.throwIfAborted()
-  valid.sort(
-    ({ verified: a }, { verified: b }) => b.access.hashes.length - a.access.hashes.length || b.sequence - a.sequence,
-  )
+  valid.sort((a, b) => newestFirst(a.verified, b.verified))
   for (const [host, [best]] of Map.groupBy(valid, (head) => head.host))
     if (best!.version !== valid[0]!.version) warnings.add(`The host ${host} holds only an older version.`)
   return { valid, warnings: [...warnings] }
+}
+
+/** An owner that was removed can still sign a longer chain of lists, so only a person can choose between two chains. */
+export function refuseFork(ranked: readonly (Dated & { host: string; verified: Version })[]): void {
+  const [best] = ranked
+  const other = ranked.find(({ verified }) => !continuesAccess(verified, best!.verified))
+  if (other === undefined) return
+  const choices = [best!, other].map(
+    ({ version, host, at, verified }) => `${version} (at ${host}, from ${iso(at)}, written by ${verified.writer})`,
+  )
+  throw new CodedError('E_FOLDER_INVALID', 'the hosts hold versions with conflicting access lists', {
+    hint: `a removed owner may have made one of them; choose with --at VERSION between ${choices.join(' and ')}`,
+  })
 }
 
 /** Recovery only reads, so it works in a new cell and while the chain is halted. */
@@ -136,7 +147,9 @@ export async function recover(
         ' ',
       ),
     })
-  const { verified, host, at } = allowedBy(valid, given.at, node.clock.now())[0]!
+  const allowed = allowedBy(valid, given.at, node.clock.now())
+  refuseFork(allowed)
+  const { verified, host, at } = allowed[0]!
   const peers = [...new Set(valid.map(({ peerId }) => peerId))]
   const keyring = await openKeyring(getFrom(node, peers, signal), verified.access, recovery)
   const reader = readerOf(

@@ -71,9 +71,17 @@ export async function writeVersion(
   return { cid, id, writer, counters, sequence: sumOf(counters), at, tree, access }
 }
 
+/** Tells whether `next` has all the access lists of `previous`. */
+export const continuesAccess = (previous: Version, next: Version): boolean =>
+  previous.access.hashes.every((hash, index) => next.access.hashes[index] === hash)
+
+/** A newer access list outranks more commits, because a removed writer can still sign heads under an older list. */
+export const newestFirst = (a: Version, b: Version): number =>
+  b.access.hashes.length - a.access.hashes.length || b.sequence - a.sequence
+
 /** Refuses a version with an older or forked access list, or with a counter that has fallen. */
 export function checkSuccessor(previous: Version, next: Version): void {
-  if (previous.access.hashes.some((hash, index) => next.access.hashes[index] !== hash))
+  if (!continuesAccess(previous, next))
     throw invalid('the version has an older or forked access list')
   const hasFallen = Object.entries(previous.counters).some(([writer, count]) => (next.counters[writer] ?? 0) < count)
   if (hasFallen || next.sequence <= previous.sequence) throw invalid('the version is older than the one it replaces')

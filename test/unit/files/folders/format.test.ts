@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { hash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { refuseFork } from '../../../../node/files/folders/device/recovery.ts'
 import * as format from '../../../../node/files/folders/format/index.ts'
 import { decodeListing } from '../../../../node/files/folders/format/listing.ts'
 import { getDirectory, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
@@ -64,6 +65,20 @@ describe('the versions of a folder', () => {
     checkSuccessor(first, second)
     for (const bad of [first, second, await next(second), await writeVersion(put, writer, { ...second, access })])
       assert.throws(() => checkSuccessor(second, bad), INVALID)
+  })
+})
+
+describe('the choice of a version to recover', () => {
+  it('prefers a newer access list to more commits, and leaves forked lists to a person', async () => {
+    const { put, first, access, owner, writer, members, keyring } = await folder()
+    const unshared = async () =>
+      writeVersion(put, owner, { ...first, access: await writeAccess(put, owner, access, [members[0]], keyring) })
+    const [current, forked] = [await unshared(), await unshared()]
+    const stale = await writeVersion(put, writer, { ...first, counters: { [members[1].peerId]: 1000 } })
+    assert.deepEqual([first, stale, current].sort(format.newestFirst), [current, stale, first])
+    const offers = (...versions) => versions.map((verified) => ({ version: verified.cid, host: 'b', at: 1, verified }))
+    refuseFork(offers(current, stale, first))
+    assert.throws(() => refuseFork(offers(current, forked, first)), INVALID)
   })
 })
 
