@@ -95,7 +95,9 @@ function statusVerb(folder: Command, io: Io): void {
         const status = await show(given)
         return io.document(status, () => statusText(status))
       }
-      const folders = await Promise.all((await client.ask(routes.listFolders, {})).folders.map(({ name }) => show(name)))
+      const folders = await Promise.all(
+        (await client.ask(routes.listFolders, {})).folders.map(({ name }) => show(name)),
+      )
       return io.document({ folders }, () => folders.map(statusText).join('\n\n') || foldersText([]))
     })
   examples(command, 'kairos folder status', 'kairos folder status photos --wait')

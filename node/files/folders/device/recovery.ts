@@ -4,7 +4,15 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { parseDuration } from '../../../base/config/units.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hosting } from '../../hosting/index.ts'
-import { continuesAccess, newestFirst, openKeyring, parseIdentities, readVersion, signingKeyOf, type Version } from '../format/index.ts'
+import {
+  continuesAccess,
+  newestFirst,
+  openKeyring,
+  parseIdentities,
+  readVersion,
+  signingKeyOf,
+  type Version,
+} from '../format/index.ts'
 import { extract } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { getFrom, readerOf } from './blocks.ts'

@@ -15,7 +15,13 @@ const head = z.strictObject({
   id: z.string().length(64),
   access: link,
   tree: link,
-  counters: z.record(z.string().max(64), z.int().min(1).max(2 ** 40)),
+  counters: z.record(
+    z.string().max(64),
+    z
+      .int()
+      .min(1)
+      .max(2 ** 40),
+  ),
   at: z.int().min(0).max(8e15),
 })
 const headCodec = defineCodec('folder head', 32_768, head)
@@ -47,7 +53,11 @@ export async function readVersion(get: Get, cid: string, id?: string): Promise<V
   const { tree, counters, at, ...named } = decodeAs(headCodec, body)
   const access = await readAccess(get, named.access)
   if (named.id !== access.hashes[0] || named.id !== (id ?? named.id)) throw invalid(`${cid} belongs to another folder`)
-  if (entries.get('tree') !== tree || entries.get('access') !== access.cid || entries.get('keys.age') !== access.keyring)
+  if (
+    entries.get('tree') !== tree ||
+    entries.get('access') !== access.cid ||
+    entries.get('keys.age') !== access.keyring
+  )
     throw invalid(`the entries of ${cid} differ from those that its head signs`)
   const writer = peerIdOf(signer)
   if ((roleOf(access, writer) ?? 'reader') === 'reader')
@@ -81,8 +91,7 @@ export const newestFirst = (a: Version, b: Version): number =>
 
 /** Refuses a version with an older or forked access list, or with a counter that has fallen. */
 export function checkSuccessor(previous: Version, next: Version): void {
-  if (!continuesAccess(previous, next))
-    throw invalid('the version has an older or forked access list')
+  if (!continuesAccess(previous, next)) throw invalid('the version has an older or forked access list')
   const hasFallen = Object.entries(previous.counters).some(([writer, count]) => (next.counters[writer] ?? 0) < count)
   if (hasFallen || next.sequence <= previous.sequence) throw invalid('the version is older than the one it replaces')
 }
