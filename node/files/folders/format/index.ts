@@ -9,7 +9,7 @@ export {
   type Keyring,
   type Member,
 } from './access.ts'
-export { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
+export { formatIdentity, identityOf, parseIdentities } from './age-keys.ts'
 export type { FileEntry, Piece } from './listing.ts'
 export { readPieces, writePieces } from './pieces.ts'
 export { Tree, type TreeChange } from './tree.ts'
