@@ -29,10 +29,10 @@ export const membersText = (members: FolderStatus['members']): string =>
   )
 
 function copyLines({ copies, cell }: FolderStatus): string[] {
-  if (copies === null) return [`unknown, because the home cell ${cell} did not answer`]
+  if (copies === null) return [`unknown, because the home cell ${cell} did not report them`]
   const hosts = copies.hosts.map(({ host, state, message }) => `${host}: ${state}${message && ` (${message})`}`)
   const none = 'no other operator keeps a copy; "kairos folder hosts" adds one'
-  return [`${cell} (home): ${counted(copies.holders, 'node')}`, ...(hosts.length > 0 ? hosts : [none])]
+  return [`home cell ${cell}: complete on ${counted(copies.holders, 'node')}`, ...(hosts.length > 0 ? hosts : [none])]
 }
 
 export function statusText(status: FolderStatus): string {
@@ -46,7 +46,7 @@ export function statusText(status: FolderStatus): string {
   if (pending.files > 0) pairs.push(['pending', amount(pending)])
   if (version !== null) pairs.push(['version', version])
   return [
-    list(pairs.map(([label, value]) => [label, printable(value)])),
+    list(pairs.map(([label, value]) => [label, printable(value)])).trimEnd(),
     ...section('Copies', copyLines(status)),
     ...section(
       'Nodes',

@@ -1,5 +1,6 @@
 /** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import type { CID } from 'multiformats/cid'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Lease } from '../../content/index.ts'
 import {
@@ -113,13 +114,20 @@ export class Vault implements VersionStore {
   async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
-    this.#written ??= { lease: node.content.local.hold(), identities: keyring.identities.length }
-    const { lease } = this.#written
+    // A file that fails must free its own blocks at once, and must not expose those of other files to gc.
+    const own = node.content.local.hold()
+    const cids: CID[] = []
+    const put: Blocks['put'] = (cid, bytes) => {
+      cids.push(cid)
+      return putUnder(node, own)(cid, bytes)
+    }
     try {
-      return refOf(await writePieces(putUnder(node, lease), keyring, content, previous && piecesOf(previous)))
-    } catch (error) {
-      if (codeOf(error) === 'E_QUOTA') this.release()
-      throw error
+      const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous))
+      const { lease } = (this.#written ??= { lease: node.content.local.hold(), identities: keyring.identities.length })
+      for (const cid of cids) await lease.add(cid)
+      return refOf(pieces)
+    } finally {
+      own.release()
     }
   }
 
