@@ -1,7 +1,7 @@
 // A thread of the runner process that holds the QuickJS instances of agents.
-import { getRandomValues } from 'node:crypto'
+import { getRandomValues, randomFillSync } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
-import { createEngine, link, loaderOf, type Script } from '../sandbox/index.ts'
+import { createEngine, isMarked, link, loaderOf, needsWeb, webOf, type Script, type WebNeeds } from '../sandbox/index.ts'
 import { GUEST } from './guest.ts'
 import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'
@@ -19,7 +19,7 @@ interface Instance {
   bytes: number
 }
 
-const scripts = new Map<string, Script>()
+const scripts = new Map<string, { script: Script; web: WebNeeds | undefined }>()
 const instances = new Map<number, Instance>()
 let totalBytes = 0
 let garbageBytes = 0
@@ -33,12 +33,14 @@ function cpuMs(): number {
 }
 
 async function open({ instance: id, open: given }: Turn): Promise<Instance> {
-  const script = scripts.get(given!.code)!
+  const { script, web } = scripts.get(given!.code)!
   const vm = await createEngine({
     moduleLoader: loaderOf(script),
     memoryBytes: STEP_MEMORY_BYTES,
     shouldStop: () => (turn.isOver ||= cpuMs() > turn.deadlineMs),
     nowMs: () => turn.now,
+    web,
+    fillRandom: randomFillSync,
   })
   using log = vm.newFunction('log', (line) => {
     if (turn.logs.length < MAX_LOG_LINES && line?.isString) turn.logs.push(line.toString().slice(0, 1000))
@@ -104,8 +106,11 @@ async function run(order: Turn): Promise<string> {
 
 async function handle(order: Order): Promise<void> {
   if (order.type === 'discard') return discard(order.instance)
-  if (order.type === 'script')
-    return void (order.script ? scripts.set(order.code, order.script) : scripts.delete(order.code))
+  if (order.type === 'script') {
+    const { code, script } = order
+    if (script === undefined) return void scripts.delete(code)
+    return void scripts.set(code, { script, web: isMarked(script) || needsWeb(script) ? webOf(script) : undefined })
+  }
   turn = { now: order.now, deadlineMs: Infinity, isOver: false, logs: [] }
   const result = await run(order).then(
     (output) => ({ output }),

@@ -1,8 +1,10 @@
+import { createCipheriv } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { QuickJS, type JSException, type QuickJSOptions } from 'quickjs-wasi'
 import { installRuntime, Rejections } from './runtime/install.ts'
 import { resolveImport, type Script } from './script.ts'
+import type { WebNeeds } from './web.ts'
 
 /** Allows about 1000 nested calls. */
 const MAX_STACK_BYTES = 256 * 1024
@@ -15,12 +17,22 @@ export interface EngineOptions {
   shouldStop?: () => boolean
   /** The script's clock. Its first reading also seeds `Math.random`. */
   nowMs?: () => number
+  /** Adds the web APIs. */
+  web?: WebNeeds | undefined
+  /** The source of `crypto`. Without it, every instance gets the same sequence of bytes. */
+  fillRandom?: (bytes: Uint8Array) => unknown
 }
 
-let compiled: { engine: WebAssembly.Module; encoding: WebAssembly.Module } | undefined
+const compiled: Record<string, WebAssembly.Module> = {}
 
 function compile(name: string): WebAssembly.Module {
-  return new WebAssembly.Module(readFileSync(createRequire(import.meta.url).resolve(`quickjs-wasi/${name}`)))
+  const read = (): Uint8Array => readFileSync(createRequire(import.meta.url).resolve(`quickjs-wasi/${name}`))
+  return (compiled[name] ??= new WebAssembly.Module(read()))
+}
+
+function repeatableRandom(): (bytes: Uint8Array) => void {
+  const stream = createCipheriv('aes-128-ctr', new Uint8Array(16), new Uint8Array(16))
+  return (bytes) => bytes.set(stream.update(new Uint8Array(bytes.length)))
 }
 
 /**
@@ -28,12 +40,13 @@ function compile(name: string): WebAssembly.Module {
  * The caller must discard the instance after any error that is not a `JSException`.
  */
 export async function createEngine(options: EngineOptions): Promise<QuickJS> {
-  const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0 } = options
-  compiled ??= { engine: compile('quickjs.wasm'), encoding: compile('encoding.so') }
+  const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0, web } = options
+  const fillRandom = web?.hasCrypto ? (options.fillRandom ?? repeatableRandom()) : (bytes: Uint8Array) => bytes.fill(0x5a)
+  const extensions = web?.hasCrypto ? ['encoding', 'crypto'] : ['encoding']
   const rejections = new Rejections()
   const vm = await QuickJS.create({
-    wasm: compiled.engine,
-    extensions: [{ name: 'encoding', wasm: compiled.encoding }],
+    wasm: compile('quickjs.wasm'),
+    extensions: extensions.map((name) => ({ name, wasm: compile(`${name}.so`) })),
     memoryLimit: memoryBytes,
     maxStackSize: MAX_STACK_BYTES,
     timezoneOffset: 0,
@@ -46,12 +59,12 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
         return 0
       },
       random_get(at: number, length: number) {
-        new Uint8Array(memory.buffer, at, length).fill(0x5a)
+        fillRandom(new Uint8Array(memory.buffer, at, length))
         return 0
       },
     }),
   })
-  installRuntime(vm, rejections)
+  installRuntime(vm, rejections, web !== undefined)
   return vm
 }
 
@@ -68,8 +81,10 @@ export function loaderOf({ files }: Script): EngineOptions['moduleLoader'] {
   }
 }
 
-/** One line such as `count.ts:3: TypeError: not a function`. Frames of files named `<...>` are the host's. */
+/** One line such as `count.ts:3: TypeError: not a function`. It prefers the script's own files to packages and to the host's `<...>`. */
 export function describeException({ name, message, stack }: Pick<JSException, 'name' | 'message' | 'stack'>): string {
-  const place = /^\s*at (?:.*\()?([^<\s(][^(\n]*?:\d+)(?::\d+)?\)?$/m.exec(stack ?? '')?.[1]
+  const frames = (stack ?? '').matchAll(/^\s*at (?:.*\()?([^<\s(][^(\n]*?:\d+)(?::\d+)?\)?$/gm)
+  const places = Array.from(frames, ([, found]) => found!)
+  const place = places.find((one) => !one.includes('node_modules/')) ?? places[0]
   return `${place === undefined ? '' : `${place}: `}${name}: ${message}`
 }

@@ -1,10 +1,12 @@
 import { readFileSync, statSync } from 'node:fs'
-import { stripTypeScriptTypes } from 'node:module'
+import { isBuiltin, stripTypeScriptTypes } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { EvalFlags, JSException } from 'quickjs-wasi'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createEngine, describeException } from './engine.ts'
+import { addPackages, type PackageImport } from './packages.ts'
 import { encodeScript, isRelative, MAX_SCRIPT_BYTES, resolveImport, type Script } from './script.ts'
+import { needsWeb, WEB_MARK } from './web.ts'
 
 const refuse = (message: string, hint = 'correct the script'): CodedError =>
   new CodedError('E_INVALID_INPUT', message, { hint })
@@ -37,29 +39,40 @@ function readModule(path: string): string {
   return /\.m?ts$/.test(path) ? withoutTypes(path, source) : source
 }
 
-function badImport(path: string, source: string, specifier: string): CodedError {
+function placeOf(path: string, source: string, specifier: string): string {
   const line = source
     .split('\n')
     .findIndex((text) => [`'`, `"`].some((quote) => text.includes(quote + specifier + quote)))
-  const place = `${path}:${Math.max(line, 0) + 1}`
+  return `${path}:${Math.max(line, 0) + 1}`
+}
+
+const isPackage = (specifier: string): boolean => /^[\w@#][^:]*$/.test(specifier) && !isBuiltin(specifier)
+
+function badImport(place: string, specifier: string): CodedError {
   return isRelative(specifier)
     ? refuse(`${place}: the file "${specifier}" does not exist`)
-    : refuse(`${place}: cannot import "${specifier}"`, 'import only relative files, and bundle npm packages first')
+    : refuse(`${place}: cannot import "${specifier}"`, 'import only relative files and npm packages; scripts have no modules of Node')
 }
 
 /**
- * Reads a script and the files that it imports, and removes their types. Nothing is executed.
+ * Reads a script and the files that it imports, removes their types, and bundles its packages. Nothing is executed.
  * A syntax error or a bad import throws E_INVALID_INPUT with the file and line.
  */
 export async function packScript(path: string): Promise<Script> {
   const pathOf = (name: string): string => join(dirname(path), name)
   const script: Script = { main: basename(path), files: { [basename(path)]: readModule(path) } }
   const { files } = script
+  const packages = new Map<string, PackageImport>()
   let refusal: unknown
   function normalize(from: string, specifier: string): string {
     try {
       const name = resolveImport(from, specifier, (candidate) => isFile(pathOf(candidate)))
-      if (name === undefined) throw badImport(pathOf(from), files[from]!, specifier)
+      if (name === undefined) {
+        const place = placeOf(pathOf(from), files[from]!, specifier)
+        if (!isPackage(specifier)) throw badImport(place, specifier)
+        packages.set(`${from} ${specifier}`, { from, specifier, place })
+        return '<package>'
+      }
       files[name] ??= readModule(pathOf(name))
       return name
     } catch (error) {
@@ -67,7 +80,7 @@ export async function packScript(path: string): Promise<Script> {
     }
   }
   // The engine's own parser finds the imports, so that it cannot disagree with the packer later.
-  using vm = await createEngine({ moduleLoader: { normalize, load: (name) => files[name]! }, memoryBytes: 2 ** 28 })
+  using vm = await createEngine({ moduleLoader: { normalize, load: (name) => files[name] ?? '' }, memoryBytes: 2 ** 28 })
   try {
     vm.evalCode(files[script.main]!, script.main, EvalFlags.TYPE_MODULE | EvalFlags.COMPILE_ONLY)
   } catch (error) {
@@ -75,6 +88,8 @@ export async function packScript(path: string): Promise<Script> {
     if (!(error instanceof JSException)) throw refuse(`${path} is nested too deeply to be parsed`)
     throw refuse(dirname(path) === '.' ? describeException(error) : `${dirname(path)}/${describeException(error)}`)
   }
+  if (packages.size > 0) await addPackages(path, script, [...packages.values()])
+  if (packages.size > 0 || needsWeb(script)) files[WEB_MARK] = ''
   if (encodeScript(script).byteLength > MAX_SCRIPT_BYTES) throw tooLarge(path)
   return script
 }

@@ -6,6 +6,7 @@ import { outOfFuel, outOfMemory, outOfStack, START_MS, Stop } from './task.ts'
 import { Errno, fail } from './wasi/errno.ts'
 import type { Inode } from './wasi/inodes.ts'
 import { existing, resolve } from './wasi/resolve.ts'
+import { isMarked, webOf } from './web.ts'
 
 /** QuickJS asks whether to stop after this many calls and jumps. */
 const FUEL_PER_POLL = 10_000
@@ -130,6 +131,7 @@ export async function runScript(script: Script, world: World): Promise<number> {
     moduleLoader: loaderOf(script),
     memoryBytes: task.memoryBytes,
     nowMs: () => nowMs++,
+    web: isMarked(script) ? webOf(script) : undefined,
     shouldStop() {
       if ((fuel -= FUEL_PER_POLL) < 0) stopped ??= outOfFuel(task)
       return stopped !== undefined

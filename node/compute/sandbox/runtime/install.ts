@@ -1,10 +1,15 @@
-// What every script finds in its instance, whether it is a job or an agent.
+// What every script finds in its instance, whether it is a job, an agent or a function.
 import { EvalFlags, type JSValueHandle, type QuickJS, type QuickJSOptions } from 'quickjs-wasi'
+import { WEB_GLOBALS } from '../web.ts'
 import { CLONE } from './clone.ts'
 import { CONSOLE } from './console.ts'
 import { formatValues } from './format.ts'
 import { DESCRIBE } from './describe.ts'
+import { EVENTS } from './events.ts'
+import { FORMS } from './forms.ts'
+import { HTTP } from './http.ts'
 import { TO_JSON } from './json.ts'
+import { STREAMS } from './streams.ts'
 import { URL_CALLS, URL_CLASSES } from './url.ts'
 
 /** A part is compiled when a script first uses it, so an instance pays only for what it needs. */
@@ -12,7 +17,11 @@ const PARTS: Record<string, string> = {
   clone: CLONE,
   console: CONSOLE,
   describe: DESCRIBE,
+  events: EVENTS,
+  forms: FORMS,
+  http: HTTP,
   json: TO_JSON,
+  streams: STREAMS,
   url: URL_CLASSES,
 }
 
@@ -30,6 +39,7 @@ const SETUP = String.raw`(load, callHost, unhandled) => {
   const parts = {}
   const part = (name) => (parts[name] ??= load(name)(runtime))
   const runtime = {
+    part,
     call: (name, ...args) => parse(callHost(name, stringify(args))),
     format: (style, values) => runtime.call('format', style, part('describe')(values)),
     show: (value) => (typeof value === 'string' ? value : runtime.format('log', [value])),
@@ -50,6 +60,16 @@ const SETUP = String.raw`(load, callHost, unhandled) => {
     delete globalThis.takeRuntime
     return Object.assign(runtime, { print, hasDataOnStdout })
   }
+  return part
+}`
+
+const WEB_SETUP = `(part) => {
+  for (const [from, names] of Object.entries(${JSON.stringify(WEB_GLOBALS)}))
+    for (const name of names) {
+      const set = (value) => (Object.defineProperty(globalThis, name, { value, writable: true }), value)
+      Object.defineProperty(globalThis, name, { configurable: true, get: () => set(part(from)[name]), set })
+    }
+  globalThis.self = globalThis
 }`
 
 /** The rejected promises that have no handler yet. A handle keeps each alive, so that no other gets its identity. */
@@ -62,8 +82,12 @@ export class Rejections {
     else this.#open.set(promise.identity, [promise.dup(), reason.dup()])
   }
 
-  get firstReason(): JSValueHandle | undefined {
-    return this.#open.values().next().value?.[1]
+  /** Returns the reason of the first rejection, and forgets all of them. */
+  takeFirst(): JSValueHandle | undefined {
+    const [first, ...others] = this.#open.values()
+    for (const handle of [first?.[0], ...others.flat()]) handle?.dispose()
+    this.#open.clear()
+    return first?.[1]
   }
 }
 
@@ -77,7 +101,7 @@ function call(name: JSValueHandle, args: JSValueHandle): string {
   }
 }
 
-export function installRuntime(vm: QuickJS, rejections: Rejections): void {
+export function installRuntime(vm: QuickJS, rejections: Rejections, hasWeb: boolean): void {
   const evaluate = (code: string): JSValueHandle => vm.evalCode(code, '<host>', EvalFlags.STRICT)
   // The engine copies the handle that a function returns, and nothing else would free the original.
   let returned: JSValueHandle | undefined
@@ -89,10 +113,12 @@ export function installRuntime(vm: QuickJS, rejections: Rejections): void {
   using load = define('load', (name) => evaluate(PARTS[name.toString()]!))
   using callHost = define('call', (name, args) => vm.newString(call(name, args)))
   using unhandled = define('unhandled', () => {
-    const [list, reason] = [vm.newArray(), rejections.firstReason]
+    const list = vm.newArray()
+    using reason = rejections.takeFirst()
     if (reason !== undefined) list.setProp('0', reason)
     return list
   })
   using setup = evaluate(SETUP)
-  vm.callFunction(setup, vm.undefined, load, callHost, unhandled).dispose()
+  using part = vm.callFunction(setup, vm.undefined, load, callHost, unhandled)
+  if (hasWeb) evaluate(WEB_SETUP).consume((web) => vm.callFunction(web, vm.undefined, part).dispose())
 }
