@@ -1,7 +1,16 @@
 // A thread of the runner process that holds the QuickJS instances of agents.
 import { getRandomValues, randomFillSync } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
-import { createEngine, isMarked, link, loaderOf, needsWeb, webOf, type Script, type WebNeeds } from '../sandbox/index.ts'
+import {
+  createEngine,
+  isMarked,
+  link,
+  loaderOf,
+  needsWeb,
+  webOf,
+  type Script,
+  type WebNeeds,
+} from '../sandbox/index.ts'
 import { GUEST } from './guest.ts'
 import { SMALL_INSTANCE_BYTES, STEP_CPU_MS, STEP_MEMORY_BYTES } from './limits.ts'
 import type { Order, Report, Turn } from './worker-messages.ts'

@@ -41,7 +41,9 @@ function repeatableRandom(): (bytes: Uint8Array) => void {
  */
 export async function createEngine(options: EngineOptions): Promise<QuickJS> {
   const { moduleLoader, memoryBytes, shouldStop = () => false, nowMs = () => 0, web } = options
-  const fillRandom = web?.hasCrypto ? (options.fillRandom ?? repeatableRandom()) : (bytes: Uint8Array) => bytes.fill(0x5a)
+  const fillRandom = web?.hasCrypto
+    ? (options.fillRandom ?? repeatableRandom())
+    : (bytes: Uint8Array) => bytes.fill(0x5a)
   const extensions = web?.hasCrypto ? ['encoding', 'crypto'] : ['encoding']
   const rejections = new Rejections()
   const vm = await QuickJS.create({

@@ -51,7 +51,10 @@ const isPackage = (specifier: string): boolean => /^[\w@#][^:]*$/.test(specifier
 function badImport(place: string, specifier: string): CodedError {
   return isRelative(specifier)
     ? refuse(`${place}: the file "${specifier}" does not exist`)
-    : refuse(`${place}: cannot import "${specifier}"`, 'import only relative files and npm packages; scripts have no modules of Node')
+    : refuse(
+        `${place}: cannot import "${specifier}"`,
+        'import only relative files and npm packages; scripts have no modules of Node',
+      )
 }
 
 /**
@@ -80,7 +83,10 @@ export async function packScript(path: string): Promise<Script> {
     }
   }
   // The engine's own parser finds the imports, so that it cannot disagree with the packer later.
-  using vm = await createEngine({ moduleLoader: { normalize, load: (name) => files[name] ?? '' }, memoryBytes: 2 ** 28 })
+  using vm = await createEngine({
+    moduleLoader: { normalize, load: (name) => files[name] ?? '' },
+    memoryBytes: 2 ** 28,
+  })
   try {
     vm.evalCode(files[script.main]!, script.main, EvalFlags.TYPE_MODULE | EvalFlags.COMPILE_ONLY)
   } catch (error) {

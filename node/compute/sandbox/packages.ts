@@ -81,7 +81,10 @@ function explain({ errors: [first], message }: BuildFailure, imports: readonly P
   if (own === undefined)
     return refuse(`${file}:${line}: ${first?.text ?? message}`, 'use a package that runs without the modules of Node')
   const name = /^(@[^/]+\/)?[^/]+/.exec(own.specifier)?.[0]
-  return refuse(`${own.place}: cannot import "${own.specifier}"`, `run \`npm install ${name}\` in the project of the script`)
+  return refuse(
+    `${own.place}: cannot import "${own.specifier}"`,
+    `run \`npm install ${name}\` in the project of the script`,
+  )
 }
 
 /** Adds the packages to the script as files, and points its imports at them. @throws {CodedError} E_INVALID_INPUT */
@@ -98,7 +101,8 @@ export async function addPackages(path: string, script: Script, imports: readonl
   const height = Math.max(...Object.keys(files).map((name) => name.split('/').lastIndexOf('..') + 1))
   const folder = `${'../'.repeat(height)}node_modules`
   const absolute = (name: string): string => posix.join('/_'.repeat(height + 1), name)
-  for (const { path: file, text } of outputFiles) files[`${folder}/${relative(outdir, file).replaceAll(sep, '/')}`] = text
+  for (const { path: file, text } of outputFiles)
+    files[`${folder}/${relative(outdir, file).replaceAll(sep, '/')}`] = text
   for (const [at, { from, specifier }] of imports.entries()) {
     const target = `./${posix.relative(absolute(posix.dirname(from)), absolute(`${folder}/${nameOf(at)}.js`))}`
     const use = new RegExp(`(\\b(?:from|import)\\s*\\(?\\s*)${quotedPattern(specifier)}`, 'g')

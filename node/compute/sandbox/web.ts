@@ -25,7 +25,10 @@ export const WEB_GLOBALS = {
  */
 export const WEB_MARK = '<web>'
 
-const NAMED = new RegExp(`(?<![\\w$.])(?:globalThis\\.)?(${Object.values(WEB_GLOBALS).flat().join('|')}|crypto)\\b`, 'g')
+const NAMED = new RegExp(
+  `(?<![\\w$.])(?:globalThis\\.)?(${Object.values(WEB_GLOBALS).flat().join('|')}|crypto)\\b`,
+  'g',
+)
 
 export interface WebNeeds {
   hasCrypto: boolean

@@ -54,7 +54,11 @@ describe('the web APIs and packages of scripts', () => {
   async function run(script) {
     const task = { programKey: `${++count}`, args: [], env: {}, inputs: [], memoryBytes: 2 ** 25, outputBytes: 2 ** 20 }
     const source = { program: async () => encodeScript(script) }
-    const { message, stdout } = await sandbox.run(task, { source, timeLimitMs: 120_000, signal: new AbortController().signal })
+    const { message, stdout } = await sandbox.run(task, {
+      source,
+      timeLimitMs: 120_000,
+      signal: new AbortController().signal,
+    })
     return message ?? JSON.parse(Buffer.from(stdout).toString())
   }
   const job = async (body: string) => run(await pack(`export default async () => {\n${body}\n}`))
@@ -62,7 +66,8 @@ describe('the web APIs and packages of scripts', () => {
   async function step(body: string) {
     const script = await pack(`export default { async go() {\n${body}\n} }`)
     const opening = () => ({ name: 'a', index: null, args: {}, state: [] })
-    return (await engine.run({ code: body, script: () => script, opening, log() {} }, { method: 'go', from: null })).reply
+    return (await engine.run({ code: body, script: () => script, opening, log() {} }, { method: 'go', from: null }))
+      .reply
   }
 
   for (const [name, body] of Object.entries(LIKE_NODE))
@@ -91,11 +96,16 @@ describe('the web APIs and packages of scripts', () => {
     const source = `import { Hono, Context } from 'hono'
       import { Other } from '../lib/b.ts'
       export default async () => [Hono === Other, await (await new Hono().get('/', (c: Context) => c.text('hi')).request('/')).text()]`
-    expect(await run(await pack(source, { 'lib/b.ts': 'export { Hono as Other } from "hono"' }))).to.deep.equal([true, 'hi'])
+    expect(await run(await pack(source, { 'lib/b.ts': 'export { Hono as Other } from "hono"' }))).to.deep.equal([
+      true,
+      'hi',
+    ])
   })
 
   it('names the line of the script when a package throws or is missing', async () => {
-    expect(await run(await pack('import { fail } from "old"\n\nexport default () => [fail()]'))).to.equal('a.ts:3: RangeError: no')
+    expect(await run(await pack('import { fail } from "old"\n\nexport default () => [fail()]'))).to.equal(
+      'a.ts:3: RangeError: no',
+    )
     const missing = await pack('\nimport "@no/such/file"').catch((error) => error)
     expect(missing.message).to.match(/a\.ts:2: cannot import "@no\/such\/file"/)
     expect(missing.hint).to.include('npm install @no/such`')
