@@ -6,7 +6,7 @@ import type { LocalStep, RemoteStep } from './plan.ts'
 import type { Change, StoredFile, Version } from './ports.ts'
 import type { Scanner } from './scanner.ts'
 import type { Entries } from './sync-index.ts'
-import { DIRECTORY, nameOf, parentOf } from './tree.ts'
+import { DIRECTORY, nameOf, parentOf, same } from './tree.ts'
 import type { BaseEntry, LocalFile } from './tree.ts'
 import type { Writer } from './writer.ts'
 
@@ -155,19 +155,29 @@ export class Transfer {
   }
 
   async #prepare(step: RemoteStep): Promise<Change> {
-    const { folder } = this.#parts
     const { path } = step
     if (step.do === 'upload') return { path, entry: await this.#upload(path, step.file) }
     if (step.do === 'add directory') return { path, entry: DIRECTORY }
-    if (step.do === 'copy aside') {
-      for (let attempt = 0; ; attempt++) {
-        const copy = conflictPath(path, folder.options.device, step.file.hash, attempt)
-        const isFree = [folder.remote, folder.local, folder.index.base].every((tree) => tree.get(copy) === undefined)
-        if (isFree) return { path: copy, entry: step.file }
-      }
-    }
+    if (step.do === 'copy aside') return { path: await this.#copyAside(path, step.file), entry: step.file }
     if (await this.#hasReturned(path)) throw new Changed()
     return { path, entry: undefined }
+  }
+
+  /**
+   * Writes a stored file to this disk as a conflict copy, before the commit makes other devices remove it. Otherwise a
+   * rollback could take its only copy. @returns the path of the copy
+   */
+  async #copyAside(path: string, file: StoredFile): Promise<string> {
+    const { folder, writer } = this.#parts
+    for (let attempt = 0; ; attempt++) {
+      const copy = conflictPath(path, folder.options.device, file.hash, attempt)
+      const [base, local, remote] = [folder.index.base, folder.local, folder.remote].map((tree) => tree.get(copy))
+      if (same(local, file) && (remote === undefined ? base === undefined : same(remote, file))) return copy
+      if ((base ?? local ?? remote) !== undefined) continue
+      folder.local.set(copy, await writer.download(copy, file, undefined, this.#signal))
+      await folder.disk.flushDirectory(folder.at(parentOf(copy)))
+      return copy
+    }
   }
 
   /** An editor that saves by renaming leaves the path empty for a moment, and a scan can fall into that moment. */

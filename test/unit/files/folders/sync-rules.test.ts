@@ -152,6 +152,21 @@ describe('the rules of folder sync', function () {
     for (const device of [a, b]) expect(texts(device)).to.include.members(['old', 'new', 'added'])
   })
 
+  it('has a file on its disk before it commits the directory that displaces the file', async () => {
+    await start({})
+    a.write({ name: 'file' })
+    await a.sync()
+    b.write({ 'name/inner': 'inner' })
+    once(b, 'commit', () => {
+      throw new Error('the home cell is away')
+    })
+    expect(await failureOf(b.round())).to.contain('away')
+    expect(texts(b)).to.have.members(['file', 'inner'])
+    await b.sync()
+    await a.sync()
+    expect(texts(a)).to.have.members(['file', 'inner'])
+  })
+
   it('neither deletes nor overwrites when its index is damaged', async () => {
     await start({ f: 'old', g: 'kept' })
     b.kill()
