@@ -39,11 +39,11 @@ export function answerCalls({ node, state, guests, host, pinCopies }: Parts) {
       throw new CodedError('E_HOST_DENIED', 'only the full nodes of a guest may ask its host')
     await state.read()
     const { cell } = member
+    if (request.op === 'release') return host.release(cell, request.subject).then(() => ({}))
     const { spaceBytes, usedBytes } = guests.allowed(cell)
     if (request.op === 'status') return host.status(cell, request, signal)
     if (request.op === 'hold') return host.hold(member, request, signal)
     if (request.op === 'prove') return host.prove(cell, request)
-    if (request.op === 'release') return host.release(cell, request.subject).then(() => ({}))
     return { spaceBytes, usedBytes }
   }
   return async (request: HostRequest, peer: PeerId, signal: AbortSignal): Promise<Uint8Array> =>

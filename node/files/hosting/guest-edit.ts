@@ -112,11 +112,13 @@ export class GuestEdit {
     const [lastKey, last] = kept.at(-1) ?? []
     if (last?.version === version && last.sequence === sequence) return
     const { retainMs } = this.guest!
-    const begun = Number(lastKey?.split('/')[2] ?? -Infinity)
-    const isNew = now - begun > retainMs / EARLIER_HEADS
+    const begunAt = (place: string | undefined, absent: number): number => Number(place?.split('/')[2] ?? absent)
+    const isNew = now - begunAt(lastKey, -Infinity) > retainMs / EARLIER_HEADS
     if (last === undefined && heads.keys(this.tree, `${this.cell}/`).toArray().length >= MAX_HEADS_OF_GUEST)
       throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
-    for (const [old, { at }] of kept) if (at < now - retainMs) this.#heads.set(old, null)
+    // The retention of a head begins when the next one replaces it, however old it is by then.
+    for (const [index, [old]] of kept.entries())
+      if (begunAt(kept[index + 1]?.[0], now) < now - retainMs) this.#heads.set(old, null)
     const head = { version, list: lists.length, listHash: lists.at(-1)!, sequence, at: now }
     const place = isNew ? `${this.cell}/${subject}/${String(now).padStart(16, '0')}` : lastKey!
     this.#heads.set(place, { key: Buffer.from(key).toString('hex'), ...head })

@@ -88,9 +88,7 @@ export class Keeper {
     const key = `${subject}/${host}`
     await this.#locks.run(key, signal, async () => {
       if (copies.get(this.#state.tree, key)?.isWanted !== false) return
-      await askCell(this.#node, host, { op: 'release', subject }, signal).catch((error: unknown) => {
-        if (codeOf(error) !== 'E_HOST_DENIED') throw error
-      })
+      await askCell(this.#node, host, { op: 'release', subject }, signal)
       await this.#node.store('host-confirmed').del(key)
       await this.change(key, 'forget')
     })

@@ -51,8 +51,13 @@ export class PinCopies {
   async place(cid: string, { add, end }: Record<'add' | 'end', readonly string[]>, signal: AbortSignal): Promise<void> {
     await this.#state.read()
     for (const host of end) {
-      if (copies.get(this.#state.tree, `${cid}/${host}`) === undefined) requireOtherCell(this.#node, host)
-      else await this.#keeper.change(`${cid}/${host}`, 'end')
+      if (copies.get(this.#state.tree, `${cid}/${host}`) !== undefined)
+        await this.#keeper.change(`${cid}/${host}`, 'end')
+      else {
+        // A cell that was restored from a backup may have forgotten the copy.
+        requireOtherCell(this.#node, host)
+        await askCell(this.#node, host, { op: 'release', subject: cid }, signal)
+      }
     }
     const refusals: unknown[] = []
     for (const host of add) await this.#start(cid, host, signal).catch((error: unknown) => refusals.push(error))

@@ -1,6 +1,8 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
+import { cp, mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { FolderStatus } from '../../../node/files/folders/device/routes.ts'
 import type { HostingDocument } from '../../../node/files/hosting/schemas.ts'
 import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
 import { Operators } from '../../helpers/operators.ts'
@@ -9,7 +11,22 @@ import { eventually } from '../../helpers/processes.ts'
 const MIB = 1_048_576
 const SETTINGS = { KAIROS_SIGNAL_SOURCE: 'none', KAIROS_PINS_AUDIT_PERIOD_S: '6' }
 
-describe('pins at another operator, while the chain is halted', () => {
+/** Changes one byte wherever a file below the directory has these bytes. @returns how many it changed */
+async function alter(directory: string, bytes: Uint8Array): Promise<number> {
+  let altered = 0
+  for (const entry of await readdir(directory, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name)
+    const at = (await readFile(path).catch(() => Buffer.alloc(0))).indexOf(bytes)
+    if (at < 0) continue
+    const file = await open(path, 'r+')
+    await file.write(Uint8Array.of(bytes[0]! ^ 1), 0, 1, at)
+    await file.close()
+    altered++
+  }
+  return altered
+}
+
+describe('copies at another operator, while the chain is halted', () => {
   let mesh: Operators
   const did = async (node: string, ...args: string[]): Promise<string> => (await mesh.stage.did(node, args)).trim()
   const json = async <T>(node: string, ...args: string[]) => JSON.parse(await did(node, ...args, '--json')) as T
@@ -61,7 +78,7 @@ describe('pins at another operator, while the chain is halted', () => {
 
   it('stop at the allowance, and go on when it is raised', async () => {
     const [before, large] = [await usedBytes(), await added(randomBytes(2 * MIB))]
-    expect(await refused('alpha', 'pin', 'add', large, '--with', 'beta')).to.include('E_HOST_FULL')
+    expect(await refused('alpha', 'pin', 'add', large, '--with', 'beta', '--wait')).to.include('E_HOST_FULL')
     expect([await usedBytes(), await isAtHost(large), await isAtHost(first)]).to.deep.equal([before, false, true])
     expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta has/)
     await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB')
@@ -78,7 +95,63 @@ describe('pins at another operator, while the chain is halted', () => {
     expect((await mesh.stage.kairos('alpha', ['doctor'])).stdout).to.match(/hosted copies.*beta/)
   })
 
-  it('end after the retention time, and free only the blocks that no other pin has', async () => {
+  it('name a host whose disk has altered a block, until and after it is repaired', async () => {
+    const bytes = randomBytes(600_000)
+    const cid = await added(bytes)
+    await did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
+    expect(await alter(mesh.stage.path('beta', 'blocks'), bytes)).to.equal(1)
+    await eventually('an audit fails', async () =>
+      /beta (failed an audit|no longer held)/.test((await copyOf(cid))!.fault?.message ?? ''),
+    )
+    await eventually('the copy is repaired', async () => (await copyOf(cid))!.state === 'held')
+    await did('beta', 'pin', 'verify', cid)
+  })
+
+  it('name a host that has gone back to an older version of a folder, and bring it up to date', async () => {
+    const [photos, beta, saved] = ['photos', 'beta', 'saved'].map((name) => mesh.stage.path(name))
+    const hostOfFolder = async () => {
+      const { stdout } = await mesh.stage.kairos('alpha', ['folder', 'status', 'photos', '--wait', '--json'])
+      const { version, copies } = JSON.parse(stdout) as FolderStatus
+      return copies?.hosts[0]?.version === version && copies.hosts[0].state === 'held'
+    }
+    const restartHost = async (meanwhile: () => Promise<void>): Promise<void> => {
+      await mesh.end('beta')
+      await meanwhile()
+      await mesh.run('beta', SETTINGS)
+      await eventually(
+        'beta answers',
+        async () => (await json<HostingDocument>('alpha', 'host', 'ls')).hosts[0]!.usedBytes,
+      )
+    }
+    const save = async (text: string): Promise<void> => {
+      await writeFile(join(photos, 'note'), text)
+      await eventually('the host has the newest version', hostOfFolder)
+    }
+    await mkdir(photos)
+    await writeFile(mesh.stage.path('key'), await did('alpha', 'folder', 'add', photos, '--with', 'beta'))
+    await save('first')
+    await restartHost(() => cp(beta, saved, { recursive: true }))
+    await save('second')
+    await restartHost(() => rm(beta, { recursive: true }).then(() => rename(saved, beta)))
+    await save('the third')
+    const { stdout } = await mesh.stage.kairos('alpha', ['folder', 'status', 'photos'])
+    expect(stdout).to.include('beta went back to an older version')
+    await did('beta', 'folder', 'recover', mesh.stage.path('recovered'), '--key', mesh.stage.path('key'))
+    expect(await readFile(mesh.stage.path('recovered', 'note'), 'utf8')).to.equal('the third')
+  })
+
+  it('need a right of their own', async () => {
+    const token = await did('alpha', 'token', 'create', 'app', '--allow', 'pin.write', '-q')
+    expect(await refused('alpha', 'pin', 'add', first, '--without', 'beta', '--token', token)).to.include('pin.host')
+  })
+
+  it('end after the retention time, and a new leader frees only the blocks that no other pin has', async () => {
+    await mesh.join('beta-2', 'beta', 'full')
+    await mesh.run('beta-2', SETTINGS)
+    await eventually(
+      'beta-2 leads',
+      async () => (await mesh.stage.kairos('beta', ['cell', 'transfer', 'beta-2'])).code === 0,
+    )
     const before = await usedBytes()
     await did('beta', 'host', 'allow', 'alpha', '--space', '8MiB', '--retain', '1s')
     await did('alpha', 'pin', 'rm', longer)

@@ -141,7 +141,8 @@ export class HomeServer {
     const subject = subjectOf(id)
     const copies = folder.hosts.length === 0 ? {} : await (await this.#node.load(hosting)).copies([subject], signal)
     const hosts = folder.hosts.map(({ host, version }) => {
-      const { state = 'fetching', message = '' } = copies[subject]?.find((copy) => copy.host === host) ?? {}
+      const { state = 'fetching', message: own, fault } = copies[subject]?.find((copy) => copy.host === host) ?? {}
+      const message = own || (fault ? `at ${fault.at}, ${fault.message}` : '')
       const isBehind = state === 'held' && version !== folder.version
       return { host, state: isBehind ? ('fetching' as const) : state, message: message.slice(0, 2048), version }
     })

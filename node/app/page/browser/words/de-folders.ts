@@ -1,6 +1,8 @@
 /** The German texts of the list of folders. */
 export const deFolders = {
   'Private folders': 'Private Ordner',
+  '`kairos folder add` makes another. Files that you add on this page are not encrypted.':
+    '`kairos folder add` legt einen weiteren an. Dateien, die auf dieser Seite hinzukommen, sind nicht verschlüsselt.',
   'Pinned content': 'Gepinnte Inhalte',
   'in sync': 'abgeglichen',
   syncing: 'wird abgeglichen',

@@ -91,6 +91,9 @@ class SyncedFolders extends Room {
     const folders = this.#folders.value?.folders ?? []
     if (folders.length === 0) return problemOfPart(this.#folders.error)
     return html`<h2>${t('Private folders')}</h2>
+      <p class="quiet">
+        ${withCommands(t('`kairos folder add` makes another. Files that you add on this page are not encrypted.'))}
+      </p>
       ${problemOfPart(this.#folders.error)} ${problem(this.#action.error)}
       <ul class="findings">
         ${folders.map((folder) => this.#item(folder))}
