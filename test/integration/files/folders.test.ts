@@ -44,7 +44,10 @@ describe('a private folder', function () {
   }
   const peerIdOf = async (node: string) => /12D3\w+/.exec(await did(node, 'id'))![0]
   const succeeds = (node: string, ...args: string[]) =>
-    eventually(args.join(' '), async () => (await mesh.stage.kairos(node, args)).code === 0)
+    eventually(args.join(' '), async () => {
+      const ended = await mesh.stage.kairos(node, args)
+      return ended.code === 0 && ended
+    })
   const status = async (node: string) =>
     JSON.parse((await mesh.stage.kairos(node, ['folder', 'status', 'photos', '--wait', '--json'])).stdout)
   const reaches = (node: string, state: string) =>
@@ -76,7 +79,8 @@ describe('a private folder', function () {
 
   it('uploads a directory, and is not in sync while a file is skipped', async () => {
     await symlink('large.bin', path('Photos', `${PLANTED}-link`))
-    await writeFile(path('photos.key'), await did('desk', 'folder', 'add', path('Photos'), '--with', 'beta'))
+    const added = await succeeds('desk', 'folder', 'add', path('Photos'), '--with', 'beta')
+    await writeFile(path('photos.key'), added.stdout)
     const { skipped } = await reaches('desk', 'incomplete')
     assert.deepEqual(
       skipped.map((one) => one.path),

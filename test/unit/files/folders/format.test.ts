@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { hash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { Joined, readRecords } from '../../../../node/files/folders/device/joined.ts'
 import { refuseFork } from '../../../../node/files/folders/device/recovery.ts'
 import * as format from '../../../../node/files/folders/format/index.ts'
 import { decodeListing } from '../../../../node/files/folders/format/listing.ts'
@@ -65,6 +66,58 @@ describe('the versions of a folder', () => {
     checkSuccessor(first, second)
     for (const bad of [first, second, await next(second), await writeVersion(put, writer, { ...second, access })])
       assert.throws(() => checkSuccessor(second, bad), INVALID)
+  })
+})
+
+describe('a device that syncs a folder', () => {
+  const { signal } = new AbortController()
+
+  /** The owner's device, with a home cell whose head the test sets, and a version from which the others are removed. */
+  async function device() {
+    const made = await folder()
+    const { get, put, owner, first, access, members, keyring } = made
+    const records = new Map<string, Uint8Array>()
+    const node = {
+      privateKey: owner,
+      membership: { self: members[0] },
+      clock: { now: () => 2 },
+      store: () => ({ put: async (key, value) => void records.set(key, value), entries: () => records }),
+      content: { fetch: () => get, put, local: { hold: () => ({ add: async () => {}, release() {} }) } },
+    }
+    const home = { version: first.cid, head: async () => ({ version: home.version }), commit: async () => true }
+    const record = { id: first.id, cell: 'alpha', name: 'photos', directory: '/', marker: '', lists: access.hashes }
+    const rotated = { ...keyring, identities: [identityOf(), ...keyring.identities] }
+    const next = await writeAccess(put, owner, access, [members[0]], rotated)
+    const unshared = await writeVersion(put, owner, { ...first, access: next })
+    return { ...made, node, home, unshared, vault: new Joined({ node, home }, record).vault }
+  }
+
+  it('refuses an older access list than one it has seen, also after a restart', async () => {
+    const { node, home, first, unshared, vault } = await device()
+    home.version = unshared.cid
+    await vault.head(signal)
+    home.version = first.cid
+    await assert.rejects(vault.head(signal), INVALID)
+    const [record] = await readRecords(node)
+    await assert.rejects(new Joined({ node, home }, record).vault.head(signal), INVALID)
+  })
+
+  it('commits nothing that a node which was removed meanwhile could read', async () => {
+    const { get, home, keyring, unshared, vault } = await device()
+    const change = async () => {
+      const ref = await vault.write(Readable.from([Buffer.from('new')]), undefined)
+      const facts = { size: 3, mtimeMs: 1, executable: false, hash: hash('sha256', 'new') }
+      return { path: 'file', entry: { kind: 'file', ref, ...facts } }
+    }
+    await vault.head(signal)
+    const early = await change()
+    home.version = unshared.cid
+    const parent = await vault.head(signal)
+    await assert.rejects(vault.commit(parent, [early], signal), { code: 'E_FOLDER_KEY' })
+    const { root } = await vault.commit(parent, [await change()], signal)
+    const [[, stored]] = await vault.list(root, signal)
+    assert.equal(String(await Array.fromAsync(vault.read(stored, signal))), 'new')
+    await assert.rejects(new Tree({ get }, keyring).list(root), { code: 'E_FOLDER_KEY' })
   })
 })
 
