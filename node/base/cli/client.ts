@@ -1,5 +1,7 @@
+import { stat } from 'node:fs/promises'
 import { request as httpRequest, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import { request as httpsRequest } from 'node:https'
+import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { resolvePaths } from '../config/paths.ts'
@@ -7,6 +9,7 @@ import { FRAMES_HEADER } from '../http/frames.ts'
 import { fillPath } from '../http/path-template.ts'
 import { queryOf } from '../http/query-of.ts'
 import { JSON_TYPE, type DocumentOf, type Endpoint, type GivenParams, type Route, type RowOf } from '../http/route.ts'
+import { SOCKET_NAME, socketAddress } from '../http/socket-path.ts'
 import { readApiFiles } from '../storage/api-file.ts'
 import { bytesOf, documentOf, refusalOf, rowsOf } from './answers.ts'
 import type { Io } from './io.ts'
@@ -26,10 +29,12 @@ export interface Client {
 
 interface Body {
   type: string
-  chunks: AsyncIterable<Uint8Array>
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 }
 
 interface Access {
+  /** The request goes to this Unix socket instead of the URL. */
+  socketPath?: string
   url: string
   token: string
   /** Of the node on this path. Its certificate is for the names that others know, and not for where it is asked here. */
@@ -38,7 +43,24 @@ interface Access {
 
 /** Where the node listens: flag, variable, or the files of the node's own directory. */
 export function createClient(io: Io): Client {
-  let known: Promise<Access> | undefined
+  return clientOf(io, undefined)
+}
+
+/** Runs `use` with a client for the Unix socket of the node on this path. @throws {CodedError} E_USAGE */
+export async function* onSocket<T>(io: Io, use: (client: Client) => AsyncIterable<T>): AsyncGenerator<T> {
+  const { token, isOwn } = await findNode(io)
+  const path = join(resolvePaths({ path: io.flags.path, env: io.env }).root, SOCKET_NAME)
+  const isSocket = isOwn && (await stat(path).catch(() => undefined))?.isSocket() === true
+  if (!isSocket) throw new CodedError('E_USAGE', 'the node is not reached through a Unix socket of this machine')
+  const { address, release } = socketAddress(path)
+  try {
+    yield* use(clientOf(io, Promise.resolve({ url: 'http://localhost', token, isOwn, socketPath: address })))
+  } finally {
+    release()
+  }
+}
+
+function clientOf(io: Io, known: Promise<Access> | undefined): Client {
   const open = async (route: Endpoint, given: object = {}): Promise<IncomingMessage> => {
     const params = io.isStale && takesStale(route) ? { ...given, stale: true } : given
     const takesJson = route.accepts.includes(JSON_TYPE)
@@ -128,14 +150,14 @@ interface Target {
 }
 
 function openRequest(
-  { url, token, isOwn }: Access,
+  { url, token, isOwn, socketPath }: Access,
   signal: AbortSignal,
   { method, target, type }: Target,
 ): ClientRequest {
   const headers: OutgoingHttpHeaders = { authorization: `Bearer ${token}`, te: 'trailers', [FRAMES_HEADER]: '1' }
   if (type !== undefined) headers['content-type'] = type
   const open = url.startsWith('https:') ? httpsRequest : httpRequest
-  return open(`${url}${target}`, { method, headers, signal, agent: false, rejectUnauthorized: !isOwn })
+  return open(`${url}${target}`, { method, headers, signal, agent: false, socketPath, rejectUnauthorized: !isOwn })
 }
 
 async function answerOf(sent: ClientRequest, body?: string): Promise<IncomingMessage> {

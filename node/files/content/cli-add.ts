@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises'
-import { basename } from 'node:path'
+import { basename, resolve } from 'node:path'
 import { Option } from 'commander'
 import {
   addContent,
@@ -12,21 +12,34 @@ import {
   type WaitFlags,
   showWaiting,
 } from '../pins/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { writeTar } from './tar/write.ts'
 import type { AddRow } from './schemas.ts'
-import { createClient } from '../../base/cli/client.ts'
+import { createClient, onSocket } from '../../base/cli/client.ts'
 import { readInput, readStdin } from '../../base/cli/input.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { BYTES_TYPE, CAR_TYPE, TAR_TYPE } from '../../base/http/route.ts'
+import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE } from '../../base/http/route.ts'
+import type { HandedFile } from './by-path.ts'
 import { notUtf8 } from './file-names.ts'
 import { kuboLayout } from './layout.ts'
 import { localEntries, type FilesOptions } from './local-files.ts'
 import type { AddEntry } from './types.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
-import { createProgress, type Progress } from '../../base/cli/progress.ts'
-import { printable } from '../../base/cli/text.ts'
+import { createProgress, createStatusLine, type Progress } from '../../base/cli/progress.ts'
+import { humanSize, printable } from '../../base/cli/text.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
+
+/** A smaller file gains nothing from being handed over by its path. */
+const BY_PATH_FROM_BYTES = 4 * 1_048_576
+/** After these refusals nothing has been added, and the file can still be streamed. */
+const STREAM_INSTEAD = new Set([
+  'E_USAGE',
+  'E_CONTENT_TYPE',
+  'E_BY_PATH_DENIED',
+  'E_BY_PATH_UNSEEN',
+  'E_BY_PATH_CHANGED',
+  'E_NODE_UNREACHABLE',
+])
 
 interface Flags extends WaitFlags {
   recursive?: true
@@ -36,6 +49,7 @@ interface Flags extends WaitFlags {
   dereference?: true
   onlyHash?: true
   car?: true
+  byPath?: true
   cidVersion?: '0' | '1'
   rawLeaves?: boolean
   chunker?: string
@@ -57,6 +71,7 @@ export const register: Register = (program, io) => {
     .option('--dereference', 'follow symbolic links instead of adding the links')
     .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
     .option('--car', 'import the blocks of a CAR archive')
+    .option('--by-path', 'let the node read the file itself, and fail if it cannot')
     .addOption(
       new Option('--cid-version <n>', 'make the CIDs that `ipfs add` makes; its default is 0').choices(['0', '1']),
     )
@@ -131,6 +146,8 @@ function checkFlags(paths: string[], flags: Flags): void {
     refuse('stdin, --name and --car go with one path only')
   if (pin === undefined && [flags.rmin, flags.rmax, flags.expireIn, flags.wait].some((flag) => flag !== undefined))
     refuse('--rmin, --rmax, --for and --wait go with --pin')
+  if (flags.byPath !== undefined && (paths.length > 1 || paths[0] === '-' || (car ?? onlyHash) !== undefined))
+    refuse('--by-path goes with one file, and not with stdin, --car or --only-hash')
   if (pin === undefined && flags.public !== undefined) refuse('--public goes with --pin')
   if (onlyHash !== undefined && (pin ?? car) !== undefined)
     refuse('--only-hash stores nothing, so nothing can be pinned')
@@ -145,15 +162,47 @@ function layoutOptions({ cidVersion, rawLeaves, chunker }: Flags) {
 }
 
 async function* sent(io: Io, paths: string[], flags: Flags, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
-  const { type, query, chunks } = await bodyOf(io, paths, flags)
-  const params = {
-    ...query,
-    ...layoutOptions(flags),
-    wrap: flags.wrapWithDirectory,
-    public: flags.public,
-    ...pinParams(flags),
+  let hasRows = false
+  try {
+    for await (const row of handedOver(io, paths, flags)) {
+      hasRows = true
+      yield row
+    }
+  } catch (error) {
+    if (hasRows || flags.byPath !== undefined || !STREAM_INSTEAD.has(codeOf(error))) throw error
   }
-  yield* createClient(io).upload(addContent, params, { type, chunks: progress.count(chunks) })
+  if (hasRows) return
+  const { type, query, chunks } = await bodyOf(io, paths, flags)
+  yield* createClient(io).upload(addContent, { ...query, ...paramsOf(flags) }, { type, chunks: progress.count(chunks) })
+}
+
+/** Lets the node read a single large file itself. Yields nothing for any other input. */
+async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Flags): AsyncIterable<AddRow | AddPinRow> {
+  const isAsked = flags.byPath !== undefined
+  if (given === '-' || others.length > 0 || flags.car !== undefined || given.includes('\uFFFD')) return
+  const found = await stat(given, { bigint: true }).catch((error: unknown) => {
+    if (isAsked) throw error
+  })
+  if (found === undefined) return
+  if (!isAsked && !(found.isFile() && found.size >= BY_PATH_FROM_BYTES && flags.name?.includes('/') !== true)) return
+  const path = resolve(given)
+  const file: HandedFile = { path, device: String(found.dev), inode: String(found.ino) }
+  const params = { name: flags.name ?? basename(path), ...paramsOf(flags) }
+  const body = { type: PATH_TYPE, chunks: [Buffer.from(JSON.stringify(file))] }
+  const line = createStatusLine(io)
+  line.show(() => `the node reads ${humanSize(Number(found.size))}`)
+  try {
+    for await (const row of onSocket(io, (client) => client.upload(addContent, params, body))) {
+      line.clear()
+      yield row
+    }
+  } finally {
+    line.clear()
+  }
+}
+
+function paramsOf(flags: Flags) {
+  return { ...layoutOptions(flags), wrap: flags.wrapWithDirectory, public: flags.public, ...pinParams(flags) }
 }
 
 /** Computes the CIDs that the node would give, without a node and without storing anything. */

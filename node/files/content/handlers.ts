@@ -1,10 +1,11 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
-import { CAR_TYPE, MULTIPART_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
+import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call } from '../../base/http/serve.ts'
 import { ipfs } from '../external-ipfs/index.ts'
 import { type PinningAddOptions, type PinOptions, addContent, addPublic } from '../pins/index.ts'
+import { readHandedFile } from './by-path.ts'
 import { kuboLayout } from './layout.ts'
 import { readMultipart } from './multipart.ts'
 import * as route from './routes.ts'
@@ -55,7 +56,7 @@ function isOf(call: Call<AddParams>, type: string): boolean {
 }
 
 async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
-  yield { path: cleanPath(call.params.name), content: call.upload() }
+  yield { path: cleanPath(call.params.name), content: isOf(call, PATH_TYPE) ? readHandedFile(call) : call.upload() }
 }
 
 function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {

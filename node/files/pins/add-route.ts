@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { addRow } from '../content/index.ts'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
-import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, TAR_TYPE } from '../../base/http/route.ts'
+import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE } from '../../base/http/route.ts'
 import { markRights } from './mark-rights.ts'
 import { addPinParams, addPinRow, replicationOrder } from './schemas.ts'
 
@@ -19,7 +19,8 @@ export const addContent = defineRoute({
   ],
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar, or Kubo’s parts as ' +
-    'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it where `pin` is set.',
+    'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it where `pin` is set. ' +
+    'On the Unix socket, the owner can name a file instead of sending it (application/vnd.kairos.path+json).',
   params: z
     .strictObject({
       name: z.string().min(1).max(255).default('file').describe('Name of the one file'),
@@ -36,6 +37,6 @@ export const addContent = defineRoute({
       ...addPinParams,
     })
     .refine(...replicationOrder),
-  accepts: [BYTES_TYPE, TAR_TYPE, CAR_TYPE, MULTIPART_TYPE],
+  accepts: [BYTES_TYPE, TAR_TYPE, CAR_TYPE, MULTIPART_TYPE, PATH_TYPE],
   answers: { rows: z.union([addRow, addPinRow]) },
 })

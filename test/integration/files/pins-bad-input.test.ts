@@ -74,6 +74,17 @@ describe('bad input for pins, at real nodes', () => {
     expect((await nodes.list('a')).pins).to.have.length(before)
   })
 
+  it('a file that is handed over by its path gets the CID of its bytes, and anything else is refused', async () => {
+    const [file, pipe] = [cell.stage.path('a', 'handed'), cell.stage.path('a', 'pipe')]
+    await writeFile(file, randomBytes(MIB + 1))
+    execFileSync('mkfifo', [pipe])
+    const add = (...words: string[]) => cell.stage.kairos('a', ['add', '-Q', ...words])
+    const cid = await nodes.add('a', await readFile(file))
+    expect((await add('--by-path', file)).stdout.trim()).to.equal(cid)
+    for (const path of [pipe, '/dev/null'])
+      expect((await add('--by-path', path)).stderr).to.include('not a regular file')
+  })
+
   it('a codec without known links is not pinned with what is below it, but its own block is', async () => {
     const cid = strange.cid.toString()
     await nodes.pin('a', cid, on('b'))

@@ -133,7 +133,13 @@ describe('API server', () => {
       })
     expect(paths['/api/v1/add']?.['post'])
       .to.have.nested.property('requestBody.content')
-      .with.all.keys('application/octet-stream', 'application/x-tar', 'application/vnd.ipld.car', 'multipart/mixed')
+      .with.all.keys(
+        'application/octet-stream',
+        'application/x-tar',
+        'application/vnd.ipld.car',
+        'multipart/mixed',
+        'application/vnd.kairos.path+json',
+      )
     expect(paths['/api/v1/state/import']?.['post'])
       .to.have.nested.property('requestBody.content')
       .with.all.keys('application/x-ndjson')
