@@ -3,10 +3,9 @@ import { open, stat, type FileHandle } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { z } from 'zod'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { countBuffers } from '../../base/host/heap.ts'
 import { OWNER } from '../../base/http/caller.ts'
 import type { Call } from '../../base/http/serve.ts'
-import { USUAL_LAYOUT } from './layout.ts'
+import { takeLeafBuffer } from './chunker.ts'
 
 const MAX_BODY_BYTES = 16_384
 const decimal = z.string().regex(/^\d{1,20}$/)
@@ -38,8 +37,8 @@ export async function* readHandedFile(call: Pick<Call, 'caller' | 'outgoing' | '
       yield chunk
     }
     const after = await file.stat({ bigint: true })
-    // The files of /proc state a size of 0, and then have more to read.
     const { bytesRead: beyond } = await file.read(Buffer.alloc(1), 0, 1, read)
+    if (beyond > 0 && after.size === 0n) throw unseen(`${handed.path} does not state its size`)
     if (beyond > 0 || BigInt(read) !== after.size || after.ctimeNs !== before.ctimeNs)
       throw new CodedError('E_BY_PATH_CHANGED', `${handed.path} changed while the node read it`, {
         hint: 'add it again when nothing writes to it',
@@ -83,11 +82,11 @@ function unseen(message: string): CodedError {
 
 /** Each chunk has the size of a leaf, so that the chunker need not copy it. */
 async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+  const pool: Uint8Array[] = []
   for (let at = 0; at < size;) {
-    const chunk = Buffer.allocUnsafeSlow(Math.min(USUAL_LAYOUT.leafBytes, size - at))
-    const { bytesRead } = await file.read(chunk, 0, chunk.byteLength, at)
+    const chunk = takeLeafBuffer(pool)
+    const { bytesRead } = await file.read(chunk, 0, Math.min(chunk.byteLength, size - at), at)
     if (bytesRead === 0) return
-    countBuffers(bytesRead)
     at += bytesRead
     yield chunk.subarray(0, bytesRead)
   }
