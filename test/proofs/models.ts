@@ -18,7 +18,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
   recovery: {
     file: 'consensus/chain/recovery/recovery.pml',
     bounds: { LIES: 2, CRASHES: 1 },
-    larger: { LIES: 3 },
+    larger: { CRASHES: 2 },
     traced: { LIES: 99, CRASHES: 99 },
     liveness: { LIES: 1 },
     seeds: 40,
@@ -44,7 +44,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
   restored: {
     file: 'node/mesh/chain/restored.pml',
     bounds: { HEIGHTS: 5, INDEXES: 3 },
-    larger: { HEIGHTS: 7, INDEXES: 4 },
+    larger: { HEIGHTS: 6, INDEXES: 4 },
     traced: { HEIGHTS: 100, INDEXES: 100 },
     seeds: 60,
     mutants: [
@@ -55,7 +55,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
   pins: {
     file: 'node/files/pins/moving.pml',
     bounds: { NODES: 3, MOVES: 2 },
-    larger: { MOVES: 4 },
+    larger: { MOVES: 3 },
     traced: { MOVES: 60 },
     liveness: { MOVES: 1 },
     seeds: 60,

@@ -26,7 +26,7 @@ export async function compile(parent: string, text: string, flags: readonly stri
   const cwd = await mkdtemp(join(parent, 'pan-'))
   await writeFile(join(cwd, 'model.pml'), text)
   await output('spin', ['-a', 'model.pml'], { cwd })
-  await output('gcc', ['-w', '-DNOREDUCE', '-DMEMLIM=3000', ...flags, '-o', 'pan', 'pan.c'], { cwd })
+  await output('gcc', ['-w', '-DNOREDUCE', '-DMEMLIM=6000', ...flags, '-o', 'pan', 'pan.c'], { cwd })
   return cwd
 }
 
