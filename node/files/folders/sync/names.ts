@@ -6,7 +6,7 @@ export const IGNORE_FILE = '.kairosignore'
 
 export const MAX_FILES = 250_000
 export const MAX_DIRECTORY_ENTRIES = 50_000
-export const MAX_DEPTH = 64
+const MAX_DEPTH = 64
 /** Files and directories together. It bounds the memory that a listing or a disk can take. */
 export const MAX_ENTRIES = 2 * MAX_FILES
 

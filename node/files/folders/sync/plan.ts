@@ -10,7 +10,7 @@ export interface Trees {
   remote: Tree<RemoteEntry>
 }
 
-export interface PlanOptions {
+interface PlanOptions {
   /** Every path at which the trees may differ. */
   paths: Iterable<string>
   ignores: Ignores
