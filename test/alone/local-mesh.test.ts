@@ -77,6 +77,9 @@ describe('local mesh', () => {
         eventually(args.join(' '), async () => text.test((await stage.kairos('m/alpha-1', args)).stdout))
       await says(/ done /, 'job', 'ls')
       await says(/example site/, 'gateway', 'ls')
+      await says(/in sync[^]*beta: held/, 'folder', 'status', 'example-folder', '--wait')
+      const { agreed: hosted } = (await viewOf(join(mesh, 'beta-1')))!.status.pins
+      expect(hosted).to.be.above(0)
       const { agreed: held } = (await viewOf(join(mesh, 'alpha-1')))!.status.pins
       expect(held).to.be.above(GLYPHS)
       for (const { name } of alpha)
@@ -92,7 +95,7 @@ describe('local mesh', () => {
       )
       expect([running.length, new Set(first.nodes.map(({ peerId }) => peerId)).size]).to.deep.equal([9, 9])
       for (const { name, role, cell, peers, coherence, pins } of first.nodes) {
-        const pinned = role === 'full' && cell === 'alpha' ? held : 0
+        const pinned = role === 'full' ? ({ alpha: held, beta: hosted }[cell] ?? 0) : 0
         const agreed = role === 'full' ? pinned : null
         if (role === 'relay') expect(pins, name).to.equal(null)
         else expect(pins, name).to.deep.include({ agreed, pinned, underWay: 0, failed: 0 })

@@ -140,6 +140,21 @@ describe('copies at another operator, while the chain is halted', () => {
     expect(await readFile(mesh.stage.path('recovered', 'note'), 'utf8')).to.equal('the third')
   })
 
+  it('are sent again to a host that was restored from an earlier backup', async () => {
+    const backup = mesh.stage.path('backup')
+    await did('beta', 'backup', '-o', backup, '--secrets')
+    const [before, cid] = [await usedBytes(), await added(randomBytes(1000))]
+    await did('alpha', 'pin', 'add', cid, '--with', 'beta', '--wait')
+    await mesh.end('beta')
+    await did('beta', 'restore', backup, '--yes')
+    await mesh.run('beta', SETTINGS)
+    await eventually('the copy is back', async () => {
+      const { fault, state } = (await copyOf(cid))!
+      return fault !== null && state === 'held'
+    })
+    expect([await isAtHost(cid), await usedBytes()]).to.deep.equal([true, before + 1000])
+  })
+
   it('need a right of their own', async () => {
     const token = await did('alpha', 'token', 'create', 'app', '--allow', 'pin.write', '-q')
     expect(await refused('alpha', 'pin', 'add', first, '--without', 'beta', '--token', token)).to.include('pin.host')
