@@ -13,7 +13,7 @@ const FILES = {
   [`2025/${PLANTED}.txt`]: `${PLANTED} content`,
   'large.bin': randomBytes(1_200_000),
   ' odd \\n name\n': '',
-  ...Object.fromEntries(Array.from({ length: 130 }, (_, index) => [`wide/${index}`, `file ${index}`])),
+  ...Object.fromEntries(Array.from({ length: 257 }, (_, index) => [`wide/${index}`, `file ${index}`])),
 }
 
 async function filesIn(directory: string): Promise<string[]> {

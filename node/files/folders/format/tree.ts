@@ -4,10 +4,10 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Keyring } from './access.ts'
 import { decrypt, encrypt } from './age.ts'
 import { decodeListing, encodeListing, isName, type Entry, type FileEntry, type Listing, type Part } from './listing.ts'
-import { getDirectory, getFile, invalid, putDirectory, putFile, type Blocks } from './unixfs.ts'
+import { getEntry, getFile, invalid, putDirectory, putFile, type Blocks } from './unixfs.ts'
 
 const LIST = 'list.age'
-const MAX_LINKS = 128
+const MAX_LINKS = 256
 const MAX_FILES = 250_000
 const MAX_ENTRIES = 50_000
 const MAX_LEVELS = 64
@@ -99,7 +99,7 @@ export class Tree {
   }
 
   async #read(directory: string): Promise<Listing> {
-    const list = (await getDirectory(this.#blocks.get, directory)).get(LIST)
+    const list = await getEntry(this.#blocks.get, directory, LIST)
     if (list === undefined) throw invalid('a directory has no listing')
     return decodeListing(decrypt(await getFile(this.#blocks.get, list), this.#keyring.identities))
   }

@@ -74,6 +74,11 @@ export async function putDirectory(put: Put, entries: Iterable<readonly [name: s
   return String(await putBlock(put, dagPb.code, dagPb.encode(node)))
 }
 
+export async function getEntry(get: Get, directory: string, name: string): Promise<string | undefined> {
+  const link = linksIn(await get(parseCid(directory))).find(({ Name }) => Name === name)
+  return link?.Hash.toString()
+}
+
 export async function getDirectory(get: Get, directory: string): Promise<Map<string, string>> {
   return new Map(linksIn(await get(parseCid(directory))).map(({ Name, Hash }) => [Name ?? '', String(Hash)]))
 }

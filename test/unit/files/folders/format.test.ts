@@ -151,7 +151,7 @@ describe('the tree of a folder', () => {
     await assert.rejects(tree.change(one, [set(`${'a/'.repeat(64)}b`)]), { code: 'E_FOLDER_LIMIT' })
   })
 
-  it('rewrites less than 64 KiB for one edit in a wide directory', async () => {
+  it('rewrites less than 128 KiB for one edit in a wide directory', async () => {
     const { stored, tree, file, paths } = await folder()
     const entry = await file('old')
     const names = Array.from({ length: 3000 }, (_, index) => `file-${index}`)
@@ -161,7 +161,7 @@ describe('the tree of a folder', () => {
     )
     const before = stored.size
     const edited = await tree.change(wide, [{ path: 'file-7', entry: await file('new') }])
-    assert.ok(Buffer.concat([...stored.values()].slice(before)).length < 65_536)
+    assert.ok(Buffer.concat([...stored.values()].slice(before)).length < 131_072)
     assert.deepEqual(await paths(edited), names.toSorted())
     const removals = names.slice(1).map((path) => ({ path, entry: undefined }))
     assert.deepEqual(await paths(await tree.change(edited, removals)), ['file-0'])
