@@ -53,6 +53,11 @@ describe('publishing in a cell with a member of release 754b92c', () => {
       expect(await ask(arg)).to.match(/limit is 3072 until .* old does not know/)
   })
 
+  it('names the member to upgrade for a private folder', async () => {
+    const notes = await writeTree(stage.path('notes'), { plan: 'north' })
+    expect((await run('new', ['folder', 'add', notes])).stderr).to.include('old does not know')
+  })
+
   it('names the member to upgrade for a certificate, and issues no token then', async () => {
     const create = ['token', 'create', 'kube', '--allow', 'kv.read', '--certificate', stage.path('pki')]
     expect((await run('new', create)).stderr).to.include('old does not know')

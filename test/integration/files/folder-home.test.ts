@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { RealCell } from '../../helpers/cell.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+describe('the home cell of a folder, with three full nodes and a light device', function () {
+  this.timeout(240_000)
+  let cell: RealCell
+  let first: string
+  const path = (...names: string[]) => cell.stage.path(...names)
+  const did = (node: string, ...args: string[]) => cell.stage.did(node, args)
+  const run = (node: string, ...args: string[]) => cell.stage.kairos(node, args)
+  const status = async () => JSON.parse((await run('desk', 'folder', 'status', 'notes', '--wait', '--json')).stdout)
+  const synced = (holders: number): Promise<string> =>
+    eventually(`the folder is in sync and has ${holders} copies`, async () => {
+      const { state, version, copies } = await status()
+      return state === 'in sync' && copies?.holders >= holders && version
+    })
+  const restored = async (version: string, to: string) => {
+    await did('desk', 'folder', 'restore', 'notes', '--at', version, '--to', path(to))
+    return readFile(path(to, 'plan'), 'utf8')
+  }
+
+  before(async () => {
+    cell = await RealCell.of(3)
+    const ticket = (await did('a', 'invite', '--role', 'light', '-q')).trim()
+    await did('desk', 'join', ticket, '--name', 'desk', '--profile', 'test')
+    await cell.stage.run('desk')
+    await eventually('the device reaches the cell', async () => (await run('desk', 'pin', 'ls')).code === 0)
+    await mkdir(path('Notes'))
+    await writeFile(path('Notes', 'plan'), 'first')
+    await did('desk', 'folder', 'add', path('Notes'))
+    first = await synced(3)
+  })
+  afterEach(function () {
+    cell.stage.tested(this.currentTest)
+  })
+  after(() => cell.close())
+
+  it('keeps earlier versions through `pin rm` on the device and garbage collection everywhere', async () => {
+    await writeFile(path('Notes', 'plan'), 'second')
+    await writeFile(path('Notes', 'large'), randomBytes(2_500_000))
+    await synced(3)
+    const root = await eventually('the cell keeps only the newest delta', async () => {
+      const lines = (await did('a', 'pin', 'ls', '--all', '--json')).trim().split('\n')
+      const pins = lines.map((line) => JSON.parse(line))
+      const roots = pins.filter(({ claims }) => claims?.some(({ kind }) => kind === 'folder'))
+      return roots.length === 1 && roots[0].cid
+    })
+    assert.match((await run('desk', 'pin', 'rm', root, '--all-claims')).stderr, /a light node cannot remove/)
+    await run('desk', 'pin', 'rm', root)
+    for (const node of ['a', 'b', 'c', 'desk']) await did(node, 'repo', 'gc')
+    assert.equal(await restored(first, 'after-gc'), 'first')
+  })
+
+  it('takes commits while any one full node is away', async () => {
+    for (const away of ['a', 'b', 'c']) {
+      await cell.end(away)
+      await writeFile(path('Notes', 'plan'), `without ${away}`)
+      await synced(2)
+      await cell.run(away)
+    }
+  })
+
+  it('has the history in its backup, and deletes no later file after a restore', async () => {
+    await synced(3)
+    await did('a', 'backup', '--secrets', '--content', '-o', path('a.backup'))
+    await writeFile(path('Notes', 'later'), 'after the backup')
+    const lost = await synced(3)
+    await Promise.all(['a', 'b', 'c'].map((node) => cell.end(node)))
+    await rm(path('a'), { recursive: true })
+    await did('a', 'restore', path('a.backup'))
+    await cell.run('a')
+    await eventually('the device has uploaded the later file again', async () => (await synced(1)) !== lost)
+    await did('desk', 'repo', 'gc')
+    assert.equal(await restored(first, 'from-backup'), 'first')
+    await restored(await synced(1), 'newest')
+    for (const directory of ['Notes', 'newest'])
+      assert.equal(await readFile(path(directory, 'later'), 'utf8'), 'after the backup')
+  })
+})
