@@ -57,6 +57,8 @@ describe('the home cell of a folder, with three full nodes and a light device', 
   it('takes commits while any one full node is away', async () => {
     for (const away of ['a', 'b', 'c']) {
       await cell.end(away)
+      // The device asks the next full node at once.
+      await did('desk', 'folder', 'history', 'notes')
       await writeFile(path('Notes', 'plan'), `without ${away}`)
       await synced(2)
       await cell.run(away)

@@ -7,14 +7,16 @@ import {
   type FolderRequest,
 } from '../../../../protocols/folders/index.ts'
 import { callPeer } from '../../../../protocols/shared/call.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { asError, CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { fullNodesOf, openFeatureStream } from '../../../mesh/membership/index.ts'
 import type { HomeServer } from './server.ts'
 import type { FolderHome } from './types.ts'
 
-/** Another full node may succeed after these. Every request can be repeated safely. */
-const OF_ONE_NODE = /^E_(PEER_UNREACHABLE|TIMEOUT|NO_QUORUM|OUTCOME_UNKNOWN|STOPPING|CELL_BUSY|MEMBER_OUTDATED|QUOTA)$/
+/** These are the cell's answer. After any other failure the next full node is asked, as every request can be repeated. */
+const FINAL = /^E_(FOLDER_.*|HOST_.*|FORBIDDEN)$/
+
+class Unreached extends Error {}
 
 /** Sends requests to the home cell: to this node if it is one of its full nodes, else to the one that answered last. */
 class HomeCalls {
@@ -49,11 +51,12 @@ class HomeCalls {
         return { answer, peerId: peer.toString() }
       } catch (error) {
         signal.throwIfAborted()
-        if (!OF_ONE_NODE.test(codeOf(error))) throw error
-        if (failure === undefined || codeOf(failure) === 'E_PEER_UNREACHABLE') failure = error
+        if (FINAL.test(codeOf(error))) throw error
+        if (this.#preferred.get(cell) === peer.toString()) this.#preferred.delete(cell)
+        if (failure === undefined || failure instanceof Unreached) failure = error
       }
     }
-    if (failure !== undefined && codeOf(failure) !== 'E_PEER_UNREACHABLE') throw failure
+    if (failure !== undefined && !(failure instanceof Unreached)) throw failure
     throw new CodedError('E_PEER_UNREACHABLE', `no full node of the folder's home cell ${cell} can be reached`, {
       hint: '`kairos peers` shows the connections',
       cause: failure,
@@ -63,12 +66,16 @@ class HomeCalls {
   async #call(peer: PeerId, request: FolderRequest, signal: AbortSignal): Promise<Partial<FolderAnswers>> {
     const name = this.#node.membership.member(peer)?.name ?? peer.toString()
     const missing = (cause: unknown) =>
-      new CodedError('E_MEMBER_OUTDATED', `${name} does not serve folders: ${messageOf(cause)}`, {
-        hint: `upgrade ${name}`,
-      })
-    const open = (ended: AbortSignal) =>
-      openFeatureStream(this.#node, peer, { id: FOLDERS.id, topic: 'folders', missing }, ended)
-    const bytes = await callPeer(open, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
+      codeOf(cause) === 'E_QUERY_UNKNOWN'
+        ? new CodedError('E_MEMBER_OUTDATED', `${name} does not serve folders`, { hint: `upgrade ${name}` })
+        : asError(cause)
+    const stream = await openFeatureStream(this.#node, peer, { id: FOLDERS.id, topic: 'folders', missing }, signal).catch(
+      (cause: unknown) => {
+        if (/^E_(MEMBER_OUTDATED|FORBIDDEN)$/.test(codeOf(cause))) throw cause
+        throw new Unreached(messageOf(cause), { cause })
+      },
+    )
+    const bytes = await callPeer(async () => stream, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
     return folderAnswerCodec.decode(bytes) as Partial<FolderAnswers>
   }
 }
