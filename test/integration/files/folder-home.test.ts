@@ -58,10 +58,11 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     for (const away of ['a', 'b', 'c']) {
       await cell.end(away)
       // The device asks the next full node at once.
-      await did('desk', 'folder', 'history', 'notes')
+      assert.doesNotMatch((await run('desk', 'folder', 'history', 'notes')).stderr, /was not reached/)
       await writeFile(path('Notes', 'plan'), `without ${away}`)
       await synced(2)
       await cell.run(away)
+      await synced(3)
     }
   })
 

@@ -69,12 +69,15 @@ class HomeCalls {
       codeOf(cause) === 'E_QUERY_UNKNOWN'
         ? new CodedError('E_MEMBER_OUTDATED', `${name} does not serve folders`, { hint: `upgrade ${name}` })
         : asError(cause)
-    const stream = await openFeatureStream(this.#node, peer, { id: FOLDERS.id, topic: 'folders', missing }, signal).catch(
-      (cause: unknown) => {
-        if (/^E_(MEMBER_OUTDATED|FORBIDDEN)$/.test(codeOf(cause))) throw cause
-        throw new Unreached(messageOf(cause), { cause })
-      },
-    )
+    const stream = await openFeatureStream(
+      this.#node,
+      peer,
+      { id: FOLDERS.id, topic: 'folders', missing },
+      signal,
+    ).catch((cause: unknown) => {
+      if (/^E_(MEMBER_OUTDATED|FORBIDDEN)$/.test(codeOf(cause))) throw cause
+      throw new Unreached(messageOf(cause), { cause })
+    })
     const bytes = await callPeer(async () => stream, FOLDERS, request, { signal, maxBytes: folderAnswerCodec.maxBytes })
     return folderAnswerCodec.decode(bytes) as Partial<FolderAnswers>
   }

@@ -1,4 +1,5 @@
 import { MAX_PINS_AT_ONCE, pinOf } from '../../../../consensus/cell-state/index.ts'
+import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -11,7 +12,7 @@ import { changeFolder, RETENTION_MS, rootsOf, subjectOf, tipsOf, type Proposer }
 import { checkpointOf, releasesOf } from './retention.ts'
 
 const SETTLED_PAUSE_MS = 60_000
-const FAILED_PAUSE_MS = 10_000
+const FIRST_PAUSE_MS = 500
 
 /** Returns the members that have a whole copy of a pin now. */
 export async function holdersOf(node: NodeContext, cid: string, signal: AbortSignal): Promise<string[]> {
@@ -24,6 +25,8 @@ interface Round {
   revision: number
   /** The machine's time at which the folder is due again if it does not change. It is infinite while the round runs. */
   dueAt: number
+  /** How many rounds before this one found the same revision. */
+  repeats: number
   done?: Promise<void>
   problem?: string | undefined
 }
@@ -47,12 +50,14 @@ export class Upkeep {
     for (const [id, { revision }] of all) {
       const last = this.#rounds.get(id)
       if (last?.dueAt === Infinity || (last?.revision === revision && clock.system() < last.dueAt)) continue
-      const round: Round = { revision, dueAt: Infinity, problem: last?.problem }
+      const repeats = last?.revision === revision ? last.repeats + 1 : 0
+      const soonMs = backoffMs(repeats, FIRST_PAUSE_MS, SETTLED_PAUSE_MS / 4)
+      const round: Round = { revision, repeats, dueAt: Infinity, problem: last?.problem }
       const end = (pauseMs: number, problem?: string): void =>
         void Object.assign(round, { dueAt: clock.system() + pauseMs, problem })
       round.done = this.#tend(id, signal).then(
-        (isSettled) => end(isSettled ? SETTLED_PAUSE_MS : 0),
-        (error: unknown) => end(FAILED_PAUSE_MS, messageOf(error)),
+        (isSettled) => end(isSettled ? SETTLED_PAUSE_MS : soonMs),
+        (error: unknown) => end(soonMs, messageOf(error)),
       )
       this.#rounds.set(id, round)
     }
@@ -72,17 +77,17 @@ export class Upkeep {
     return problems.length > 0 || count === 0 ? problems : [good('folder history', `folders in this cell: ${count}`)]
   }
 
-  /** @returns false if a host is still fetching */
+  /** @returns false if a host or a member is still fetching */
   async #tend(id: string, signal: AbortSignal): Promise<boolean> {
     if (folders.get(this.#proposer.cell.tree, id)?.isRemoved === true) return this.#finishRemoval(id)
     // Neither of the two may keep the other from running.
     const [sent, retained] = await Promise.allSettled([this.#send(id, signal), this.#retain(id, signal)])
     if (retained.status === 'rejected') throw retained.reason
     if (sent.status === 'rejected') throw sent.reason
-    return sent.value
+    return sent.value && retained.value
   }
 
-  async #retain(id: string, signal: AbortSignal): Promise<void> {
+  async #retain(id: string, signal: AbortSignal): Promise<boolean> {
     const [{ cell }, now] = [this.#proposer, Math.floor(this.#node.clock.now())]
     for (const { after, roots } of releasesOf(rootsOf(cell.tree, id), now)) {
       const needed = pinOf(cell.tree, after.cid)?.allocations.length ?? 1
@@ -105,6 +110,7 @@ export class Upkeep {
       })
       return claim.length === 0 ? undefined : { folder, claim: claim.slice(0, 8) }
     })
+    return releasesOf(rootsOf(cell.tree, id), now).length === 0
   }
 
   /** Repeats a change until its plan finds nothing more to do. */
