@@ -15,6 +15,7 @@ import { folderHome } from './files/folders/home/feature.ts'
 import { folders } from './files/folders/feature.ts'
 import { folderMembers } from './files/folders/members/feature.ts'
 import { forecast } from './ops/forecast/feature.ts'
+import { functions } from './compute/functions/feature.ts'
 import { gateway } from './files/gateway/feature.ts'
 import { glyphs } from './sensing/glyphs/feature.ts'
 import { registerFeatures } from './base/host/catalog.ts'
@@ -90,6 +91,7 @@ export const FEATURES: readonly Feature[] = [
   glyphs,
   practice,
   agents,
+  functions,
   chain,
   coherence,
   signals,

@@ -8,7 +8,7 @@ import { machineTime } from '../host/wall-clock.ts'
  */
 interface Outgoing extends Pick<RequestOptions, 'method' | 'agent' | 'socketPath' | 'localAddress'> {
   headers?: Record<string, string>
-  body?: string | undefined
+  body?: string | Uint8Array | undefined
   /** It also ends the reading of the answer. */
   signal: AbortSignal
 }

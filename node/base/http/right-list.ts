@@ -1,6 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from './caller.ts'
 import { demand, type Resource } from './rights.ts'
+import { FETCH, urlPrefix } from './url-right.ts'
 
 /** The right to perform an action on all resources that begin with a prefix. The empty prefix covers all. */
 export interface Right {
@@ -32,11 +33,11 @@ function parseRight(text: string): Right {
   if (!ACTION.test(action) || !prefix.isWellFormed())
     throw invalid(`${shown} is not a right`, 'write ACTION or ACTION:PREFIX, such as pin.read or name.set:site-')
   // An unset shell variable must not turn a narrow right into one for everything.
-  if (text !== action && prefix === '')
+  if (text !== action && prefix === '' && action !== FETCH)
     throw invalid(`${shown} has an empty prefix`, `write ${action} without the colon to allow it everywhere`)
   if (Buffer.byteLength(prefix) > MAX_PREFIX_BYTES)
     throw invalid(`the prefix of ${action} is longer than the limit of ${MAX_PREFIX_BYTES} bytes`, 'shorten it')
-  return { action, prefix }
+  return { action, prefix: action === FETCH ? urlPrefix(prefix) : prefix }
 }
 
 /** The inverse of parsing. */

@@ -1,4 +1,4 @@
-import { failed, invalid, refused, unhealthy, type ErrorTable } from '../../base/host/error-kinds.ts'
+import { failed, invalid, refused, unhealthy, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
   E_AGENT_UNKNOWN: refused('The cell has no agent or collective with this name.', 404),
@@ -14,5 +14,6 @@ export const ERRORS: ErrorTable = {
   E_AGENT_SUSPENDED: refused('The token that started the agent was withdrawn, so the agent waits for an update.'),
   E_AGENT_PAUSED: refused('The agent is paused, so it answers no questions.'),
   E_AGENT_NO_NODE: unhealthy('No node can run the agent.'),
+  E_FETCH_FAILED: unreachable('The request that an agent or a function sent out has failed.'),
   E_AGENT_SKILL: invalid('There is no such skill, or it cannot be used in this way.'),
 }

@@ -8,6 +8,7 @@ export const agents = defineFeature({
   verbs: { agent: () => import('./cli.ts'), collective: () => import('./cli-collective.ts') },
   otherNames: { 'agent delete': 'agent rm NAME', 'agent suspend': 'agent pause NAME' },
   errors: ERRORS,
+  actions: ['fetch'],
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),

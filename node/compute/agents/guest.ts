@@ -19,9 +19,10 @@ export const GUEST = String.raw`(log, opening) => {
     return (sum >>> 0) / 4294967296
   }
 
-  const { checkJson, toJson, show, throwUnhandled } = takeRuntime((_, text) => {
+  const runtime = takeRuntime((_, text) => {
     for (const line of text.split('\n', 100)) log(line.slice(0, 1000))
   })
+  const { checkJson, toJson, show, throwUnhandled } = runtime
   const copy = (value, place, use = 'kept') => (value === undefined ? undefined : parse(toJson(value, place, use)))
   // JSON would turn NaN into null, which cancels a timer.
   const delayOf = (delay) => (typeof delay === 'string' || Number.isFinite(delay) ? delay : 'invalid')
@@ -43,6 +44,12 @@ export const GUEST = String.raw`(log, opening) => {
       void step.effects.push({ skill, params: paramsOf(skill, params), tag: copy(tag, 'the tag of ' + skill) }),
     call: (skill, params = {}) =>
       new Promise((resolve, reject) => step.calls.push({ skill, params: paramsOf(skill, params), resolve, reject })),
+  }
+
+  runtime.send = async ({ url, method, headers, redirect }) => {
+    const { body, encoding, ...head } = await me.call('fetch', { url, method, redirect, headers: Object.fromEntries(headers) })
+    const bytes = encoding === undefined ? new TextEncoder().encode(body) : Uint8Array.fromBase64(body)
+    return runtime.part('http').responseFrom(head, bytes)
   }
 
   let loading

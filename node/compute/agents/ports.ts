@@ -11,7 +11,8 @@ export interface Skills {
   /** Throws if `perform` would be refused. */
   check(call: SkillCall): Promise<void>
   checkSend(to: string): void
-  read(call: SkillCall, signal: AbortSignal): Promise<unknown>
+  /** @param remedy - what a skill that may change something needs instead */
+  read(call: SkillCall, signal: AbortSignal, remedy?: string): Promise<unknown>
   perform(call: SkillCall, signal: AbortSignal): Promise<unknown>
 }
 

@@ -14,6 +14,7 @@ import { collectiveHandlers } from './collectives.ts'
 import { runsAgents } from './config.ts'
 import type { Context } from './context.ts'
 import { Engine } from './engine.ts'
+import { Fetcher } from './fetch.ts'
 import { suspensionOf, tokensInUse } from './grantors.ts'
 import { agentHandlers } from './handlers.ts'
 import { Host } from './host.ts'
@@ -113,6 +114,7 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   const steps = node.metrics.counter('kairos_agents_steps_total', 'Steps of agents on this node, by result', ['result'])
   let table: Promise<Map<string, Route>> | undefined
   let isStopped = false
+  const fetcher = new Fetcher()
   const callerOf = (name: string, rights: Right[], { token, tokenSigner }: Partial<Settings> = {}) =>
     tokens.callerOf({ subject: `agent:${name}`, name: `agent:${name}`, rights, tokenName: token, tokenSigner })
   const after = (ms: number, run: () => void): (() => void) => {
@@ -142,7 +144,7 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
       ports,
       skillsOf: (name, record) => {
         const settings = settingsOf(record)
-        return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings))
+        return createSkills(node.api, routes, callerOf(name, parseRights(settings.allow ?? []), settings), fetcher)
       },
       suspensionOf: (name, record) => suspensionOf(cell.tree, tokens, name, record),
       hearingOf: (name, record) => {
@@ -158,6 +160,7 @@ function createHosting({ node, cell, tokens, barrier, store }: Context, engine: 
   }
   function stop(): void {
     isStopped = true
+    fetcher.stop()
     hosting.host?.stop()
   }
   const hosting: { host?: Host; open: typeof open; stop: typeof stop } = { open, stop }

@@ -6,6 +6,8 @@ import { JSON_TYPE, type Route } from '../../base/http/route.ts'
 import type { Content } from '../../base/http/serve.ts'
 import type { FeatureApi } from '../../base/http/server.ts'
 import { isEndless, methodsOf } from '../../base/http/methods.ts'
+import { FETCH } from '../../base/http/url-right.ts'
+import { demandUrl, fetchWhole, outboundOf, type Fetcher } from './fetch.ts'
 import type { SkillCall } from './outcome.ts'
 import type { Skills } from './ports.ts'
 
@@ -36,7 +38,12 @@ const refusal = (message: string): CodedError =>
   new CodedError('E_AGENT_SKILL', message, { hint: 'docs/agents.md, "Skills", says which routes are skills' })
 
 /** The node calls the routes as `caller`, so the dispatcher enforces the grants and the policy, and keeps the journal. */
-export function createSkills(api: FeatureApi, table: () => Promise<Map<string, Route>>, caller: Caller): Skills {
+export function createSkills(
+  api: FeatureApi,
+  table: () => Promise<Map<string, Route>>,
+  caller: Caller,
+  fetcher: Fetcher,
+): Skills {
   async function routeOf({ skill, params }: SkillCall): Promise<Route> {
     const route = (await table()).get(skill)
     if (route === undefined) throw refusal(`there is no skill ${skill}`)
@@ -59,18 +66,27 @@ export function createSkills(api: FeatureApi, table: () => Promise<Map<string, R
   }
   return {
     async check(effect) {
+      if (effect.skill === FETCH) return void demandUrl(caller, outboundOf(effect.params).url)
       const route = await routeOf(effect)
       checkAction(caller, route)
       checkResources(caller, route, validateParams(route.params, split(route, effect.params).params))
     },
     checkSend: (to) => demand(caller, 'agent.call', to),
-    async read(asked, signal) {
+    async read(asked, signal, remedy = 'it needs me.do instead of me.call') {
+      if (asked.skill === FETCH) {
+        const request = outboundOf(asked.params)
+        if (request.method === 'GET') return fetchWhole(fetcher, caller, request, signal)
+        throw refusal(`a step may run twice, so a ${request.method} request needs me.do('fetch', …)`)
+      }
       const route = await routeOf(asked)
       if (route.method !== 'GET' && route.policy !== 'read' && !READING_ACTIONS.includes(route.action!))
-        throw refusal(`${asked.skill} may change something, so it needs me.do instead of me.call`)
+        throw refusal(`${asked.skill} may change something, so ${remedy}`)
       return call(route, asked.params, signal)
     },
-    perform: async (effect, signal) => call(await routeOf(effect), effect.params, signal),
+    perform: async (effect, signal) =>
+      effect.skill === FETCH
+        ? fetchWhole(fetcher, caller, outboundOf(effect.params), signal)
+        : call(await routeOf(effect), effect.params, signal),
   }
 }
 

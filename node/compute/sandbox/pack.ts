@@ -60,9 +60,12 @@ function badImport(place: string, specifier: string): CodedError {
 /**
  * Reads a script and the files that it imports, removes their types, and bundles its packages. Nothing is executed.
  * A syntax error or a bad import throws E_INVALID_INPUT with the file and line.
+ *
+ * @param onFile - hears the name of each of the script's own files before it is read
  */
-export async function packScript(path: string): Promise<Script> {
+export async function packScript(path: string, onFile?: (name: string) => void): Promise<Script> {
   const pathOf = (name: string): string => join(dirname(path), name)
+  onFile?.(basename(path))
   const script: Script = { main: basename(path), files: { [basename(path)]: readModule(path) } }
   const { files } = script
   const packages = new Map<string, PackageImport>()
@@ -76,6 +79,7 @@ export async function packScript(path: string): Promise<Script> {
         packages.set(`${from} ${specifier}`, { from, specifier, place })
         return '<package>'
       }
+      onFile?.(name)
       files[name] ??= readModule(pathOf(name))
       return name
     } catch (error) {

@@ -1,8 +1,9 @@
 import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
+import type { FunctionPort } from './functions.ts'
 
 /** An IPFS gateway for public content, on a port of its own. */
-export const gateway = defineFeature({
+export const gateway = defineFeature<FunctionPort>({
   name: 'gateway',
   verbs: { gateway: () => import('./cli.ts') },
   errors: ERRORS,

@@ -6,8 +6,14 @@ import { headerOf, HttpError, type Request } from './answer.ts'
 import type { GatewayConfig } from './config.ts'
 
 const MAX_LABEL_CHARS = 63
+const FUNCTION_HOST = /^([a-z0-9-]{1,63})\.fn\.([a-z0-9.-]+)(:\d{1,5})?$/
 /** Labels such as the `co` of `co.uk`, below which domains are registered. */
 const SECOND_LEVEL = /^(ac|co|com|edu|gov|ne|net|or|org)\.[a-z]{2}$/
+
+export type RequestAddress = Pick<Request, 'host' | 'headers' | 'isTls'>
+
+const schemeOf = ({ isTls, headers }: RequestAddress): string =>
+  isTls || headers['x-forwarded-proto'] === 'https' ? 'https' : 'http'
 
 export type Namespace = 'ipfs' | 'ipns'
 
@@ -34,11 +40,29 @@ export class Hosts {
 
   /** @throws {HttpError} 421 for an unknown host */
   placeOf(request: Request): Place {
-    const scheme = request.isTls || headerOf(request, 'x-forwarded-proto') === 'https' ? 'https' : 'http'
+    const scheme = schemeOf(request)
     const place = this.#find(request.host, scheme)
     const forwarded = headerOf(request, 'x-forwarded-host')
     // The scripts of a site can set any header on a request to their own origin, so a site cannot forward.
     return forwarded === undefined || place.site !== undefined ? place : this.#find(forwarded, scheme)
+  }
+
+  /** Finds the function whose origin a request is for. Neither a site nor a function can forward to one. */
+  functionOf(request: RequestAddress): { name: string; scheme: string; host: string } | undefined {
+    const forwarded = request.headers['x-forwarded-host']
+    const host = (
+      typeof forwarded === 'string' && this.#mayForward(request.host) ? forwarded : request.host
+    ).toLowerCase()
+    const [, name, parent = ''] = FUNCTION_HOST.exec(host) ?? []
+    return name !== undefined && this.#domains.includes(parent) ? { name, scheme: schemeOf(request), host } : undefined
+  }
+
+  #mayForward(host: string): boolean {
+    try {
+      return this.#find(host, '').site === undefined
+    } catch {
+      return false
+    }
   }
 
   #find(host: string, scheme: string): Place {

@@ -2,12 +2,13 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createSecureServer, Http2ServerResponse } from 'node:http2'
-import type { Server, Socket } from 'node:net'
+import type { AddressInfo, Server, Socket } from 'node:net'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { ownerOf } from '../../mesh/network/index.ts'
 import { HttpError, type Answer, type Request } from './answer.ts'
 import type { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
+import type { RequestAddress } from './hosts.ts'
 
 const LIMITS = { answers: 256, answersPerAddress: 32, connections: 2048, connectionsPerAddress: 256, stallMs: 30_000 }
 const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
@@ -15,8 +16,16 @@ const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectio
 export interface ServerInit extends Pick<GatewayConfig, 'host' | 'tls'> {
   port: number
   app: Pick<GatewayApp, 'answer' | 'refusal'>
+  /** Takes a request away from the app, and returns true if it has. */
+  divert?(incoming: IncomingMessage, outgoing: ServerResponse): boolean
   onAnswered(status: number, bytes: number): void
   limits?: Partial<typeof LIMITS>
+}
+
+export function addressOfRequest({ url = '', headers, socket }: IncomingMessage): RequestAddress {
+  // A client that takes the gateway for a proxy sends the host in the request line.
+  const host = /^https?:\/\/([^/?]*)/.exec(url)?.[1] ?? String(headers[':authority'] ?? headers.host ?? '')
+  return { host, headers, isTls: 'encrypted' in socket }
 }
 
 /** Counts what each address has in use. All addresses of one IPv6 network count as one. */
@@ -51,6 +60,10 @@ export class GatewayServer {
   constructor(init: ServerInit) {
     this.#init = init
     this.#limits = { ...LIMITS, ...init.limits }
+  }
+
+  get port(): number {
+    return (this.#server!.address() as AddressInfo).port
   }
 
   /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
@@ -116,7 +129,8 @@ export class GatewayServer {
   }
 
   async #handle(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-    const { app, onAnswered } = this.#init
+    const { app, onAnswered, divert } = this.#init
+    if (divert?.(incoming, outgoing)) return
     const release = this.#answers.take(incoming.socket, this.#limits.answers, this.#limits.answersPerAddress)
     const exchange = new Exchange(incoming, outgoing, this.#limits.stallMs)
     try {
@@ -144,13 +158,12 @@ class Exchange {
   readonly #stall: NodeJS.Timeout
   readonly #onClose = (): void => this.#ended.abort(new HttpError(499, 'the client has gone'))
 
-  constructor({ method = '', url = '', headers, socket }: IncomingMessage, outgoing: ServerResponse, stallMs: number) {
-    // A client that takes the gateway for a proxy sends the host in the request line.
-    const [, authority, path = '', search = ''] = /^(?:https?:\/\/([^/?]*))?([^?]*)(.*)$/s.exec(url) ?? []
-    const host = authority ?? String(headers[':authority'] ?? headers.host ?? '')
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, stallMs: number) {
+    const { method = '', url = '' } = incoming
+    const [, path = '', search = ''] = /^(?:https?:\/\/[^/?]*)?([^?]*)(.*)$/s.exec(url) ?? []
     const query = new URLSearchParams(search)
     const { signal } = this.#ended
-    this.request = { method, host, path: path || '/', search, query, headers, isTls: 'encrypted' in socket, signal }
+    this.request = { ...addressOfRequest(incoming), method, path: path || '/', search, query, signal }
     this.#outgoing = outgoing.once('close', this.#onClose)
     this.#stall = setTimeout(() => this.#ended.abort(new HttpError(504, 'the content did not arrive in time')), stallMs)
   }

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { featureMapHasEntries } from '../../../consensus/cell-state/index.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -10,16 +11,21 @@ import { changesMarks, publicRoots, type PublicRoot } from '../pins/index.ts'
 import { Access } from './access.ts'
 import { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
+import { FunctionHosts, type FunctionPort } from './functions.ts'
 import { checkDomain } from './hosts.ts'
 import { PublicIndex } from './public-index.ts'
 import { listPublic, showGatewayUrl } from './routes.ts'
 import { GatewayServer } from './server.ts'
 import { baseUrlOf, urlsOf } from './urls.ts'
 
-export function create(node: NodeContext, config: GatewayConfig): RunningFeature {
+export function create(node: NodeContext, config: GatewayConfig): RunningFeature<FunctionPort> {
   const { port } = config
-  if (port === undefined)
-    return { handlers: [serve(showGatewayUrl, refuseOff), serve(listPublic, async function* () {})] }
+  const cell = node.cellState
+  const provides = new FunctionHosts(config, () => cell !== undefined && featureMapHasEntries(cell.tree, 'functions'))
+  if (port === undefined) {
+    const handlers = [serve(showGatewayUrl, refuseOff), serve(listPublic, async function* () {})]
+    return { provides, handlers, stop: () => provides.stop() }
+  }
   checkDomain(config.domain, node.config.api.allow_hosts)
   const { index, start, stop } = followPublicPins(node)
   const access = new Access({
@@ -30,9 +36,10 @@ export function create(node: NodeContext, config: GatewayConfig): RunningFeature
   })
   const log = node.log.forComponent('kairos:gateway')
   const app = new GatewayApp(config, access, (error) => log.error('the gateway could not answer a request', { error }))
-  const server = new GatewayServer({ ...config, port, app, onAnswered: observe(node, index) })
+  const server = new GatewayServer({ ...config, port, app, divert: provides.divert, onAnswered: observe(node, index) })
   const summary = (): string => `${index().pins} public pins with ${index().blocks} blocks`
   return {
+    provides,
     async start() {
       start()
       await server.start()

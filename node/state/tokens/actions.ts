@@ -2,13 +2,14 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { editDistance } from '../../base/config/keys.ts'
 import type { Route } from '../../base/http/route.ts'
 import type { Right } from '../../base/http/right-list.ts'
+import { FETCH } from '../../base/http/url-right.ts'
 
 /** All actions in sorted order. The value says whether a right for the action can have a prefix, or names the only one. */
 export type Actions = ReadonlyMap<string, boolean | string>
 
-/** @param declared - the actions that features declare besides those of their routes; they take no prefix */
+/** @param declared - the actions that features declare besides those of their routes; only `fetch` takes a prefix */
 export function actionsOf(routes: readonly Route[], declared: readonly string[]): Actions {
-  const actions = new Map<string, boolean | string>(declared.map((action) => [action, false]))
+  const actions = new Map<string, boolean | string>(declared.map((action) => [action, action === FETCH]))
   for (const { action, resources, takesNoPrefix, onlyPrefix } of routes) {
     if (action === undefined || actions.get(action) === true) continue
     const prefix = onlyPrefix ?? (resources !== undefined && !takesNoPrefix)

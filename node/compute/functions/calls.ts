@@ -1,0 +1,88 @@
+import { z } from 'zod'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import type { Fetcher, Skills } from '../agents/index.ts'
+import type { Ask } from './messages.ts'
+
+const AT_ONCE = 6
+const MAX_UNREAD = 64
+
+const skillCall = z.object({ skill: z.string().max(128), params: z.record(z.string(), z.unknown()) })
+const outbound = z.object({
+  url: z.string().max(16_384),
+  method: z.string().max(32),
+  headers: z.record(z.string(), z.string()),
+  redirect: z.enum(['follow', 'manual', 'error']),
+})
+
+/** What one version of a function may reach. */
+export interface Reach {
+  caller: Caller
+  perform: Skills['perform']
+  fetcher: Fetcher
+  /** Says why the version must stop, even in an open request. */
+  obstacle?(): string | undefined
+}
+
+/** The skills that one request uses, and the requests that it sends out. All of them end with it. */
+export class Calls {
+  readonly #reach: Reach
+  readonly #ended = new AbortController()
+  readonly #turns = new Semaphore(AT_ONCE)
+  /** By the number of the ask that began them. */
+  readonly #fetches = new Map<unknown, { aborter: AbortController; chunks?: AsyncIterator<Uint8Array> }>()
+
+  constructor(reach: Reach) {
+    this.#reach = reach
+  }
+
+  async answer({ op, number, bytes }: Ask, args: unknown): Promise<unknown> {
+    const { signal } = this.#ended
+    if (op === 'call') return this.#turns.run(() => this.#reach.perform(skillCall.parse(args), signal), signal)
+    if (op === 'fetch') return this.#fetch(number, args, bytes)
+    if (op === 'drop') return this.#drop(args)
+    const chunks = this.#fetches.get(args)?.chunks
+    if (chunks === undefined) throw new CodedError('E_FETCH_FAILED', 'the response can no longer be read')
+    const { done, value } = await chunks.next()
+    if (done === true) this.#fetches.delete(args)
+    return value
+  }
+
+  end(): void {
+    this.#ended.abort()
+    for (const number of this.#fetches.keys()) this.#drop(number)
+  }
+
+  async #fetch(number: number, args: unknown, bytes: Uint8Array | undefined): Promise<object> {
+    const { fetcher, caller } = this.#reach
+    const request = { ...outbound.parse(args), body: bytes }
+    const aborter = new AbortController()
+    this.#drop(number)
+    this.#fetches.set(number, { aborter })
+    try {
+      const { body, ...head } = await this.#turns.run(
+        () => fetcher.fetch(caller, request, aborter.signal),
+        aborter.signal,
+      )
+      aborter.signal.throwIfAborted()
+      const hasBody = request.method !== 'HEAD' && ![204, 205, 304].includes(head.status)
+      if (hasBody) this.#fetches.set(number, { aborter, chunks: body[Symbol.asyncIterator]() })
+      else {
+        this.#fetches.delete(number)
+        body.resume()
+      }
+      const unread = [...this.#fetches].filter(([, { chunks }]) => chunks !== undefined)
+      if (unread.length > MAX_UNREAD) this.#drop(unread[0]![0])
+      return { ...head, hasBody }
+    } catch (error) {
+      this.#drop(number)
+      throw error
+    }
+  }
+
+  #drop(number: unknown): void {
+    this.#fetches.get(number)?.aborter.abort()
+    this.#fetches.delete(number)
+  }
+}

@@ -1,0 +1,197 @@
+import { Option, type Command } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { countArgument, examples, pairArgument, repeatedArgument, type Register } from '../../base/cli/program.ts'
+import { readText } from '../../base/cli/read-text.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { counted, printable, table } from '../../base/cli/text.ts'
+import { spelled } from '../../base/cli/typed-words.ts'
+import * as route from './routes.ts'
+
+const FOLLOW_MS = 500
+const MAX_SECRET_BYTES = 16_384
+const FILE_HELP = 'a script whose default export has fetch(request, env)'
+
+interface Flags {
+  allow?: string[] | false
+  env?: Record<string, string>
+  secret?: string[]
+}
+
+export const register: Register = (program, io) => {
+  const group = program
+    .command('function')
+    .helpGroup('Programs')
+    .description('publish scripts that answer HTTP requests')
+  examples(
+    group,
+    'kairos function dev shop.ts',
+    'kairos function deploy shop shop.ts --allow kv.read:shop/',
+    'kairos function url shop',
+  )
+  registerDev(group, io)
+  registerDeploy(group, io)
+  registerViews(group, io)
+  registerLogs(group, io)
+  registerChanges(group, io)
+}
+
+function settingFlags(command: Command): Command {
+  return spelled(command, { secrets: '--secret' })
+    .option(
+      '--allow <right>',
+      'grant a right, such as kv.read:shop/ or fetch:https://api.example/; may be repeated',
+      repeatedArgument,
+    )
+    .option('--env <key=value>', 'a variable in env; may be repeated', pairArgument)
+    .option(
+      '--secret <key=@file>',
+      'a secret in env, from a file or from stdin (@-); may be repeated',
+      repeatedArgument,
+    )
+}
+
+/** A value on the command line would stay in the shell's history, so it is refused, and not repeated in the error. */
+async function readSecrets(io: Io, given: readonly string[] = []): Promise<Record<string, string>> {
+  const secrets: Record<string, string> = {}
+  for (const text of given) {
+    const [, key, file] = /^(\w+)=@(.+)$/.exec(text) ?? []
+    if (key === undefined || file === undefined)
+      throw new CodedError('E_USAGE', 'a secret must come from a file', {
+        hint: 'write --secret KEY=@FILE, or KEY=@- for stdin',
+      })
+    secrets[key] = (await readText(io, file, MAX_SECRET_BYTES)).replace(/\r?\n$/, '')
+    if (secrets[key] === '')
+      throw new CodedError('E_INVALID_INPUT', `the secret ${key} is empty`, { hint: `check ${file}` })
+  }
+  return secrets
+}
+
+function registerDev(parent: Command, io: Io): void {
+  const dev = settingFlags(
+    parent.command('dev').description('serve a script on this machine, and reload it when it changes'),
+  )
+    .argument('<file>', FILE_HELP)
+    .option('--port <port>', 'the port on 127.0.0.1; 0 takes a free one', countArgument(0, 65_535), 8787)
+    .action(async (file: string, { port, allow, env = {}, secret }: Flags & { port: number }) => {
+      const { develop } = await import('./dev.ts')
+      await develop(io, file, { port, allow: allow || [], env, secrets: await readSecrets(io, secret) })
+    })
+  examples(dev, 'kairos function dev shop.ts', 'kairos function dev shop.ts --allow kv.write:shop/ --port 3000')
+}
+
+function publishedText({ name, version, from, allow }: route.VersionRow): string {
+  const origin = from === null ? '' : `, a copy of version ${from}`
+  return printable(
+    `${name} is at version ${version}${origin}, with ${allow.length === 0 ? 'no rights' : `the rights ${allow.join(', ')}`}`,
+  )
+}
+
+function registerDeploy(parent: Command, io: Io): void {
+  const deploy = settingFlags(parent.command('deploy'))
+    .description('publish a new version on every full node; rights, variables and secrets stay unless they are given')
+    .argument('<name>', 'lower-case letters, digits and hyphens')
+    .argument('<file>', FILE_HELP)
+    .addOption(new Option('--no-allow', 'take all rights away'))
+    .option('--unset <key>', 'remove a variable or a secret; may be repeated', repeatedArgument)
+    .action(
+      async (name: string, file: string, { allow, env = {}, secret, unset = [] }: Flags & { unset?: string[] }) => {
+        const { packScript } = await import('../sandbox/index.ts')
+        const params = { name, script: await packScript(file), env, unset, secrets: await readSecrets(io, secret) }
+        const version = await createClient(io).ask(route.deployFunction, {
+          ...params,
+          ...(allow !== undefined && { allow: allow || [] }),
+        })
+        await io.document(version, () => publishedText(version))
+        io.note(`\`kairos function url ${name}\` prints its address`)
+      },
+    )
+  examples(
+    deploy,
+    'kairos function deploy shop shop.ts --allow kv.read:shop/',
+    'kairos function deploy pay pay.ts --allow fetch:https://api.example/v1/ --secret KEY=@key.txt',
+  )
+}
+
+function registerViews(parent: Command, io: Io): void {
+  const rights = ({ allow, suspension }: route.VersionRow): string => suspension ?? allow.join(', ')
+  routeVerb(parent, io, route.showFunctionUrl, {
+    name: 'url',
+    description: 'print the address under which this node serves a function',
+    arguments: ['name'],
+    examples: ['kairos function url shop'],
+    text({ url, isLasting }) {
+      if (!isLasting)
+        io.note('this address works on this machine until the node restarts; set gateway.port for a lasting one')
+      return url
+    },
+  })
+  routeVerb(parent, io, route.listFunctions, {
+    name: 'ls',
+    description: 'list the functions',
+    examples: ['kairos function ls'],
+    text({ functions }) {
+      const rows = functions.map((one) => [
+        one.name,
+        String(one.version),
+        one.time,
+        one.secrets.join(', '),
+        rights(one),
+      ])
+      return rows.length === 0 ? 'no functions' : table(['NAME', 'VERSION', 'DEPLOYED', 'SECRETS', 'RIGHTS'], rows)
+    },
+  })
+  routeVerb(parent, io, route.showFunctionHistory, {
+    name: 'history',
+    description: 'list the last ten versions of a function',
+    arguments: ['name'],
+    examples: ['kairos function history shop'],
+    text({ versions }) {
+      const numberOf = ({ version, from }: route.VersionRow): string =>
+        `${version}${from === null ? '' : ` (as ${from})`}`
+      const rows = versions.map((one) => [numberOf(one), one.time, one.by, one.code, rights(one)])
+      return table(['VERSION', 'DEPLOYED', 'BY', 'SCRIPT', 'RIGHTS'], rows)
+    },
+  })
+}
+
+function registerLogs(parent: Command, io: Io): void {
+  const logs = parent
+    .command('logs')
+    .description('print the last lines and failures of a function on this node')
+    .argument('<name>', 'the function')
+    .option('-f, --follow', 'keep printing new lines')
+    .action(async (name: string, { follow }: { follow?: true }) => {
+      const client = createClient(io)
+      for (let after = 0; ; await sleep(FOLLOW_MS, io.signal)) {
+        for (const line of (await client.ask(route.readFunctionLogs, { name, after })).lines) {
+          await io.row(line, () => printable(`${line.time} ${line.text}`))
+          after = line.cursor
+        }
+        if (follow) continue
+        if (after === 0) io.note(`${name} has logged nothing on this node`)
+        return
+      }
+    })
+  examples(logs, 'kairos function logs shop --follow')
+}
+
+function registerChanges(parent: Command, io: Io): void {
+  routeVerb(parent, io, route.rollBackFunction, {
+    name: 'rollback',
+    description: 'publish an earlier version again, with its rights, variables and secrets',
+    arguments: ['name', 'version'],
+    examples: ['kairos function rollback shop', 'kairos function rollback shop 3'],
+    text: publishedText,
+  })
+  routeVerb(parent, io, route.removeFunction, {
+    name: 'rm',
+    description: 'remove a function, and delete its versions and secrets',
+    arguments: ['name'],
+    examples: ['kairos function rm shop'],
+    warning: ({ name }) => printable(`All versions and secrets of ${name} will be deleted.`),
+    text: ({ name, versions }) => `removed ${name} and its ${counted(versions, 'version')}`,
+  })
+}

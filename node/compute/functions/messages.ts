@@ -1,0 +1,49 @@
+// What the node and a thread of the runner tell each other. `id` names a request.
+import type { Script } from '../sandbox/index.ts'
+
+/** One version of a function. `env` includes the secrets. */
+export interface Program {
+  key: string
+  script: Script
+  env: Record<string, string>
+}
+
+export interface RequestHead {
+  method: string
+  url: string
+  headers: [name: string, value: string][]
+  hasBody: boolean
+}
+
+/** What the node tells the script of a running request. */
+export type Input = { answer: number; value?: unknown; error?: { code: string; message: string } } | { isAborted: true }
+
+/** The worker answers each order except `load` and `unload` with one report. */
+export type Order =
+  | { type: 'load'; program: Program }
+  | { type: 'unload'; key: string }
+  /** Without a request, the worker only checks the script's export. `limitBytes` bounds all instances of the thread. */
+  | { type: 'start'; id: number; key: string; request: RequestHead | null; now: number; limitBytes: number }
+  | { type: 'input'; id: number; input: Input; bytes?: Uint8Array | undefined }
+  | { type: 'end'; id: number }
+
+/** What a script asks of the node. The script can tamper with all of it. `args` is JSON. */
+export interface Ask {
+  op: string
+  number: number
+  args: string
+  bytes?: Uint8Array | undefined
+}
+
+export interface Report {
+  id: number
+  /** False if a timer has caused the report. */
+  isReply: boolean
+  asks: Ask[]
+  logs: string[]
+  /** The request no longer has an instance. */
+  isDone: boolean
+  failure?: string
+  /** The failure is the node's lack of memory. */
+  isFull?: true
+}

@@ -1,0 +1,131 @@
+import { programMemory } from '../../base/host/memory.ts'
+import { beside, Runner, type RunnerWorker } from '../sandbox/index.ts'
+import type { Input, Order, Program, Report, RequestHead } from './messages.ts'
+
+const MAX_THREADS = 4
+/** A function that loops leaves the other threads to other functions. */
+const THREADS_PER_FUNCTION = 2
+const MAX_PROGRAMS = 16
+/** A thread that has not reported for this long is passed over. */
+const BUSY_MS = 100
+/** The engine cannot interrupt some of its own loops, so a thread that stays silent for this long is ended. */
+const STUCK_MS = 60_000
+const LINGER_MS = 300_000
+
+/** One request in the runner. */
+export interface Run {
+  send(input: Input, bytes?: Uint8Array): void
+  /** Stops the script. A last report follows. */
+  end(): void
+}
+
+class Thread {
+  /** The function that has last started a request here. */
+  owner = ''
+  /** The orders that have no report yet. */
+  pending = 0
+  heardAt = performance.now()
+  readonly listeners = new Map<number, (report: Report) => void>()
+  readonly #programs = new Set<string>()
+  readonly #worker: RunnerWorker
+  readonly #onGone: () => void
+  #orders: Order[] = []
+
+  constructor(runner: Runner, onGone: () => void) {
+    this.#onGone = onGone
+    this.#worker = runner.open<Report>({
+      script: beside(import.meta.url, 'worker'),
+      onMessage: (report) => this.#receive(report),
+      onEnd: ({ message }) => this.end(`the runner failed: ${message}`),
+    })
+  }
+
+  get isBusy(): boolean {
+    return this.pending > 0 && performance.now() - this.heardAt > BUSY_MS
+  }
+
+  load(program: Program): void {
+    if (!this.#programs.delete(program.key)) this.send({ type: 'load', program })
+    const [oldest] = this.#programs.add(program.key)
+    if (this.#programs.size > MAX_PROGRAMS && this.#programs.delete(oldest!))
+      this.send({ type: 'unload', key: oldest! })
+  }
+
+  /** The orders of one turn of the event loop travel together. */
+  send(order: Order): void {
+    if ('id' in order && this.pending++ === 0) this.heardAt = performance.now()
+    if (this.#orders.push(order) === 1) setImmediate(() => this.#worker.send(this.#orders.splice(0)))
+  }
+
+  end(failure: string): void {
+    this.#worker.end()
+    this.#onGone()
+    for (const id of this.listeners.keys())
+      this.#receive({ id, isReply: false, asks: [], logs: [], isDone: true, failure })
+  }
+
+  #receive(report: Report): void {
+    const listener = this.listeners.get(report.id)
+    this.heardAt = performance.now()
+    if (report.isReply) this.pending--
+    if (report.isDone) this.listeners.delete(report.id)
+    listener?.(report)
+  }
+}
+
+/** Spreads requests over the threads of a runner process, which exists only while functions are in use. */
+export class Pool {
+  /** At a low priority, visitors cannot take the processor from the cell's consensus. */
+  readonly #runner = new Runner('low')
+  readonly #threads = new Set<Thread>()
+  readonly #now: () => number
+  #lastId = 0
+  #watch: NodeJS.Timeout | undefined
+
+  constructor(now: () => number) {
+    this.#now = now
+  }
+
+  start(name: string, program: Program, request: RequestHead | null, onReport: (report: Report) => void): Run {
+    const [id, thread] = [++this.#lastId, this.#choose(name)]
+    const limitBytes = programMemory().freeBytes / this.#threads.size
+    thread.owner = name
+    thread.listeners.set(id, onReport)
+    thread.load(program)
+    thread.send({ type: 'start', id, key: program.key, request, now: this.#now(), limitBytes })
+    const send = (order: Order): void => void (thread.listeners.has(id) && thread.send(order))
+    return { send: (input, bytes) => send({ type: 'input', id, input, bytes }), end: () => send({ type: 'end', id }) }
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#watch)
+    this.#watch = undefined
+    for (const thread of this.#threads) thread.end('the node is stopping')
+    await this.#runner.stop()
+  }
+
+  #choose(name: string): Thread {
+    const all = [...this.#threads]
+    const own = all.filter(({ owner }) => owner === name)
+    const calmest = (some: Thread[]): Thread => some.reduce((a, b) => (b.pending < a.pending ? b : a))
+    const ready = own.find(({ isBusy }) => !isBusy)
+    if (ready !== undefined || own.length >= THREADS_PER_FUNCTION) return ready ?? calmest(own)
+    return all.find(({ pending }) => pending === 0) ?? (all.length < MAX_THREADS ? this.#open() : calmest(all))
+  }
+
+  #open(): Thread {
+    const thread: Thread = new Thread(this.#runner, () => this.#threads.delete(thread))
+    this.#threads.add(thread)
+    this.#watch ??= setInterval(() => this.#tidy(), STUCK_MS / 4).unref()
+    return thread
+  }
+
+  #tidy(): void {
+    for (const thread of this.#threads) {
+      const silentMs = performance.now() - thread.heardAt
+      if (thread.pending > 0 ? silentMs > STUCK_MS : thread.listeners.size === 0 && silentMs > LINGER_MS)
+        thread.end('the thread of the request did not react')
+    }
+    if (this.#threads.size === 0) void this.stop()
+  }
+}

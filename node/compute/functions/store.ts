@@ -1,0 +1,107 @@
+import { hash, randomBytes } from 'node:crypto'
+import { promisify } from 'node:util'
+import { deflateRaw, inflateRaw } from 'node:zlib'
+import { CID } from 'multiformats/cid'
+import { create as createDigest } from 'multiformats/hashes/digest'
+import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
+import type { Tokens } from '../../state/tokens/index.ts'
+import { encodeScript, MAX_SCRIPT_BYTES, type Script } from '../sandbox/index.ts'
+import { functionForget, functionParts, parts, versionsOf, type Version } from './commands.ts'
+import { PART_BYTES, PARTS_AT_ONCE } from './limits.ts'
+
+const MAX_PACKED_BYTES = 2 ** 20
+/** An upload that no version has come to use within this time was interrupted. */
+const UPLOAD_MS = 600_000
+const [RAW, SHA_256] = [0x55, 0x12]
+
+/** The part of a version that is sealed. */
+export interface Bundle {
+  script: Script
+  env: Record<string, string>
+  secrets: Record<string, string>
+}
+
+/** The part of a version that lists show. */
+export interface Settings {
+  allow: string[]
+  /** The names of its variables and secrets. */
+  env: string[]
+  secrets: string[]
+  by: string
+  /** `SUBJECT/ID` of the token whose revocation suspends the version, and the member that signed it. */
+  token?: string | undefined
+  tokenSigner?: string | undefined
+  /** The version to which this one has rolled back. */
+  from?: number | undefined
+}
+
+export const settingsOf = ({ settings }: Version): Settings => JSON.parse(settings) as Settings
+
+export function codeOfScript(script: Script): string {
+  return CID.createV1(RAW, createDigest(SHA_256, hash('sha256', encodeScript(script), 'buffer'))).toString()
+}
+
+/**
+ * Keeps bundles in the agreed state. Unlike a pin, that gives every member the code before it learns of the version, and
+ * hides the code from the rest of the mesh.
+ */
+export class Store {
+  readonly #cell: CellState
+  readonly #tokens: Pick<Tokens, 'seal' | 'unseal'>
+
+  constructor(cell: CellState, tokens: Pick<Tokens, 'seal' | 'unseal'>) {
+    this.#cell = cell
+    this.#tokens = tokens
+  }
+
+  async put(name: string, content: Bundle): Promise<Pick<Version, 'bundle' | 'parts'>> {
+    const packed = await promisify(deflateRaw)(JSON.stringify(content))
+    if (packed.length > MAX_PACKED_BYTES || encodeScript(content.script).length > MAX_SCRIPT_BYTES)
+      throw new CodedError('E_INVALID_INPUT', 'a function may have 4 MiB, and 1 MiB when compressed', {
+        hint: 'add data with `kairos add`, and read it with the skill cat',
+      })
+    const bundle = randomBytes(12).toString('hex')
+    const box = await this.#tokens.seal(`function ${name}`, packed)
+    const all = Array.from({ length: Math.ceil(box.length / PART_BYTES) }, (_, at) =>
+      box.subarray(at * PART_BYTES, (at + 1) * PART_BYTES),
+    )
+    for (let from = 0; from < all.length; from += PARTS_AT_ONCE)
+      await this.#cell.submit(
+        requestOf(functionParts, { name, bundle, from, parts: all.slice(from, from + PARTS_AT_ONCE) }),
+      )
+    return { bundle, parts: all.length }
+  }
+
+  /** Reads the parts before its first pause, so a later command cannot take them away. */
+  async get(name: string, { bundle, parts: length }: Version): Promise<Bundle> {
+    const box = Buffer.concat(
+      Array.from({ length }, (_, at) => parts.get(this.#cell.tree, `${name}/${bundle}/${at}`)![1]),
+    )
+    const packed = await this.#tokens.unseal(`function ${name}`, box)
+    return JSON.parse(
+      (await promisify(inflateRaw)(packed, { maxOutputLength: 2 * MAX_SCRIPT_BYTES })).toString(),
+    ) as Bundle
+  }
+
+  /** Deletes those of the bundles that no version uses. What fails here, `sweep` deletes later. */
+  async forget(name: string, bundles: readonly string[]): Promise<void> {
+    const unused = new Set(bundles).difference(new Set(versionsOf(this.#cell.tree, name).map(({ bundle }) => bundle)))
+    await Promise.allSettled(
+      [...unused].map((bundle) => this.#cell.submit(requestOf(functionForget, { name, bundle }))),
+    )
+  }
+
+  async sweep(now: number): Promise<void> {
+    const { tree } = this.#cell
+    const firsts = [...parts.keys(tree)].filter(
+      (key) => key.endsWith('/0') && parts.get(tree, key)![0] < now - UPLOAD_MS,
+    )
+    for (const [name, keys] of Map.groupBy(firsts, (key) => key.split('/')[0]!))
+      await this.forget(
+        name,
+        keys.map((key) => key.split('/')[1]!),
+      )
+  }
+}

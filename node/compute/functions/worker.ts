@@ -1,0 +1,216 @@
+// A thread of the runner process. Each open request has a QuickJS instance to itself, so stopping one harms no other.
+import { randomFillSync, randomInt } from 'node:crypto'
+import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
+import { createEngine, link, loaderOf, webOf, type WebNeeds } from '../sandbox/index.ts'
+import { GUEST } from './guest.ts'
+import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
+import type { Order, Program, Report } from './messages.ts'
+
+const MAX_IDLE = 32
+/** An instance that has grown beyond this is not kept for another request. */
+const SMALL_BYTES = 8 * 2 ** 20
+const GARBAGE_BYTES = 32 * 2 ** 20
+/** Bounds what a request has open: its timers, and the asks that the node has not answered. */
+const [MAX_OPEN, MAX_OPEN_BYTES] = [256, MAX_BODY_BYTES + 2 ** 20]
+/** A request may log this many lines, and one more for each second. */
+const [MAX_LOGS, MAX_LOG_CHARS] = [100, 16_384]
+
+interface Instance {
+  key: string
+  vm: QuickJS
+  drive: JSValueHandle
+  bytes: number
+}
+
+interface Running {
+  id: number
+  instance?: Instance
+  began: number
+  /** The node's time minus `performance.now()`. */
+  clockMs: number
+  limitBytes: number
+  leftMs: number
+  logs: number
+  isAnswered: boolean
+  timers: Map<number, NodeJS.Timeout>
+  /** The sizes of the open asks. */
+  asks: Map<number, number>
+}
+
+const programs = new Map<string, Program & { web: WebNeeds }>()
+const requests = new Map<number, Running>()
+/** The most recently used comes last. */
+const idle: Instance[] = []
+let [totalBytes, garbageBytes] = [0, 0]
+let turn: { running: Running; report: Report; deadlineMs: number; stop?: string }
+let queue = Promise.resolve()
+
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
+
+function setTimer({ id, timers }: Running, number: number, delayMs: number): void {
+  const fire = (): void => enqueue(() => timers.delete(number) && step(id, false, { timer: number }))
+  clearTimeout(timers.get(number))
+  timers.set(number, setTimeout(fire, Math.min(Math.max(delayMs, 0) || 0, 2 * LIMITS.durationMs)))
+}
+
+function post(op: string, number: number, text: JSValueHandle, data: JSValueHandle | undefined): void {
+  const { running, report } = turn
+  const line = (): string => text.toString().slice(0, MAX_LOG_CHARS)
+  if (op === 'log') {
+    if (running.logs >= MAX_LOGS + (performance.now() - running.began) / 1000) return
+    running.logs++
+    report.logs.push(line())
+  } else if (op === 'fail') report.failure = line()
+  else if (op === 'done') report.isDone = true
+  else if (op === 'loaded') turn.deadlineMs = Math.min(turn.deadlineMs, cpuMs() + CPU_MS)
+  else if (op === 'timer') setTimer(running, number, Number(text.toString()))
+  else if (op === 'untimer') {
+    clearTimeout(running.timers.get(number))
+    running.timers.delete(number)
+  } else {
+    const ask = { op, number, args: text.toString(), bytes: data?.isObject ? data.toUint8Array() : undefined }
+    running.asks.set(number, (running.asks.get(number) ?? 0) + ask.args.length + (ask.bytes?.length ?? 0))
+    running.isAnswered ||= op === 'head' || op === 'whole'
+    if (running.asks.values().reduce((sum, size) => sum + size) > MAX_OPEN_BYTES)
+      turn.stop ??= 'the request sends more than 16 MiB at once'
+    report.asks.push(ask)
+  }
+  if (Math.max(running.timers.size, running.asks.size, report.asks.length) > MAX_OPEN)
+    turn.stop ??= `the request has more than ${MAX_OPEN} open calls or timers`
+}
+
+function shouldStop(): boolean {
+  if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time'
+  return turn.stop !== undefined
+}
+
+async function open(key: string): Promise<Instance> {
+  const { script, env, web } = programs.get(key)!
+  // The clock's first reading seeds `Math.random`, which instances must not share.
+  let seed: number | undefined = randomInt(2 ** 40)
+  const nowMs = (): number => seed ?? turn.running.clockMs + performance.now()
+  const options = { memoryBytes: MEMORY_BYTES, shouldStop, nowMs, web, fillRandom: randomFillSync }
+  const vm = await createEngine({ ...options, moduleLoader: loaderOf(script) })
+  seed = undefined
+  using host = vm.newFunction('post', (op, number, text, data) => {
+    try {
+      if (turn.stop === undefined) post(op.toString(), number.toNumber(), text, data)
+    } catch {
+      turn.stop ??= 'the script has damaged its environment'
+    }
+    return vm.undefined
+  })
+  using opening = vm.newString(JSON.stringify({ main: script.main, env }))
+  using guest = vm.evalCode(GUEST, '<function>')
+  return { key, vm, drive: vm.callFunction(guest, vm.undefined, host, opening), bytes: 0 }
+}
+
+/** The garbage collector frees the instance's memory. Disposing of a damaged instance could hang. */
+function discard({ bytes }: Instance): void {
+  totalBytes -= bytes
+  garbageBytes += bytes
+}
+
+function release({ id, instance, timers }: Running, isSound: boolean): void {
+  requests.delete(id)
+  for (const timer of timers.values()) clearTimeout(timer)
+  timers.clear()
+  if (instance === undefined) return
+  if (isSound && instance.bytes <= 2 * SMALL_BYTES && programs.has(instance.key)) idle.push(instance)
+  else discard(instance)
+  if (idle.length > MAX_IDLE) discard(idle.shift()!)
+}
+
+function drive(instance: Instance, event: object, bytes?: Uint8Array): void {
+  const { vm } = instance
+  using text = vm.newString(JSON.stringify(event))
+  using data = bytes === undefined ? vm.undefined : vm.newUint8Array(bytes)
+  vm.callFunction(instance.drive, vm.undefined, text, data).dispose()
+  vm.executePendingJobs()
+}
+
+function measure(instance: Instance, { limitBytes }: Running): void {
+  const grown = instance.vm._getMemory().buffer.byteLength - instance.bytes
+  instance.bytes += grown
+  totalBytes += grown
+  const isOver = (): boolean => totalBytes > Math.max(limitBytes, SMALL_BYTES)
+  while (isOver() && idle.length > 0) discard(idle.shift()!)
+  if (grown === 0 || !isOver()) return
+  turn.stop ??= 'the node has no memory left for the request'
+  turn.report.isFull = true
+}
+
+/** Runs a script until it waits. @param key - the program, if the request has no instance yet */
+async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Array, key?: string): Promise<void> {
+  const running = requests.get(id)
+  const report: Report = { id, isReply, asks: [], logs: [], isDone: running === undefined }
+  if (running === undefined) return link.send(report)
+  const earnedMs = CPU_SHARE * (performance.now() - running.began)
+  turn = {
+    running,
+    report,
+    deadlineMs: cpuMs() + (key === undefined ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS),
+  }
+  try {
+    const instance = (running.instance ??= await open(key!))
+    const began = cpuMs()
+    drive(instance, event, bytes)
+    drive(instance, {})
+    if (key === undefined) running.leftMs -= cpuMs() - began
+    measure(instance, running)
+  } catch (error) {
+    turn.stop ??= `the script was stopped: ${String((error as Error).message).slice(0, 1000)}`
+  }
+  const isWaiting = running.isAnswered || running.timers.size + running.asks.size > 0
+  if (!report.isDone && !isWaiting && report.failure === undefined)
+    turn.stop ??= 'the request waits for a promise that nothing can settle'
+  if (turn.stop !== undefined) Object.assign(report, { isDone: true, asks: [], failure: turn.stop })
+  if (report.isDone) release(running, turn.stop === undefined)
+  if (isReply || report.isDone || report.failure !== undefined || report.asks.length + report.logs.length > 0)
+    link.send(report)
+}
+
+async function start({ id, key, request, now, limitBytes }: Order & { type: 'start' }): Promise<void> {
+  const began = performance.now()
+  const at = idle.findLastIndex((instance) => instance.key === key)
+  const own = { id, began, clockMs: now - began, limitBytes, leftMs: CPU_MS, logs: 0, isAnswered: false }
+  requests.set(id, { ...own, timers: new Map(), asks: new Map(), ...(at >= 0 && { instance: idle.splice(at, 1)[0]! }) })
+  await step(id, true, { request }, undefined, at < 0 ? key : undefined)
+}
+
+async function handle(order: Order): Promise<unknown> {
+  if (order.type === 'load')
+    return programs.set(order.program.key, { ...order.program, web: webOf(order.program.script) })
+  if (order.type === 'unload') {
+    for (const instance of idle.splice(0))
+      if (instance.key === order.key) discard(instance)
+      else idle.push(instance)
+    return programs.delete(order.key)
+  }
+  if (order.type === 'start') return start(order)
+  const running = requests.get(order.id)
+  if (order.type === 'end') {
+    if (running !== undefined) release(running, false)
+    return step(order.id, true, {})
+  }
+  if ('answer' in order.input) running?.asks.delete(order.input.answer)
+  return step(order.id, true, order.input, order.bytes)
+}
+
+/** An idle thread would never collect. */
+function collect(): void {
+  if (garbageBytes < GARBAGE_BYTES) return
+  garbageBytes = 0
+  globalThis.gc?.()
+}
+
+function enqueue(run: () => unknown): void {
+  queue = queue.then(run).then(collect)
+}
+
+link.onMessage((orders: Order[]) => {
+  for (const order of orders) enqueue(() => handle(order))
+})

@@ -1,0 +1,220 @@
+import { once } from 'node:events'
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { expect } from 'chai'
+import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
+import { Fetcher } from '../../../../node/compute/agents/index.ts'
+import { FunctionServer } from '../../../../node/compute/functions/server.ts'
+import { packScript } from '../../../../node/compute/sandbox/index.ts'
+import { until } from '../../../helpers/until.ts'
+
+const HONO = `import { Hono } from 'hono'
+import { cors } from 'hono/cors'
+import { getCookie, setCookie } from 'hono/cookie'
+import { etag } from 'hono/etag'
+import { sign, verify } from 'hono/jwt'
+import { logger } from 'hono/logger'
+import { streamSSE } from 'hono/streaming'
+export default new Hono().use(cors()).use(logger())
+  .get('/price/:item', etag(), (c) => c.json({ item: c.req.param('item'), n: c.req.query('n') }))
+  .post('/form', async (c) => c.text(await (await c.req.parseBody()).file.text()))
+  .post('/json', async (c) => c.json(await c.req.json(), 201))
+  .get('/cookie', (c) => (setCookie(c, 'a', '1'), setCookie(c, 'b', '2'), c.text(getCookie(c, 'c'))))
+  .get('/jwt', async (c) => c.json(await verify(await sign({ sub: 'ü' }, 'key'), 'key', 'HS256')))
+  .get('/away', (c) => c.redirect('/price/tea'))
+  .get('/events', (c) => streamSSE(c, async (s) => { for (const data of 'ab') { await s.writeSSE({ data }); await s.sleep(1) } }))`
+
+const ITTY = `import { AutoRouter, cors, error } from 'itty-router'
+const { preflight, corsify } = cors()
+export default AutoRouter({ before: [preflight], finally: [corsify] })
+  .get('/price/:item', ({ item, query }) => ({ item, n: query.n }))
+  .post('/json', (request) => request.json())
+  .get('/away', () => error(418, 'no'))`
+
+const OWN = `let timers = 0
+const endless = (fill, cancel) => new Response(new ReadableStream({ pull: fill, cancel }))
+const ROUTES = {
+  ok: () => new Response('ok'),
+  throws: (_, env) => { throw new Error('leaked ' + env.KEY) },
+  loops() { for (;;); },
+  spins: async () => { for (;;) await 0 },
+  grows() { for (const all = []; ; ) all.push(new Uint8Array(2 ** 22)) },
+  hangs: () => new Promise(() => {}),
+  text: () => 'no response',
+  floods() { for (;;) setTimeout(() => {}, 1e6) },
+  header: () => new Response('', { headers: { a: 'x'.repeat(40000) } }),
+  waits: () => new Promise((resolve) => setTimeout(resolve, 1e6)),
+  chatters() { for (let n = 0; n < 1000; n++) console.log('line'); return new Response('') },
+  breaks: () => endless(async (to) => { if (timers++ % 2) throw new Error('broken'); to.enqueue('a') }),
+  ticks: ({ signal }) => endless(async (to) => { await new Promise((go) => setTimeout(go, 5)); to.enqueue('.') }, () => console.log('cancelled', signal.aborted)),
+  echo: (request) => new Response(request.body),
+  size: async (request) => Response.json((await request.arrayBuffer()).byteLength),
+  large: () => new Response('x'.repeat(3_000_000)),
+  cookies: () => new Response('', { headers: { 'set-cookie': 'a=1; Domain=localhost; Path=/', 'clear-site-data': '"*"', 'content-length': '9' } }),
+  later(_, env, context) { context.waitUntil(env.call('good', { n: 1 }).then(console.log)); return new Response('') },
+  out: (request) => fetch(request.headers.get('to'), { method: 'POST', body: 'sent' }).catch(({ code }) => new Response(code)),
+}
+export default { fetch: (request, ...rest) => ROUTES[new URL(request.url).pathname.slice(1)](request, ...rest) }`
+
+describe('the server of functions', () => {
+  const [loaded, logs, fetcher] = [new Map(), [] as string[], new Fetcher()]
+  const closers: (() => unknown)[] = []
+  let [root, base] = ['', '']
+
+  async function listen(handler) {
+    const server = createServer(handler)
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    closers.push(() => server.close().closeAllConnections())
+    return `http://127.0.0.1:${server.address().port}`
+  }
+
+  async function start(limits = {}) {
+    const find = (name) => loaded.get(name) && Promise.resolve(loaded.get(name))
+    const functions = new FunctionServer({ now: Date.now, find, log: (_, line) => logs.push(line), limits })
+    closers.push(() => functions.stop())
+    const url = await listen((incoming, outgoing) =>
+      functions.serve(incoming.headers.name ?? 'own', 'http://f', incoming, outgoing),
+    )
+    return { functions, url }
+  }
+
+  async function load(name: string, source: string, allow: string[] = []) {
+    await writeFile(join(root, `${name}.mjs`), source)
+    const program = { key: name, script: await packScript(join(root, `${name}.mjs`)), env: { KEY: 'hunter2' } }
+    const caller = { name, may: (action, resource) => covers(parseRights(allow), action, resource) }
+    return loaded
+      .set(name, { program, secrets: ['hunter2'], caller, fetcher, perform: async ({ params }) => params })
+      .get(name)
+  }
+
+  const call = (path: string, init = {}) => fetch(`${base}/${path}`, { redirect: 'manual', ...init })
+  let functions: FunctionServer
+
+  before(async () => {
+    root = await mkdtemp(join(tmpdir(), 'kairos-functions-'))
+    await symlink(resolve('node_modules'), join(root, 'node_modules'))
+    await load('own', OWN)
+    ;({ functions, url: base } = await start({ stallMs: 200_000 }))
+  })
+  beforeEach(() => void logs.splice(0))
+  after(() => Promise.all([...closers.map((close) => close()), fetcher.stop(), rm(root, { recursive: true })]))
+
+  for (const [name, source] of Object.entries({
+    hono: HONO.replace('.use(logger())', '.use(logger(() => {}))'),
+    itty: ITTY,
+  }))
+    it(`gives the answers that an application of ${name} gives in Node`, async () => {
+      await load(name, source)
+      const { default: app } = await import(join(root, `${name}.mjs`))
+      const form = new FormData()
+      form.append('file', new Blob(['content']), 'a.txt')
+      const gets = ['price/gr%C3%BCn?n=1', 'cookie', 'jwt', 'away', 'events', 'none'].map((path) => [path, {}])
+      const posts = Object.entries({ form, json: '{"a":[1]}' }).map(([path, body]) => [path, { method: 'POST', body }])
+      const compared = ['content-type', 'etag', 'location', 'set-cookie', 'access-control-allow-origin']
+      const seen = async (response) => [
+        response.status,
+        compared.map((one) => response.headers.get(one)),
+        await response.text(),
+      ]
+      for (const [path, given] of [...gets, ...posts, ['json', { method: 'OPTIONS' }]]) {
+        const init = { ...given, headers: { name, cookie: 'c=3' } }
+        const expected = await seen(await app.fetch(new Request(`http://f/${path}`, init)))
+        expect(await seen(await call(path, init)), `${path} ${logs}`).to.deep.equal(expected)
+      }
+    })
+
+  const FAILURES = {
+    throws: /Error: leaked \[secret\]\n\s+at throws \(own\.mjs:5:/,
+    loops: /processor time/,
+    spins: /processor time/,
+    grows: /memory/,
+    hangs: /nothing can settle/,
+    text: /must return a Response/,
+    floods: /more than 256/,
+    header: /larger than 32 KiB/,
+  }
+  for (const [path, logged] of Object.entries(FAILURES))
+    it(`fails only its own request, and tells only the log why: ${path}`, async () => {
+      const stream = (await call('ticks')).body.getReader()
+      const [failed, other] = await Promise.all([call(path), call('ok')])
+      expect([failed.status, await failed.text(), await other.text()]).to.deep.equal([
+        500,
+        '500 Internal Server Error\n',
+        'ok',
+      ])
+      expect(logs.join('\n')).to.match(logged)
+      expect((await stream.read()).done).to.equal(false)
+      await stream.cancel()
+      await until(() => functions.open === 0)
+      expect(logs).to.include('cancelled true')
+    })
+
+  it('cuts a response whose stream fails, and bounds the log of a request', async () => {
+    expect(
+      await call('breaks')
+        .then((response) => response.text())
+        .catch(() => 'cut'),
+    ).to.equal('cut')
+    await call('chatters')
+    expect(logs.filter((line) => line === 'line').length).to.be.within(100, 400)
+  })
+
+  it('streams in both directions at once', async () => {
+    const { readable, writable } = new TransformStream()
+    const writer = writable.getWriter()
+    void writer.write(Buffer.from('one'))
+    const reader = (await call('echo', { method: 'POST', body: readable, duplex: 'half' })).body.getReader()
+    expect(Buffer.from((await reader.read()).value).toString()).to.equal('one')
+    await writer.close()
+    expect((await reader.read()).done).to.equal(true)
+  })
+
+  it('carries large bodies, and answers HEAD without one', async () => {
+    expect(await (await call('size', { method: 'POST', body: Buffer.alloc(3_000_000) })).json()).to.equal(3_000_000)
+    expect((await (await call('large')).text()).length).to.equal(3_000_000)
+    expect((await call('large', { method: 'HEAD' })).headers.get('content-length')).to.equal('3000000')
+    expect((await call('ticks', { method: 'HEAD' })).status).to.equal(200)
+    await until(() => functions.open === 0)
+  })
+
+  it('keeps the headers of a function to its own origin', async () => {
+    const { headers } = await call('cookies')
+    expect(['set-cookie', 'clear-site-data', 'content-length'].map((name) => headers.get(name))).to.deep.equal([
+      'a=1; Path=/',
+      null,
+      '0',
+    ])
+  })
+
+  it('finishes the work of waitUntil after the response', async () => {
+    await call('later')
+    await until(() => functions.open === 0)
+    expect(logs).to.deep.equal(['{ n: 1 }'])
+  })
+
+  it('passes on the answer to a fetch within its rights, and refuses any other', async () => {
+    const outside = await listen((incoming, outgoing) => incoming.pipe(outgoing))
+    await load('caller', OWN, [`fetch:${outside}/v1`])
+    const text = async (path) => (await call('out', { headers: { name: 'caller', to: outside + path } })).text()
+    expect([await text('/v1/a'), await text('/v10')]).to.deep.equal(['sent', 'E_FORBIDDEN'])
+  })
+
+  it('answers 503 while it is full, and 504 for a function that never answers', async () => {
+    const full = await start({ openPerFunction: 1, stallMs: 200_000 })
+    await fetch(`${full.url}/ticks`).then(({ body }) => closers.push(() => body))
+    const refused = await fetch(`${full.url}/ok`)
+    expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([503, '1'])
+    const hasty = await start({ stallMs: 50 })
+    expect((await fetch(`${hasty.url}/waits`)).status).to.equal(504)
+    await until(() => hasty.functions.open === 0)
+  })
+
+  it('refuses a script that could not answer, and names the line', async () => {
+    const reason = async (name, source) =>
+      functions.check(name, await load(name, source)).catch(({ message }) => message)
+    expect(await reason('bare', 'export default {}')).to.include('default export with the method fetch')
+    expect(await reason('broken', '\nnull.a')).to.match(/TypeError.*broken\.mjs:2/)
+  })
+})
