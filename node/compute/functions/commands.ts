@@ -11,7 +11,7 @@ const CHANGED = { ok: false, code: 'E_FUNCTION_CHANGED' } as const
 const whole = z.int().min(0)
 const name = z.string().regex(/^[a-z0-9-]{1,63}$/)
 /** Names one upload. Two uploads of the same script are sealed differently, so they must not share their parts. */
-const bundle = z.string().regex(/^[0-9a-f]{24}$/)
+const bundle = z.string().regex(/^[\w-]{1,64}$/)
 const part = bytes(1, PART_BYTES)
 
 /** `code` is the CID of the script, and `settings` is the JSON of `Settings`. */
