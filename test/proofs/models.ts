@@ -68,7 +68,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
     traced: { VERSIONS: 60 },
     seeds: 12,
     mutants: [
-      { file: 'node/files/folders/format/version.ts', from: 'next.access.hashes[index] !== hash', to: 'false' },
+      { file: 'node/files/folders/format/version.ts', from: '!continuesAccess(previous, next)', to: 'false' },
       {
         file: 'node/files/folders/device/sharing.ts',
         from: '[identityOf(), ...keyring.identities]',
