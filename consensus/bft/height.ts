@@ -152,12 +152,16 @@ export class Height {
     return effects !== undefined
   }
 
-  /** Timers are set at once; every other effect waits until the log records before it are durable. */
+  /**
+   * Timers are set at once. A decision waits only for the effects before it, because the commit stores its certificate.
+   * Every other effect waits until the log records before it are durable.
+   */
   #take(effects: readonly EngineEffect[], last?: Held): void {
     for (const effect of effects) {
       if (effect.type === 'timeout') this.#timeouts.set(effect.timeout)
       else if (effect.type === 'cancelTimeouts') this.#timeouts.cancelAll()
       else if (effect.type === 'log') this.#outbox.log(effect.record)
+      else if (effect.type === 'decide') this.#outbox.follow(effect)
       else this.#outbox.hold(effect)
       if (effect.type === 'decide') this.#isDone = true
     }

@@ -43,6 +43,12 @@ export class Outbox<T> {
     this.#held.push({ after: this.#logged, effect })
   }
 
+  /** Holds an effect that tells no peer anything. It keeps its place in the order, but needs no write of its own. */
+  follow(effect: T): void {
+    if (this.#isClosed) return
+    this.#held.push({ after: 0, effect })
+  }
+
   /** Releases the effects whose records are durable, and writes the other records. */
   pump(): void {
     this.#release()

@@ -54,7 +54,10 @@ export interface Application {
   /** Returns the vote extension for this node's precommit at `height + 1`. */
   extension(round: number, value: Uint8Array): Uint8Array
   isExtension(validator: Uint8Array, bytes: Uint8Array): boolean
-  /** The block must be durable when the promise resolves, because the driver may then precommit it. */
+  /**
+   * The driver may vote for the block once the promise resolves. The block must be durable by then, or become durable
+   * with the next append to the log, for which every vote waits.
+   */
   persist(block: ProposedBlock): Promise<void>
   /** Reads a persisted block of `height + 1`, for example after a restart. */
   read(value: Uint8Array): Promise<ProposedBlock | undefined>

@@ -25,6 +25,8 @@ export interface BftPorts {
   readBlock(height: number, value: Uint8Array): Promise<Uint8Array | undefined>
   /** A report that this node asked for, by its digest. */
   report(peer: PeerId, epoch: number, envelope: Uint8Array): Said
+  /** An envelope that this node did not ask for. Only a summary of the peer's own cell may come in this way. */
+  unasked(peer: PeerId, envelope: Uint8Array): Said
   /** Returns the reports that this node has, by the sha-256 of their envelopes. */
   readReports(epoch: number, digests: readonly Uint8Array[]): readonly Uint8Array[] | Promise<readonly Uint8Array[]>
   /** Accepted ones are passed on to all peers, once. */

@@ -121,8 +121,9 @@ export class Receiver {
   }
 
   #report(peer: PeerId, envelope: Uint8Array): Verdict | Promise<Verdict> {
-    const epoch = this.#init.wants.take(peer.toString(), envelope)
-    return epoch === undefined ? ignore('E_BFT_UNASKED') : this.#init.ports.report(peer, epoch, envelope)
+    const { wants, ports } = this.#init
+    const epoch = wants.take(peer.toString(), envelope)
+    return epoch === undefined ? ports.unasked(peer, envelope) : ports.report(peer, epoch, envelope)
   }
 
   /** A node that accepts the frame relays it once, so validators need not all hear it from its author. */

@@ -46,6 +46,8 @@ export interface BftTransport extends Transport {
   reached(height: number): void
   /** Asks peers for reports of an epoch by the sha-256 of their envelopes; they come through the port `report`. */
   requestReports(epoch: number, digests: readonly Uint8Array[], of: readonly PeerId[]): void
+  /** Sends a summary of this node's cell in order with its votes, so that it arrives before the next one. */
+  sendSummary(height: number, envelope: Uint8Array, to: readonly PeerId[]): void
   /** A finished attestation, to all peers. */
   publishAttestation(bytes: Uint8Array): void
   /** A signed command, to all peers. */
@@ -146,6 +148,11 @@ class LibP2pTransport implements BftTransport {
         this.#links.to(of, { frame: { type: 'want-reports', epoch, digests: some }, priority: 'other', height: 0 })
       }
     })
+  }
+
+  sendSummary(height: number, envelope: Uint8Array, to: readonly PeerId[]): void {
+    const frame = { type: 'reports' as const, envelopes: [envelope] }
+    this.#send('a summary', () => this.#links.to(to, { frame, priority: 'message', height }))
   }
 
   publishAttestation(bytes: Uint8Array): void {

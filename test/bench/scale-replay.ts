@@ -58,8 +58,8 @@ async function finalize({ block: bytes, certificate: encoded }: Extract<Input, {
     // The crowd makes no prevotes. Verifying each precommit again costs the same.
     const body = voteBody(world.mesh, { height, round: 0, kind: 'precommit', value })
     for (const { validator, signature } of certificate.signatures) ports.verify(validator, DOMAIN.vote, body, signature)
+    await record.wal!.append(height, [body])
     await record.wal!.append(height, [application.extension()])
-    await record.wal!.append(height, [encoded])
   }
   await application.commit(block, certificateCodec.decode(taken.certificate))
   member.enter(record.state)

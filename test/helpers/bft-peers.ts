@@ -9,7 +9,7 @@ import {
   type BftTransportInit,
 } from '../../protocols/bft/index.ts'
 import { writeFrame } from '../../protocols/shared/frames.ts'
-import { ACCEPT, type Verdict } from '../../protocols/shared/verdict.ts'
+import { ACCEPT, ignore, type Verdict } from '../../protocols/shared/verdict.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from './libp2p-pair.ts'
 
 export interface BftNode {
@@ -89,6 +89,7 @@ export class BftPeers {
       matches: ({ value, bytes }) => value[0] === bytes[0],
       readBlock: async () => undefined,
       report: (peer, epoch, envelope) => took(peer, `report ${epoch} ${envelope[0]}`),
+      unasked: () => ignore('E_BFT_UNASKED'),
       readReports: () => [],
       attestation: (peer, bytes) => took(peer, `attestation ${bytes[0]}`),
       attestationShare: (peer, bytes) => took(peer, `share ${bytes[0]}`),

@@ -134,8 +134,17 @@ export class EpochRecord {
     this.#application = this.#applicationAt({ state, certificate: certificateCodec.decode(epoch.certificate) })
   }
 
-  close(): Promise<void> {
-    return this.#stores.close()
+  /** @returns a valid block that was proposed for the next height */
+  async proposal(value: Uint8Array): Promise<Uint8Array | undefined> {
+    const carried = this.wal?.blockAfter(this.state.head)
+    return carried !== undefined && equalBytes(carried.value, value) ? carried.bytes : this.chain.proposal(value)
+  }
+
+  async close(): Promise<void> {
+    // Earlier releases look for an undecided block only among the epochs. The write fails if the disk has failed.
+    const carried = this.wal?.blockAfter(this.state.head)
+    if (carried !== undefined) await this.chain.persist(carried.value, carried.bytes).catch(() => undefined)
+    await this.#stores.close()
   }
 
   #applicationAt(at: Place): EpochApplication {
@@ -145,10 +154,12 @@ export class EpochRecord {
   }
 
   #epochStore(): EpochStore {
-    const { chain } = this.#stores
+    const { chain, wal } = this.#stores
     return {
-      persist: (value, block) => chain.persist(value, block),
-      proposal: (value) => chain.proposal(value),
+      persist: async (value, bytes) => {
+        if (wal?.carry(this.state.head, { value, bytes }) !== true) await chain.persist(value, bytes)
+      },
+      proposal: (value) => this.proposal(value),
       commit: async (epochs) => {
         const sets = new Set(epochs.flatMap((epoch) => epoch.sets))
         const unknown = [...sets].filter((set) => !this.#stored.some((cid) => equalBytes(cid, cidOfSet(set))))

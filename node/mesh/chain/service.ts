@@ -1,3 +1,4 @@
+import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
 import { asReport } from '../../../consensus/chain/summary.ts'
@@ -12,6 +13,7 @@ import type { ChainSummary } from './schemas.ts'
 import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
 import { checkAgainst, fetchCheckpoint } from './checkpoint.ts'
+import { DirectSummaries } from './direct-summaries.ts'
 import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epoch-ports.ts'
 import { EpochReader } from './epoch-reader.ts'
@@ -44,6 +46,7 @@ export class NodeMesh implements MeshService {
   readonly name = 'mesh'
   recovery!: RecoveryOperations
   readonly pace: ChainPace
+  readonly directSummaries: DirectSummaries
   readonly #init: MeshServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -88,10 +91,17 @@ export class NodeMesh implements MeshService {
       onBehind: (height) => (init.pollMs === undefined ? this.#follow?.behind(height + 1) : this.#follow?.look()),
       pollMs: init.pollMs,
     })
+    const isConnected = (peer: PeerId): boolean => libp2p.getConnections(peer).length > 0
+    this.directSummaries = new DirectSummaries({
+      self: init.privateKey.publicKey.raw,
+      state: () => this.state,
+      isConnected,
+      send: (height, envelope, to) => this.#transport?.sendSummary(height, envelope, to),
+    })
     this.#reports = new ReportFetch({
       reports: () => this.#record.application.reports,
       request: (epoch, digests, of) => this.#transport?.requestReports(epoch, digests, of),
-      isConnected: (peer) => libp2p.getConnections(peer).length > 0,
+      isConnected,
     })
   }
 
@@ -370,6 +380,7 @@ export class NodeMesh implements MeshService {
       validating: () => this.#validating,
       attester: () => this.#attester,
       reports: this.#reports,
+      summaries: this.directSummaries,
       tally: this.#tally,
     })
     this.#transport = transport

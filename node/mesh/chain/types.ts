@@ -5,6 +5,7 @@ import type { Change, FinalEpoch, MeshState } from '../../../consensus/chain/typ
 import type { PhaseReport } from '../../../protocols/phase/index.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import type { Service } from '../../base/host/service.ts'
+import type { DirectSummaries } from './direct-summaries.ts'
 import type { ChainPace } from './pace.ts'
 import type { RecoveryOperations } from './recovery/operations.ts'
 import type { MotionOptions } from './routes.ts'
@@ -30,6 +31,7 @@ export interface MeshService extends Service, MeshOperations {
   onReport(envelope: Uint8Array, report: PhaseReport): void
   /** Offers a cell's summary with valid signatures for the coming epochs. */
   onSummary(envelope: Uint8Array, summary: SignedSummary): void
+  readonly directSummaries: Pick<DirectSummaries, 'send' | 'listen'>
   /** Returns a final epoch with all its lists. @throws {CodedError} E_EPOCH_UNKNOWN, E_EPOCH_THIN */
   wholeEpoch(height: number): Promise<FinalEpoch>
   /** The number of newest epochs that are kept; 0 keeps all. */

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { hex } from '../../../consensus/chain/index.ts'
-import type { Wal } from '../../../consensus/bft/ports.ts'
+import { equalBytes } from '../../../consensus/light/bytes.ts'
+import type { ProposedBlock, Wal } from '../../../consensus/bft/ports.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
 import type { Database } from '../../base/storage/database.ts'
@@ -9,6 +10,8 @@ import { asDamage, heightKey, heightOfKey, StoreHead, type StoreOwner } from './
 
 const KEY_BYTES = 12
 const DIGEST_BYTES = 32
+const VALUE_BYTES = 36
+const BLOCK_KEY = Uint8Array.of(0)
 const count = z.int().min(0)
 
 const headSchema = z.strictObject({
@@ -25,6 +28,11 @@ type Head = z.infer<typeof headSchema>
 
 const EMPTY: Head = { sequence: 0, height: 0, records: 0, digest: new Uint8Array(DIGEST_BYTES) }
 
+interface CarriedBlock extends ProposedBlock {
+  /** The CID of the epoch on which the block is valid. */
+  readonly parent: Uint8Array
+}
+
 export interface WalInit extends StoreOwner {
   database: Database
   /** For a new log, returns the lowest height at which this node cannot contradict a lost vote; 0 if it has none. */
@@ -40,6 +48,10 @@ export class MeshWal implements Wal {
   readonly #database: Database
   readonly #records: Sublevel
   readonly #reports: Sublevel
+  readonly #blocks: Sublevel
+  #block: CarriedBlock | undefined
+  /** The write of that block, until a batch takes it. */
+  #unwritten: Write[] = []
   readonly #store: StoreHead<Head>
   #head: Head = EMPTY
   readonly #firstVote: WalInit['firstVote']
@@ -51,6 +63,7 @@ export class MeshWal implements Wal {
     this.#firstVote = firstVote
     this.#records = database.sublevel('mesh-wal-records')
     this.#reports = database.sublevel('mesh-wal-reports')
+    this.#blocks = database.sublevel('mesh-wal-block')
     this.#store = new StoreHead({
       meta: database.sublevel('mesh-wal'),
       owner: { meshId, peerId },
@@ -99,6 +112,24 @@ export class MeshWal implements Wal {
     await this.#flush({ ...this.#head, height, records: index, digest }, writes, named)
   }
 
+  /**
+   * Takes a valid block into the next batch, so that the block and the vote for it need only one sync.
+   *
+   * @param parent - the CID of the last final epoch
+   * @returns false if the log has a block on that epoch already. It has room for only one.
+   */
+  carry(parent: Uint8Array, { value, bytes }: ProposedBlock): boolean {
+    if (this.blockAfter(parent) !== undefined) return false
+    this.#block = { parent, value, bytes }
+    this.#unwritten = [{ type: 'put', key: BLOCK_KEY, value: Buffer.concat([parent, value, bytes]) }]
+    return true
+  }
+
+  /** A stored block is not checked again, so it is returned only for the epoch on which it was valid. */
+  blockAfter(parent: Uint8Array): ProposedBlock | undefined {
+    return this.#block !== undefined && equalBytes(this.#block.parent, parent) ? this.#block : undefined
+  }
+
   /** Reports that votes of the last two heights name. */
   async reports(): Promise<Uint8Array[]> {
     const found: Uint8Array[] = []
@@ -117,6 +148,8 @@ export class MeshWal implements Wal {
       this.#head = found
       await this.#readVerified()
       for await (const key of this.#reports.keys()) this.#note(heightOfKey(key), key)
+      const row = await this.#blocks.get(BLOCK_KEY)
+      this.#block = row && carriedIn(row)
       return
     }
     for await (const _ of this.#records.keys({ limit: 1 })) throw damagedWal('it has records and no head')
@@ -169,6 +202,7 @@ export class MeshWal implements Wal {
     await this.#database.batch([
       { sublevel: this.#records, writes },
       { sublevel: this.#reports, writes: reports },
+      { sublevel: this.#blocks, writes: this.#unwritten.splice(0) },
       { sublevel: this.#store.meta, writes: this.#store.writes(this.#head) },
     ])
   }
@@ -195,6 +229,11 @@ export function aheadOfEpochs(height: number, own: number): CodedError {
         'epochs up to there from other nodes. If no other node has them, stop it and use `kairos restore`, or move mesh away',
     },
   )
+}
+
+function carriedIn(row: Uint8Array): CarriedBlock {
+  const end = 2 * VALUE_BYTES
+  return { parent: row.subarray(0, VALUE_BYTES), value: row.subarray(VALUE_BYTES, end), bytes: row.subarray(end) }
 }
 
 function removals({ height, records }: Head): Write[] {

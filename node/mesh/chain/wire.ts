@@ -7,6 +7,7 @@ import type { MeshState } from '../../../consensus/chain/index.ts'
 import { createSyncHandler } from '../../../protocols/sync/index.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Attester } from './attester.ts'
+import type { DirectSummaries } from './direct-summaries.ts'
 import type { EpochReader } from './epoch-reader.ts'
 import type { EpochRecord } from './epoch-record.ts'
 import type { MeshServiceInit } from './types.ts'
@@ -24,6 +25,7 @@ interface MeshWireInit extends Pick<MeshServiceInit, 'libp2p' | 'membership' | '
   validating: () => Validating | undefined
   attester: () => Attester | undefined
   reports: ReportFetch
+  summaries: DirectSummaries
   tally: ChainCounters
 }
 
@@ -51,7 +53,7 @@ function isFull({ membership, record }: MeshWireInit, peer: PeerId): boolean {
   return record.state.operators.some(({ members }) => members.some((member) => key.equals(member)))
 }
 
-function portsOf({ record, validating, attester, reports }: MeshWireInit): BftPorts {
+function portsOf({ record, validating, attester, reports, summaries }: MeshWireInit): BftPorts {
   const { application, chain } = record
   return {
     message(peer, height, bytes) {
@@ -64,7 +66,7 @@ function portsOf({ record, validating, attester, reports }: MeshWireInit): BftPo
     },
     matches: isBlock,
     async readBlock(height, value) {
-      const proposed = await chain.proposal(value)
+      const proposed = await record.proposal(value)
       if (proposed !== undefined) return proposed
       const final = await chain.epoch(height)
       return final !== undefined && Buffer.from(final.value).equals(value) ? final.block : undefined
@@ -75,6 +77,7 @@ function portsOf({ record, validating, attester, reports }: MeshWireInit): BftPo
       validating()?.look()
       return verdict
     },
+    unasked: (peer, envelope) => summaries.receive(peer, envelope),
     readReports: (epoch, digests) => application.reports.read(epoch, digests),
     attestation: (_peer, bytes) => verdictOf(application.pending.putAttestation(bytes)),
     governance: (_peer, bytes) => verdictOf(application.pending.putGovernance(bytes)),

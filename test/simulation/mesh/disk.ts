@@ -71,13 +71,28 @@ export class MeshDisk {
 
   open(ports: MeshDiskPorts): OpenDisk {
     const write = (file: File, write: Write) => this.#write(ports, file, write)
+    // As in a node, the first block of a height is only in memory until the log's next batch.
+    let first: { name: string; block: Uint8Array; isWritten: boolean } | undefined
     return {
       read: async (height) => this.#read(height),
-      append: (height, records, reports) => write('log', (image) => append(image, height, records, reports)),
+      append: (height, records, reports) => {
+        const carried = first?.isWritten === false ? first : undefined
+        if (carried !== undefined) carried.isWritten = true
+        return write('log', (image) => {
+          append(image, height, records, reports)
+          if (carried !== undefined) image.proposals.set(carried.name, carried.block)
+        })
+      },
       store: {
-        persist: (value, block) => write('epochs', ({ proposals }) => proposals.set(hex(value), block)),
-        proposal: async (value) => this.image.proposals.get(hex(value)),
-        commit: (epochs) => write('epochs', (image) => epochs.forEach((epoch) => commit(image, epoch.height, epoch))),
+        persist: async (value, block) => {
+          if (first === undefined) first = { name: hex(value), block, isWritten: false }
+          else await write('epochs', ({ proposals }) => proposals.set(hex(value), block))
+        },
+        proposal: async (value) => (first?.name === hex(value) ? first.block : this.image.proposals.get(hex(value))),
+        commit: (epochs) => {
+          first = undefined
+          return write('epochs', (image) => epochs.forEach((epoch) => commit(image, epoch.height, epoch)))
+        },
       },
     }
   }

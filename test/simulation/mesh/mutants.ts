@@ -33,7 +33,7 @@ export const MESH_MUTANTS: readonly MeshMutant[] = [
   {
     name: 'precommit-without-block',
     what: 'a vote leaves before its block is durable',
-    application: (honest) => changed(honest, { persist: async (block) => void honest.persist(block).catch(ignored) }),
+    application: (honest) => changed(honest, { persist: async () => undefined }),
   },
   {
     name: 'evidence-ignored',

@@ -9,16 +9,19 @@ import type { PhaseReport } from '../../../../protocols/phase/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf, peerOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { verify } from '../../../../protocols/shared/signature.ts'
+import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../../protocols/shared/verdict.ts'
 import { cellSignalsTopic } from '../../../../protocols/signals/index.ts'
 import { summaryTopics } from '../../../../protocols/summary/index.ts'
 import { LOW_POWER_TICK_MS } from '../../../base/config/power.ts'
+import { clock } from '../../../base/host/monotonic-clock.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import type { ReportProofs } from '../../../mesh/chain/index.ts'
 import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } from '../../../mesh/network/index.ts'
 import { reportBudget } from '../report-publisher.ts'
 import type { ReportPool } from '../reports.ts'
 import { CellSigner } from './cell-signer.ts'
+import { SummarySender } from './sender.ts'
 
 /** A site keeps connections to this many members of its cell, so that no single member can silence it. */
 const MEMBERS_OF_SITE = 3
@@ -26,6 +29,7 @@ const MEMBERS_OF_SITE = 3
 const MAX_SMALL_MESH = 32
 /** For each report of its own, a member may propose, sign the proposals of the others, and exchange missing reports. */
 const SIGNING_FACTOR = 8
+const MAX_SENDERS = 1024
 
 export interface SummaryExchangeInit {
   node: EarlyContext
@@ -47,6 +51,8 @@ export class SummaryExchange {
   firstReportedEpoch: number | undefined
   readonly #init: SummaryExchangeInit
   readonly #node: EarlyContext
+  readonly #sender: SummarySender
+  readonly #senders = new TokenBuckets(MAX_SENDERS)
   #signer: CellSigner | undefined
   #countPublished = (): void => undefined
   #joining: Promise<void> | undefined
@@ -60,9 +66,21 @@ export class SummaryExchange {
     this.#node = init.node
     this.names = summaryTopics(membership.meshId, membership.self.cell)
     const paceMs = (): number => mesh.state.policy.epochMs
-    const deliver = ({ data }: GossipMessage): void => void (this.#delivery?.data === data && this.#delivery.run())
+    const deliver = ({ data }: Pick<GossipMessage, 'data'>): void => void (this.#delivery?.data === data && this.#delivery.run())
+    const budget = reportBudget(paceMs, 2)
+    this.#sender = new SummarySender({
+      clock,
+      sendDirectly: (envelope) => mesh.directSummaries.send(envelope),
+      gossip: (envelope) => this.#send(this.names.summaries, envelope),
+    })
+    mesh.directSummaries.listen((author, data) => {
+      if (!this.#senders.take(author.toString(), budget, clock.now())) return ignore('E_BFT_RATE')
+      const verdict = this.#validateSummary({ author, data })
+      if (verdict.kind === 'accept') deliver({ data })
+      return verdict
+    })
     this.topics = [
-      { topic: this.names.summaries, budget: reportBudget(paceMs, 2), validate: this.#validateSummary, deliver },
+      { topic: this.names.summaries, budget, validate: this.#validateSummary, deliver },
       {
         topic: this.names.signing,
         budget: reportBudget(paceMs, SIGNING_FACTOR),
@@ -83,6 +101,7 @@ export class SummaryExchange {
     this.#unsubscribe()
     await this.#joining
     this.#signer?.stop()
+    this.#sender.stop()
     await this.#init.proofs.stop()
   }
 
@@ -171,9 +190,10 @@ export class SummaryExchange {
   }
 
   #publish(envelope: Uint8Array): void {
-    this.#take(envelope, summariesIn(this.#node.mesh.state.mesh, [envelope])[0]!)
+    const summary = summariesIn(this.#node.mesh.state.mesh, [envelope])[0]!
+    this.#take(envelope, summary)
     this.#countPublished()
-    this.#send(this.names.summaries, envelope)
+    this.#sender.send(envelope, summary.periodMs)
   }
 
   #send(topic: string, bytes: Uint8Array): void {
@@ -201,7 +221,7 @@ export class SummaryExchange {
   }
 
   /** Only a cell's own members may send its summary, or anybody could keep a dead cell alive by repeating it. */
-  readonly #validateSummary = ({ author, data }: GossipMessage): Verdict => {
+  readonly #validateSummary = ({ author, data }: Pick<GossipMessage, 'author' | 'data'>): Verdict => {
     const { state } = this.#node.mesh
     const reporters = reportersAfter(state)
     const key = keyOf(author)

@@ -137,12 +137,21 @@ describe('mesh driver: records are durable before anything is sent', () => {
     expect(order.map((step) => index(node, step))).to.deep.equal([1, 2, 3])
   })
 
+  it('commits a decision without writing the votes of others to the log', async () => {
+    const block = blockOf(1, 'x')
+    node.disk.blocks.set(String(block.value), block)
+    await begin()
+    node.do(log(), decide(1, block))
+    await node.clock.until(() => node.disk.chain.length === 1)
+    expect(node.trace.filter((step) => step.startsWith('append'))).to.deep.equal([])
+  })
+
   it('an engine that has decided gets nothing more', async () => {
     const block = blockOf(1, 'x')
     node.disk.blocks.set(String(block.value), block)
     await begin()
     const durable = node.hold('append 1/1')
-    node.do({ type: 'timeout', timeout: { kind: 'rebroadcast', round: 0 } }, log(), decide(1, block))
+    node.do({ type: 'timeout', timeout: { kind: 'rebroadcast', round: 0 } }, log(), publish('a'), decide(1, block))
     const [first] = node.engines
     const given = first!.inputs.length
     node.receive(vote(1, undefined, 2))

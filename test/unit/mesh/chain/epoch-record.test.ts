@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
@@ -7,14 +7,14 @@ import { EpochRecord } from '../../../../node/mesh/chain/epoch-record.ts'
 import { createLog } from '../../../../node/base/telemetry/log.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 
-describe('the record of a validator whose log was lost', () => {
+describe('the record of a validator', () => {
   let directory: string
   beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'kairos-record-'))))
   afterEach(() => rm(directory, { recursive: true }))
 
-  const open = (mesh: TestMesh) =>
+  const open = (mesh: TestMesh, path = directory) =>
     EpochRecord.open({
-      directory,
+      directory: path,
       genesis: mesh.founding,
       meshId: cidText(mesh.mesh),
       mesh: mesh.mesh,
@@ -44,11 +44,58 @@ describe('the record of a validator whose log was lost', () => {
     return height
   }
 
-  it('has it vote again after the epoch that it may have voted on: twice would put it out', async () => {
+  it('skips the epoch that it may have voted on if its log was lost', async () => {
     expect(await heightAfterLoss(new TestMesh({ a: 1, b: 1, c: 1, d: 1 }))).to.equal(5)
   })
 
-  it('lets it go on when it is alone', async () => {
+  it('skips nothing after the loss of its log if it is the only validator', async () => {
     expect(await heightAfterLoss(new TestMesh({ a: 1 }))).to.equal(0)
+  })
+
+  describe('with proposed blocks', () => {
+    const mesh = new TestMesh({ a: 1 })
+    mesh.advanceTo(2)
+    const [first, other] = mesh.finals.map(({ bytes, block }) => ({ value: block.value, bytes }))
+    const text = (bytes?: Uint8Array) => bytes && Buffer.from(bytes).toString('hex')
+
+    /** Reads both blocks from the files as a crash would leave them now. */
+    async function afterCrash(): Promise<(string | undefined)[]> {
+      const copy = await mkdtemp(join(directory, 'copy-'))
+      for (const name of ['wal', 'chain']) await cp(join(directory, name), join(copy, name), { recursive: true })
+      const record = await open(mesh, copy)
+      const found = [text(await record.proposal(first!.value)), text(await record.proposal(other!.value))]
+      await record.close()
+      return found
+    }
+
+    it('writes the first block with the next vote, and any other at once', async () => {
+      const record = await open(mesh)
+      await record.application.persist(first!)
+      await record.application.persist(other!)
+      expect(text(await record.proposal(first!.value))).to.equal(text(first!.bytes))
+      expect(await afterCrash()).to.deep.equal([undefined, text(other!.bytes)])
+      await record.wal!.append(1, [Uint8Array.of(1)])
+      expect(await afterCrash()).to.deep.equal([text(first!.bytes), text(other!.bytes)])
+      await record.close()
+    })
+
+    it('does not offer the block of an earlier height as a checked one', async () => {
+      const record = await open(mesh)
+      await record.application.persist(first!)
+      await record.wal!.append(1, [Uint8Array.of(1)])
+      await record.application.commit(first!, mesh.finals[0]!.certificate)
+      expect(await record.proposal(first!.value)).to.equal(undefined)
+      expect(await afterCrash()).to.deep.equal([undefined, undefined])
+      await record.close()
+    })
+
+    it('leaves an undecided block where earlier releases look for it', async () => {
+      const record = await open(mesh)
+      await record.application.persist(first!)
+      await record.close()
+      const again = await open(mesh)
+      expect(text(await again.chain.proposal(first!.value))).to.equal(text(first!.bytes))
+      await again.close()
+    })
   })
 })
