@@ -8,8 +8,9 @@ import { simulateCrowd } from '../simulation/mesh/crowd/run.ts'
 import { SIZES } from '../simulation/mesh/crowd/sizes.ts'
 import { PERIOD_MS, type Input } from '../simulation/mesh/crowd/world.ts'
 import type { Figure, Report } from './figure.ts'
+import { CROWDS } from './scale.ts'
 
-const OPTIONS = { ...SIZES.full, seed: 1, epochs: 4, isSigned: true }
+const OPTIONS = { ...CROWDS.at(-1)!, seed: 1, epochs: 4, isSigned: true }
 
 const LINK_MS = 50
 /** A round takes a proposal, the prevotes and the precommits. */
@@ -31,8 +32,9 @@ async function latencies(): Promise<Figure[]> {
     if (type === 'epoch') began = at
     else if (type === 'summary') slowestMs = Math.max(slowestMs, at - began)
   }
-  await simulateCrowd({ ...SIZES.thousand, seed: 1, epochs: 2, linkMs: LINK_MS, onInput })
-  const among = `among 1000 nodes with links of ${LINK_MS} ms`
+  const size = CROWDS.findLast(({ sites }) => sites <= SIZES.thousand.sites)!
+  await simulateCrowd({ ...size, seed: 1, epochs: 2, linkMs: LINK_MS, onInput })
+  const among = `among ${size.sites} nodes with links of ${LINK_MS} ms`
   const finalMs = Math.max(slowestMs, PERIOD_MS) - LINK_MS + 2 * HOPS_OF_ROUND * LINK_MS
   return [
     {

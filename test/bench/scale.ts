@@ -3,6 +3,10 @@ import { SIZES } from '../simulation/mesh/crowd/sizes.ts'
 import { runWholeMesh, type Shape } from '../simulation/whole/run.ts'
 import type { Figure, Report } from './figure.ts'
 
+/** `BENCH_NODES` leaves out the meshes that have more nodes. The smallest have 10. */
+const MAX_NODES = Math.max(10, Number(process.env['BENCH_NODES'] ?? Infinity))
+export const CROWDS = Object.values(SIZES).filter(({ sites }) => sites <= MAX_NODES)
+
 const REMARKS = [
   'The figures marked as simulated come from a model. The code for summaries and blocks runs on a virtual network, with tokens for ' +
     'signatures and one epoch a second. Each figure belongs to the busiest node of its role, and adds what the node ' +
@@ -37,7 +41,7 @@ async function wholeFigures(shape: Shape): Promise<Figure[]> {
 export async function benchScale(): Promise<Report> {
   const figures: Figure[] = []
   const outcomes = new Map<object, CrowdOutcome>()
-  for (const size of Object.values(SIZES)) {
+  for (const size of CROWDS) {
     const outcome = await simulateCrowd({ ...size, seed: 1, epochs: 2 })
     if (outcome.violations.length > 0) throw new Error(outcome.violations.join(', '))
     outcomes.set(size, outcome)
@@ -53,10 +57,13 @@ export async function benchScale(): Promise<Report> {
     }
   }
   const bytesAt = (size: object): number => outcomes.get(size)!.counts.site.bytes
-  for (const size of [SIZES.hundred, SIZES.fewValidators]) {
+  for (const size of outcomes.has(SIZES.full) ? [SIZES.hundred, SIZES.fewValidators] : []) {
     const name = `simulated: a site's traffic at 10000 nodes, against 100 with ${outcomes.get(size)!.validators} validators`
     figures.push({ name, value: bytesAt(SIZES.full) / bytesAt(size), unit: '×', target: '≤ 1.5' })
   }
-  for (const shape of WHOLE_MESHES) figures.push(...(await wholeFigures(shape)))
+  const shapes = WHOLE_MESHES.filter(
+    ({ cells, fullNodes, lightNodes }) => cells * (fullNodes + lightNodes) <= MAX_NODES,
+  )
+  for (const shape of shapes) figures.push(...(await wholeFigures(shape)))
   return { figures, remarks: REMARKS }
 }

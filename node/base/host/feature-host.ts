@@ -43,6 +43,7 @@ export class FeatureHost {
       ...(feature.manualGossip?.(meshId, cell) ?? []).map((topic) => ({ feature, topic, isManual: true })),
     ])
     return topics.map(({ feature, topic, isManual }) => {
+      const isPatient = (): boolean => this.#topics.get(topic)?.isPatient === true
       const budget = (): TopicSpec['budget'] => this.#topics.get(topic)?.budget ?? BUDGET_BEFORE_START
       return {
         topic,
@@ -63,6 +64,9 @@ export class FeatureHost {
         },
         ...(feature.onDemand?.hasDormantGossip && { beforeJoin: () => this.wake(feature) }),
         ...(isManual && { isManual }),
+        get isPatient() {
+          return isPatient()
+        },
         deliver: (message) => this.#topics.get(topic)?.deliver(message),
       }
     })

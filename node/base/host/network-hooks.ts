@@ -23,6 +23,8 @@ export interface TopicSpec {
   beforeJoin?(): Promise<unknown>
   /** The network never subscribes to the topic. Its feature does. */
   isManual?: true
+  /** A node that is not connected to the author may get a message a quarter of a second later, which saves most copies. */
+  readonly isPatient?: boolean
   /** Called for each accepted message, once. */
   deliver(message: GossipMessage): void
 }

@@ -5,6 +5,7 @@ import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
 import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from './address-range.ts'
+import { forwardSparingly } from './gossip-forwarding.ts'
 import { LOW_POWER_SLOWDOWN } from './limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from './types.ts'
@@ -24,9 +25,10 @@ const TOPIC_SCORE = {
   timeInMeshWeight: 0.01,
   timeInMeshQuantum: 1000,
   timeInMeshCap: 3600,
-  firstMessageDeliveriesWeight: 1,
+  // With `asyncValidation`, gossipsub counts each first delivery twice.
+  firstMessageDeliveriesWeight: 0.5,
   firstMessageDeliveriesDecay: 0.9,
-  firstMessageDeliveriesCap: 50,
+  firstMessageDeliveriesCap: 100,
   // The penalty for few deliveries in the mesh is off: its default sinks honest peers on quiet topics.
   meshMessageDeliveriesWeight: 0,
   meshMessageDeliveriesDecay: 0.9,
@@ -59,6 +61,11 @@ export interface GossipInit {
 }
 
 export function gossipService(init: GossipInit): (components: GossipSubComponents) => GossipSub {
+  const create = configuredGossip(init)
+  return (components) => forwardSparingly(create(components), init.topics)
+}
+
+function configuredGossip(init: GossipInit): (components: GossipSubComponents) => GossipSub {
   const tickMs = 1000 * (init.isLowPower === true ? LOW_POWER_SLOWDOWN : 1)
   return gossipsub({
     heartbeatInterval: tickMs,
@@ -79,6 +86,10 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
     fastMsgIdFn: ({ from, seqno }) => `${latin1(from)}${latin1(seqno)}`,
     awaitRpcHandler: true,
     awaitRpcMessageHandler: true,
+    // `forwardSparingly` decides when a valid message is forwarded.
+    asyncValidation: true,
+    // Telling peers not to send a small message costs as much as receiving it again.
+    idontwantMinDataSize: 16_384,
     floodPublish: false,
     batchPublish: true,
     doPX: false,

@@ -50,6 +50,7 @@ export function hearSlots(node: NodeContext, peers: PeerSites, authors: AuthorLo
   return [signalsTopic(meshId), cellSignalsTopic(meshId, self.cell)].map((topic) => ({
     topic,
     budget: { ratePerSecond: 4, burst: 16 },
+    isPatient: true,
     validate({ author, carrier, data }) {
       const isMember = nameOf(author.toString()) !== undefined
       if (!isMember && !strangers.take(carrier.toString(), STRANGER_BUDGET, performance.now()))

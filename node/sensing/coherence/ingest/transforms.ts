@@ -13,6 +13,9 @@ type Transform<A, B> = (source: AsyncIterable<A[]>) => AsyncGenerator<B[]>
 
 // Waking more often than this costs more than the smoothness is worth.
 const PACE_TICK_MS = 20
+// Nobody compares a playback of this speed with the clock, so it takes larger steps.
+const FAST_SPEED = 100
+const FAST_PACE_TICK_MS = 100
 const PACE_LONGEST_MS = 1000
 
 /** Adds seeded Gaussian sensor noise and loses readings at `gap_rate`. */
@@ -35,6 +38,7 @@ export function disturb(config: SignalConfig): Transform<Reading, Reading> {
  * when the signal aborts.
  */
 export function pace(speed: number, clock: Clock, signal: AbortSignal): Transform<Reading, Reading> {
+  const tickMs = speed >= FAST_SPEED ? FAST_PACE_TICK_MS : PACE_TICK_MS
   return async function* (source) {
     let origin: number | undefined
     const started = clock.now()
@@ -48,7 +52,7 @@ export function pace(speed: number, clock: Clock, signal: AbortSignal): Transfor
         sent = upTo
         const next = batch[sent]
         const ahead = next === undefined ? 0 : ((next.time - due) / speed) * 1000
-        if (next !== undefined) await clock.sleep(Math.min(Math.max(PACE_TICK_MS, ahead), PACE_LONGEST_MS), signal)
+        if (next !== undefined) await clock.sleep(Math.min(Math.max(tickMs, ahead), PACE_LONGEST_MS), signal)
       }
     }
   }

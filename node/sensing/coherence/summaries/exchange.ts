@@ -66,7 +66,8 @@ export class SummaryExchange {
     this.#node = init.node
     this.names = summaryTopics(membership.meshId, membership.self.cell)
     const paceMs = (): number => mesh.state.policy.epochMs
-    const deliver = ({ data }: Pick<GossipMessage, 'data'>): void => void (this.#delivery?.data === data && this.#delivery.run())
+    const deliver = ({ data }: Pick<GossipMessage, 'data'>): void =>
+      void (this.#delivery?.data === data && this.#delivery.run())
     const budget = reportBudget(paceMs, 2)
     this.#sender = new SummarySender({
       clock,
@@ -80,7 +81,7 @@ export class SummaryExchange {
       return verdict
     })
     this.topics = [
-      { topic: this.names.summaries, budget, validate: this.#validateSummary, deliver },
+      { topic: this.names.summaries, budget, isPatient: true, validate: this.#validateSummary, deliver },
       {
         topic: this.names.signing,
         budget: reportBudget(paceMs, SIGNING_FACTOR),

@@ -33,6 +33,22 @@ describe('network: gossip', () => {
     expect(Math.min(...scores)).to.be.at.least(0)
   })
 
+  it('forwards a message of a patient topic to a node that does not listen to its author', async () => {
+    mesh = await TestMesh.create(['full', 'full', 'full'])
+    const heard = openTopic(TOPIC)
+    const start = (index: number, topic = openTopic(TOPIC)) =>
+      mesh.start(index, { topics: [{ ...topic, isPatient: true }] })
+    const [author, bridge, far] = [await start(0), await start(1), await start(2, heard)]
+    far.penalise(mesh.seat(0).peerId, 1000)
+    for (const node of [author, far]) await node.connect(addressOf(bridge), patience())
+    const isSubscriber = (node: Network, of: Network) =>
+      of.pubsub.getSubscribers(TOPIC).some((peer) => peer.equals(node.libp2p.peerId))
+    await until(() => isSubscriber(bridge, author) && isSubscriber(far, bridge))
+    await author.publish(TOPIC, Uint8Array.of(1))
+    await until(() => heard.delivered.length > 0)
+    expect(heard.delivered.map(({ carrier }) => carrier.toString())).to.deep.equal([mesh.seat(1).peerId])
+  })
+
   it('takes a message once, however often it is replayed, and after a restart', async () => {
     mesh = await TestMesh.create(['full', 'full', 'full'])
     const heard = openTopic(TOPIC)

@@ -86,6 +86,15 @@ describe('coherence ingest: sources', () => {
     for (const [now, time] of seen) expect(now).to.be.within(time * 250 - 1e-6, time * 250 + 25)
   })
 
+  it('wakes ten times a second for a much accelerated recording', async () => {
+    const path = await record('fast.csv', `phase\n${phases(1001).join('\n')}\n`)
+    const clock = sleepingClock()
+    const config: SignalConfig = { source: 'recording', path, rate_hz: 1, speed: 1000 }
+    const times = new Set<number>()
+    for await (const _ of createIngest(config, { signal: new AbortController().signal, clock })) times.add(clock.now())
+    expect([...times]).to.deep.equal(Array.from({ length: 11 }, (_, at) => at * 100))
+  })
+
   it('makes tone, chirp and noise, the same for the same seed', async () => {
     const synthetic = (shape: 'tone' | 'chirp' | 'noise', seed = 1): SignalConfig => ({
       source: 'synthetic',
