@@ -37,3 +37,8 @@ export class Ticker {
     this.#timer = undefined
   }
 }
+
+/** Rounds a pause of a second or more so that it ends when the scheduler's tasks run, and the node wakes once for all. */
+export function sharedPauseMs(pauseMs: number, now = performance.now()): number {
+  return pauseMs < 1000 ? pauseMs : Math.round((now + pauseMs) / 1000) * 1000 - now
+}

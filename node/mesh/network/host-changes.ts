@@ -1,5 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { Service } from '../../base/host/service.ts'
+import { sharedPauseMs } from '../../base/host/ticker.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 
 const LOOK_EVERY_MS = 1_000
@@ -29,11 +30,11 @@ export class HostChanges implements Service {
   async start(): Promise<void> {
     this.#addresses = this.#read()
     this.#lookedAt = this.#init.now()
-    this.#timer = setInterval(() => this.look(), this.#init.everyMs)
+    this.#lookLater()
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    clearTimeout(this.#timer)
   }
 
   look(): void {
@@ -43,6 +44,13 @@ export class HostChanges implements Service {
     this.#addresses = this.#read()
     const lost = new Set([...before].filter((address) => !this.#addresses.has(address)))
     if (hasSlept || lost.size > 0 || this.#addresses.size !== before.size) this.#init.onChange(lost)
+  }
+
+  #lookLater(): void {
+    this.#timer = setTimeout(() => {
+      this.#lookLater()
+      this.look()
+    }, sharedPauseMs(this.#init.everyMs))
   }
 
   #read(): Set<string> {

@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { LINKS_PROTOCOL, serveLinks } from '../../../../protocols/links/index.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { sharedPauseMs } from '../../../base/host/ticker.ts'
 import type { CellService } from '../types.ts'
 import { HandOver } from './hand-over.ts'
 import type { LinkMap } from './link-map.ts'
@@ -37,7 +38,7 @@ export function createCellLinks(node: NodeContext, cell: CellService): CellLinks
     await handOver.look(stopped.signal).catch((error: unknown) => {
       log.debug('the links of the cell could not be checked', { reason: messageOf(error) })
     })
-    if (!stopped.signal.aborted) timer?.refresh()
+    if (!stopped.signal.aborted) timer = setTimeout(() => void look(), sharedPauseMs(LOOK_EVERY_MS))
   }
 
   return {

@@ -1,6 +1,6 @@
 import { mock } from 'node:test'
 import { expect } from 'chai'
-import { Ticker } from '../../../../node/base/host/ticker.ts'
+import { sharedPauseMs, Ticker } from '../../../../node/base/host/ticker.ts'
 
 describe('ticker', () => {
   beforeEach(() => mock.timers.enable({ apis: ['setInterval'] }))
@@ -23,5 +23,12 @@ describe('ticker', () => {
     expect(after(ticker.wake)).to.equal(3)
     ticker.stop()
     expect(after(ticker.wake)).to.equal(3)
+  })
+})
+
+describe('a shared pause', () => {
+  it('ends at the nearest whole second, unless it is shorter than a second', () => {
+    const pauses = [sharedPauseMs(1000, 5003), sharedPauseMs(2000, 5999), sharedPauseMs(250, 5003)]
+    expect(pauses).to.deep.equal([997, 2001, 250])
   })
 })
