@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { newSeeds } from '../helpers/seeds.ts'
-import { ACCIDENTS, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
+import { ACCIDENTS, simulateAbandonment, simulateRecovery } from '../simulation/mesh/recovery-schedule.ts'
 
 describe('recoveries of a halted chain under virtual time, with partitions, liars and lost nodes that return at any moment', () => {
   for (const accident of ACCIDENTS) {
@@ -15,6 +15,6 @@ describe('recoveries of a halted chain under virtual time, with partitions, liar
   })
 
   it('name the precommitted block that is final at a lost node only', async () => {
-    expect(await simulateRecovery('operators', 121)).to.include({ violation: undefined, hasAbandoned: true })
+    expect(await simulateAbandonment(1)).to.include({ violation: undefined, hasAbandoned: true })
   })
 })

@@ -45,6 +45,11 @@ export async function simulateRecovery(accident: Accident, seed: number): Promis
   return new RecoverySchedule(accident, seed, await Keys.of(hasOperators(accident) ? 4 : 3, false)).run()
 }
 
+/** Two of four operators are lost for good, at a moment when an epoch is final at one of them and nowhere else. */
+export async function simulateAbandonment(seed: number): Promise<RecoveryOutcome> {
+  return new RecoverySchedule('operators', seed, await Keys.of(4, false)).run(true)
+}
+
 function hasOperators(accident: Accident): boolean {
   return accident !== 'validator' && accident !== 'restore'
 }
@@ -85,11 +90,12 @@ class RecoverySchedule {
     }
   }
 
-  async run(): Promise<RecoveryOutcome> {
+  async run(isAbandoning = false): Promise<RecoveryOutcome> {
     const { nodes } = this.#world
     for (const node of nodes) node.start()
     await this.#pass(this.#dice.between(300, 1500))
-    const outcome = await (this.#accident === 'halves' ? this.#split() : this.#suffer())
+    const isSplit = this.#accident === 'halves'
+    const outcome = await (isAbandoning ? this.#abandon() : isSplit ? this.#split() : this.#suffer())
     const { violation } = this.#observer
     for (const node of nodes) node.crash()
     await this.#pass(0)
@@ -106,6 +112,16 @@ class RecoverySchedule {
     network.mend()
     if (this.#liar !== undefined) this.#lost.push(this.#liar)
     for (const node of this.#lost) node.crash()
+    return (await this.#heal()) ? this.#judge() : undefined
+  }
+
+  async #abandon(): Promise<Omit<RecoveryOutcome, 'violation'> | undefined> {
+    const { nodes, time } = this.#world
+    this.#lost = nodes.slice(0, 2)
+    const isAhead = ({ height }: MeshNode): boolean =>
+      this.#remaining.every((node) => node.height < height && node.life?.mesh.status.step === 'deciding')
+    for (const end = time.now + HEAL_MS; time.now < end && !this.#lost.some(isAhead);) await this.#pass(0.5)
+    for (const node of nodes) node.crash()
     return (await this.#heal()) ? this.#judge() : undefined
   }
 
