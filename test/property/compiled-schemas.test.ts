@@ -61,6 +61,7 @@ type Edit = typeof edit extends fc.Arbitrary<infer Value> ? Value : never
 
 const LEAVES = [
   0,
+  5,
   1000,
   2 ** 20,
   'a',

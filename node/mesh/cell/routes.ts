@@ -115,6 +115,7 @@ export const limitVoters = defineRoute({
   path: '/api/v1/cell/voters',
   policy: 'admin',
   summary: 'Sets how many members may vote. Further members stay learners, and no voter loses its vote.',
+  subject: ['most'],
   params: z.strictObject({ most: voterCount.describe('The largest number of voters') }),
   answers: { document: z.object({ most: z.int(), voters: z.int().describe('The number of voters now') }) },
 })
