@@ -5,7 +5,7 @@ import { buildPage } from '../../bootstrap/page.js'
 import type { CoherenceDocument } from '../../node/sensing/coherence/schemas.ts'
 import { findChromium, startChromium } from '../browser/chromium.ts'
 import { hourOfEvents } from '../helpers/hour-of-events.ts'
-import { manyPeers } from '../helpers/many-peers.ts'
+import { manyPeers, OVERVIEW, overviewAt } from '../helpers/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
 import { quantile, type Figure, type Report } from './figure.ts'
 
@@ -91,7 +91,7 @@ async function paint(page: Page, debug: CDPSession): Promise<Figure[]> {
 
 async function smoothness(page: Page): Promise<Figure> {
   const peers = manyPeers(NODES - 1)
-  await page.route('**/api/v1/peers', (route) => route.fulfill({ json: { peers } }))
+  await page.route(OVERVIEW, (route) => route.fulfill({ json: overviewAt(route.request().url(), peers) }))
   await page.route('**/api/v1/coherence', async (route) => {
     const coherence = (await (await route.fetch()).json()) as CoherenceDocument
     const reports = peers.map(({ peerId }, k) => ({

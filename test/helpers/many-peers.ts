@@ -1,3 +1,4 @@
+import { overviewOfPeers } from '../../node/mesh/network/peer-pages.ts'
 import type { PeerRow } from '../../node/operations.ts'
 
 /** Of ten operators, the one called `home` among them. */
@@ -18,4 +19,12 @@ export function manyPeers(count: number): PeerRow[] {
     score: 0,
     reportAgeSeconds: null,
   }))
+}
+
+export const OVERVIEW = /\/api\/v1\/peers\/overview/
+
+/** What a node with these peers answers at this URL. */
+export function overviewAt(url: string, peers: ReturnType<typeof manyPeers>) {
+  const { searchParams } = new URL(url)
+  return overviewOfPeers(peers, { search: searchParams.get('search') ?? '', limit: Number(searchParams.get('limit')) })
 }

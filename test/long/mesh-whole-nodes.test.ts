@@ -23,8 +23,21 @@ describe('a mesh of 100 whole nodes in four cells', function () {
     expect(outcome.comparedSites).to.equal(22 + 12)
   })
 
+  it('answers a query to all from every node, including the sites of other cells', () => {
+    expect(outcome.answered).to.equal(100)
+  })
+
   it('costs a site at most five connections and 10 kB/s', () => {
     expect(outcome.counts.site!.connections).to.be.within(2, 5)
     expect(outcome.counts.site!.bytes).to.be.within(1, 10_000)
+  })
+})
+
+describe('a large mesh of whole nodes with a witness', function () {
+  this.timeout(3_600_000)
+
+  it('has the journal of every site signed', async () => {
+    const outcome = await runWholeMesh({ cells: 2, fullNodes: 1, lightNodes: 16, summaries: true, hasWitness: true })
+    expect(outcome.witnessedSites).to.equal(32)
   })
 })

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { assert } from 'chai'
 import { BYTES_TYPE } from '../../node/base/http/route.ts'
 import type { NodeHere } from '../helpers/here.ts'
-import { manyPeers } from '../helpers/many-peers.ts'
+import { manyPeers, OVERVIEW, overviewAt } from '../helpers/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 
@@ -212,12 +212,14 @@ describe('the page, on a mesh of two nodes', function () {
       [100, 100],
       [1000, 10],
     ] as const) {
-      await page.route('**/api/v1/peers', (route) => route.fulfill({ json: { peers: manyPeers(nodes - 1) } }))
+      await page.route(OVERVIEW, (route) =>
+        route.fulfill({ json: overviewAt(route.request().url(), manyPeers(nodes - 1)) }),
+      )
       await enter('Mesh')
       await sees(new RegExp(`^${nodes.toLocaleString('en')} nodes`))
       await page.waitForFunction(`document.querySelectorAll('mesh-picture .node').length === ${drawn}`)
       await looking.inspect(`mesh-of-${nodes}`)
-      await page.unroute('**/api/v1/peers')
+      await page.unroute(OVERVIEW)
       await enter('Chain')
     }
     await enter('Mesh')

@@ -41,7 +41,12 @@ export const network = z
           .boolean()
           .exactOptional()
           .describe('If false, the node neither acts as a relay nor makes relay reservations. On by default.'),
-        max_reservations: count(128, 1, 10_000, 'Maximum number of reservations when this node acts as a relay.'),
+        max_reservations: count(
+          128,
+          1,
+          10_000,
+          'Maximum number of reservations when this node acts as a relay. The default becomes 2000 in a large mesh.',
+        ),
         max_duration_s: count(3600, 1, 86_400, 'Maximum duration of a relayed connection, in seconds.'),
         max_data_bytes: count(
           1_073_741_824,
@@ -56,7 +61,12 @@ export const network = z
       .array(z.string().refine(isRange, { error: 'an address range such as 10.0.0.0/8' }))
       .default([])
       .describe('The operator’s own address ranges, which get looser per-address limits. Loopback is always included.'),
-    max_connections: count(1000, 1, 2000, 'Maximum number of connections, inbound and outbound together.'),
+    max_connections: count(
+      1000,
+      1,
+      2000,
+      'Maximum number of connections, inbound and outbound together. The default becomes 2000 in a large mesh.',
+    ),
   })
   .prefault({})
   .describe('Peer-to-peer network.')

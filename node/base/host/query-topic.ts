@@ -19,6 +19,8 @@ export interface QueryDeclaration {
   /** The parameters of `kairos query` that apply to the topic. */
   params?: readonly ('cid' | 'history' | 'limit' | 'after' | 'from')[]
   columns: readonly QueryColumn[]
+  /** Whom a question to all reaches in a large mesh, for a topic that is asked too often to dial every light node. */
+  inLargeMesh?: 'connected' | 'known'
 }
 
 export interface Asker {

@@ -11,6 +11,7 @@ export const ipfs = defineFeature({
   queries: {
     outside: {
       params: ['cid'],
+      inLargeMesh: 'known',
       columns: [['FROM OUTSIDE', 0, (row) => row.at('isFromOutside').flag('yes', 'no')]],
     },
   },

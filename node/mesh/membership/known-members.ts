@@ -1,6 +1,6 @@
 import type { Member } from '../../../protocols/admission/index.ts'
 
-/** Members remembered besides the founders; the one not seen for longest goes first. */
+/** The most visitors, and the most other members besides the founders. The one not seen for longest is forgotten. */
 export const MAX_KNOWN_MEMBERS = 4096
 
 interface Known {
@@ -15,7 +15,13 @@ export class KnownMembers {
   /** In order of last use. */
   readonly #met = new Map<string, Known>()
 
-  constructor(lasting: readonly Member[]) {
+  /** The light nodes of other cells, which must not displace this cell's nodes or the full nodes. */
+  readonly #visitors = new Map<string, Known>()
+  readonly #cell: string
+
+  /** @param cell - this node's cell */
+  constructor(lasting: readonly Member[], cell: string) {
+    this.#cell = cell
     this.#lasting = new Map(lasting.map((member) => [member.peerId, member]))
   }
 
@@ -23,26 +29,31 @@ export class KnownMembers {
   add(member: Member, expires = Infinity): void {
     if (this.#lasting.has(member.peerId)) return
     this.#touch({ member, expires })
-    const oldest = this.#met.keys().next().value
-    if (this.#met.size > MAX_KNOWN_MEMBERS && oldest !== undefined) this.#met.delete(oldest)
+    const group = this.#groupOf(member)
+    if (group.size > MAX_KNOWN_MEMBERS) group.delete(group.keys().next().value!)
   }
 
   get(peerId: string, now: number): Member | undefined {
     const lasting = this.#lasting.get(peerId)
     if (lasting !== undefined) return lasting
-    const known = this.#met.get(peerId)
+    const known = this.#met.get(peerId) ?? this.#visitors.get(peerId)
     if (known === undefined || known.expires <= now) return undefined
     this.#touch(known)
     return known.member
   }
 
   all(now: number): Member[] {
-    const met = [...this.#met.values()].filter(({ expires }) => expires > now)
+    const met = [...this.#met.values(), ...this.#visitors.values()].filter(({ expires }) => expires > now)
     return [...this.#lasting.values(), ...met.map(({ member }) => member)]
   }
 
   #touch(known: Known): void {
     this.#met.delete(known.member.peerId)
-    this.#met.set(known.member.peerId, known)
+    this.#visitors.delete(known.member.peerId)
+    this.#groupOf(known.member).set(known.member.peerId, known)
+  }
+
+  #groupOf({ role, cell }: Member): Map<string, Known> {
+    return role === 'light' && cell !== this.#cell ? this.#visitors : this.#met
   }
 }

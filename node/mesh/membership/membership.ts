@@ -128,7 +128,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     this.#revocations = init.revocations
     this.#cell = init.cell
     this.#cell?.then((record) => (this.#record = record)).catch(() => undefined)
-    this.#known = new KnownMembers([...foundersOf(this.genesis), this.self])
+    this.#known = new KnownMembers([...foundersOf(this.genesis), this.self], this.self.cell)
     this.#issuers = new Issuers({
       store: init.store,
       chain: founderOf(this.genesis, init.chain[0]?.issuer ?? '') === undefined ? init.chain : [],

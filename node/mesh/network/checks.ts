@@ -1,9 +1,13 @@
+import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
+import { connectionLimit, MOST_CONNECTIONS } from './capacity.ts'
 import type { ReachSummary } from './schemas.ts'
 import { linksText, reachText } from './text.ts'
 import type { PortMappingState } from './types.ts'
 
+/** The share of the connections from which `doctor` warns. */
+const CROWDED = 0.9
 const OPEN_A_PORT = 'forward the TCP port of network.listen on the router, or run `kairos config set network.upnp true`'
 
 export async function checkNetwork({ network, config }: Pick<Parts, 'network' | 'config'>): Promise<Finding[]> {
@@ -12,7 +16,19 @@ export async function checkNetwork({ network, config }: Pick<Parts, 'network' | 
   const relayed = peers.filter(({ link }) => link === 'relayed').map(({ name }) => name)
   const wantsRelay = config.network.relay.enabled !== false && peers.some(({ connected }) => connected)
   const mapping = network.portMapping
-  return [reach(summary, wantsRelay), links(summary, relayed), ...(mapping === undefined ? [] : [upnp(mapping)])]
+  const most = connectionLimit({ maxConnections: config.network.max_connections }, network.isLarge)
+  return [
+    reach(summary, wantsRelay),
+    links(summary, relayed),
+    ...crowding(peers.filter(({ connected }) => connected).length, most),
+    ...(mapping === undefined ? [] : [upnp(mapping)]),
+  ]
+}
+
+function crowding(connected: number, most: number): Finding[] {
+  if (!(connected >= CROWDED * most)) return []
+  const remedy = most < MOST_CONNECTIONS ? 'raise network.max_connections' : 'add full nodes and validators to the cell'
+  return [warning('connections', `${connected} of at most ${most} connections are in use`, remedy)]
 }
 
 /** A missing relay is only a warning: a hidden node still works through the connections that it opens itself. */
@@ -26,7 +42,7 @@ function reach(summary: ReachSummary, wantsRelay: boolean): Finding {
 
 function links(summary: ReachSummary, relayed: string[]): Finding {
   if (relayed.length === 0) return good('links', linksText(summary))
-  const message = `${linksText(summary)}; the link to ${relayed.slice(0, 8).join(', ')} ends when its relay stops`
+  const message = `${linksText(summary)}; the link to ${someOf(relayed)} ends when its relay stops`
   return warning('links', message, `at either end, ${OPEN_A_PORT}`)
 }
 

@@ -4,7 +4,7 @@ import { serve } from '../../base/http/serve.ts'
 import { agreedMembers } from './agreed-members.ts'
 import { checkNetwork } from './checks.ts'
 import { observeReach } from './metrics.ts'
-import { pageOfPeers } from './peer-pages.ts'
+import { overviewOfPeers, pageOfPeers } from './peer-pages.ts'
 import * as route from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -14,12 +14,13 @@ export function create(node: NodeContext): RunningFeature {
   return {
     checks: () => checkNetwork(node),
     answers: {
-      async *peers() {
-        yield* await operations.peers()
+      async *peers({ cell }) {
+        yield* typeof cell === 'string' ? await network.peers({ cell }) : await operations.peers()
       },
     },
     handlers: [
       serve(route.listPeers, async ({ params }) => pageOfPeers(await operations.peers(), params)),
+      serve(route.showPeerOverview, async ({ params }) => overviewOfPeers(await operations.peers(), params)),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
       serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),
     ],

@@ -3,6 +3,7 @@ import type { ConnectionEncrypter, ConnectionGater } from '@libp2p/interface'
 import { ping } from '@libp2p/ping'
 import type { Libp2pOptions } from 'libp2p'
 import type { AddressRanges } from './address-range.ts'
+import { connectionLimit } from './capacity.ts'
 import * as limits from './limits.ts'
 import { nodeMuxer } from './muxer.ts'
 import { coalescingTcp, type SocketHooks } from './tcp.ts'
@@ -21,7 +22,8 @@ export interface OptionsInit {
 
 /** The part of libp2p's configuration that no role changes: transports, limits, nothing public. */
 export function libp2pOptions({ config, encrypters, gater, trusted, sockets }: OptionsInit) {
-  const maxConnections = config.maxConnections + limits.MAX_PENDING
+  // The listeners cannot change their limit later. The connection manager enforces the current one.
+  const maxConnections = connectionLimit(config, true) + limits.MAX_PENDING
   return {
     start: false,
     addresses: { listen: config.listen },

@@ -116,6 +116,8 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   // A node needs these to check the certificates of its peers and the tokens of its callers.
   issuers: EVERYBODY,
   tokens: EVERYBODY,
+  // Every light node of a large mesh visits witnesses.
+  witnesses: EVERYBODY,
   agents: ['agent.read'],
   alerts: ['alert.read'],
   coherence: ['coherence.read'],

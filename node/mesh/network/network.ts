@@ -13,6 +13,7 @@ import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
+import { connectionLimit } from './capacity.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './dormant-topics.ts'
 import { FewPeers, skipRedials } from './few-peers.ts'
 import { createGater } from './gater.ts'
@@ -26,6 +27,7 @@ import { PeerMemory } from './peer-memory.ts'
 import { closeListeners } from './listeners.ts'
 import { PeerStoreSweep } from './peer-store-sweep.ts'
 import { countPeers, listPeers } from './peers.ts'
+import { componentsOf } from './reach/internals.ts'
 import { OwnAddresses } from './reach/own-addresses.ts'
 import { Reach } from './reach/reach.ts'
 import { hasPlaceFor } from './reach/relay-policy.ts'
@@ -81,7 +83,7 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
     isIsolated: () => network?.isIsolated === true,
     connections: (peerId) => libp2p?.getConnections(peerId) ?? [],
     reservations: () => reservationsOf(libp2p?.services.relay),
-    hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)]),
+    hasPlaceFor: (peerId) => hasPlaceFor(init, peerId, [...reservationsOf(libp2p?.services.relay)], network?.isLarge),
   })
   const own = new OwnAddresses(init.config.announce)
   const sockets: SocketHooks = {
@@ -204,6 +206,8 @@ class MeshNetwork implements Network {
   setLarge(cell: OwnCell | undefined): void {
     const [wasLarge, wasSite] = [this.isLarge, this.#isSite]
     this.isLarge = cell !== undefined
+    if (this.isLarge !== wasLarge)
+      componentsOf(this.libp2p).connectionManager.setMaxConnections(connectionLimit(this.#init.config, this.isLarge))
     this.#few.keepTo(this.#isSite ? cell : undefined)
     if (wasSite !== this.#isSite)
       for (const topic of ordinaryTopics(this.#init.topics)) this.pubsub[wasSite ? 'subscribe' : 'unsubscribe'](topic)
@@ -362,10 +366,11 @@ class MeshNetwork implements Network {
     }
   }
 
-  peers(): Promise<NetworkPeer[]> {
+  peers({ role, cell }: { role?: string; cell?: string } = {}): Promise<NetworkPeer[]> {
     return listPeers({
       libp2p: this.libp2p,
-      members: () => this.#members(),
+      members: () =>
+        this.#members().filter((one) => one.role === (role ?? one.role) && one.cell === (cell ?? one.cell)),
       status: (peerId) => this.#status.latest(peerId),
       link: (peerId) => this.link(peerId),
       scores: () => this.#watchdog.scores(),

@@ -1,10 +1,9 @@
-import { counted, printable } from '../../base/cli/text.ts'
+import { counted, printable, someOf } from '../../base/cli/text.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import type { PeerRow } from './schemas.ts'
 
 /** A longer list of peers is summed by cell. */
 export const MAX_LISTED_PEERS = 200
-const MAX_NAMED = 10
 
 interface PageWanted {
   cell?: string
@@ -26,6 +25,23 @@ export function pageOfPeers<Row extends Pick<PeerRow, 'peerId' | 'cell'>>(all: R
   const rest = matching.filter(({ peerId }) => peerId > (after ?? '')).sort((a, b) => (a.peerId < b.peerId ? -1 : 1))
   const peers = rest.slice(0, limit)
   return { peers, total: matching.length, ...(rest.length > limit && { next: peers.at(-1)!.peerId }) }
+}
+
+/** Returns the peers that a person should see first, and the number of peers in each cell. */
+export function overviewOfPeers<Row extends Pick<PeerRow, 'name' | 'cell' | 'role' | 'connected' | 'score'>>(
+  all: readonly Row[],
+  { search = '', limit }: { search?: string; limit: number },
+): { peers: Row[]; total: number; cells: { cell: string; peers: number }[] } {
+  const matching = all.filter(({ name, cell }) => `${name} ${cell}`.includes(search))
+  // Light nodes come and go, so only the absence of another node is notable.
+  const rank = ({ role, connected, score }: Row): number =>
+    score < 0 ? 0 : role === 'light' ? 4 - Number(connected) : 1 + Number(connected)
+  matching.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1))
+  // Every cell gets one place first, so that the page can draw all cells.
+  const firsts = [...Map.groupBy(matching, ({ cell }) => cell).values()].map(([first]) => first!)
+  const peers = [...new Set([...firsts, ...matching])].slice(0, limit)
+  const cells = [...Map.groupBy(all, ({ cell }) => cell ?? '')].map(([cell, own]) => ({ cell, peers: own.length }))
+  return { peers, total: matching.length, cells }
 }
 
 /** Sums many peers by cell, and names those that stand out. */
@@ -54,7 +70,5 @@ export function peerSumsText(peers: readonly PeerRow[], width: number | undefine
 
 function outliers(title: string, peers: readonly PeerRow[], detail: (peer: PeerRow) => string): string[] {
   if (peers.length === 0) return []
-  const names = peers.slice(0, MAX_NAMED).map((peer) => `${peer.name} (${detail(peer)})`)
-  const more = peers.length > MAX_NAMED ? ` and ${peers.length - MAX_NAMED} more` : ''
-  return [printable(`${title}: ${names.join(', ')}${more}`)]
+  return [printable(`${title}: ${someOf(peers.map((peer) => `${peer.name} (${detail(peer)})`))}`)]
 }

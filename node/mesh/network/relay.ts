@@ -5,6 +5,7 @@ import type {
   CircuitRelayTransportComponents,
 } from '@libp2p/circuit-relay-v2'
 import { hostOf } from './address-range.ts'
+import { reservationLimit } from './capacity.ts'
 import { MAX_CIRCUITS_PER_SOURCE } from './limits.ts'
 import { isAnswering } from './liveness.ts'
 import { replacing } from './reach/internals.ts'
@@ -73,7 +74,8 @@ export async function relayServer(
     maxInboundHopStreams: 2 * MAX_CIRCUITS_PER_SOURCE,
     maxOutboundStopStreams: 4 * MAX_CIRCUITS_PER_SOURCE,
     reservations: {
-      maxReservations: config.maxReservations,
+      // `hasPlaceFor` enforces the current limit.
+      maxReservations: reservationLimit(config, true),
       reservationTtl: 3_600_000,
       applyDefaultLimit: true,
       defaultDurationLimit: config.maxDurationMs,

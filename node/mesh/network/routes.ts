@@ -23,6 +23,25 @@ export const listPeers = defineRoute({
   },
 })
 
+export const showPeerOverview = defineRoute({
+  method: 'GET',
+  path: '/api/v1/peers/overview',
+  policy: 'read',
+  action: 'status.read',
+  summary: 'The most notable members, such as absent full nodes, and the number of members in each cell.',
+  params: z.strictObject({
+    search: z.string().max(256).exactOptional().describe('Only the members whose name or cell contains this text'),
+    limit: z.number().int().min(1).max(1000).default(200),
+  }),
+  answers: {
+    document: z.object({
+      peers: z.array(peerRow),
+      total: count.describe('The number of members that match the search'),
+      cells: z.array(z.object({ cell: z.string(), peers: count })).describe('All known members, whatever the search'),
+    }),
+  },
+})
+
 export const pingPeer = defineRoute({
   method: 'GET',
   path: '/api/v1/peers/ping',

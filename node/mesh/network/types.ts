@@ -166,8 +166,8 @@ export interface Network extends Service {
    * @throws {CodedError} the other side's refusal, E_PEER_BANNED, E_ADDRESS_INVALID or E_DIAL_FAILED
    */
   connect(target: string, signal: AbortSignal): Promise<string>
-  /** Connected and known members. */
-  peers(): Promise<NetworkPeer[]>
+  /** Connected and known members: all of them, or those of one role or cell. */
+  peers(only?: { role?: string; cell?: string }): Promise<NetworkPeer[]>
   peerCounts(): PeerCounts
   status(peerId: string): PeerStatus | undefined
   /** Cuts all connections and refuses new ones, or ends that. It is for `kairos chaos`. */

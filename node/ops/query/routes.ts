@@ -5,12 +5,16 @@ import { QUERY } from './endpoint.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
 
+export const MAX_NODES = 1_000_000
+
 const queryRow = z
   .object({
     peerId: z.string(),
     name: z.string(),
-    data: z.unknown().optional().describe('The topic’s document; either this or `error` is present'),
+    cell: z.string().exactOptional().describe('Present in a page, and in a large mesh'),
+    data: z.unknown().optional().describe('The topic’s document; a row has this, `error` or `next`'),
     error: errorDocument.exactOptional(),
+    next: z.string().exactOptional().describe('The last row of a page has only this, if another page follows'),
   })
   .meta({ id: 'QueryRow' })
 export type QueryRow = z.output<typeof queryRow>
@@ -43,7 +47,13 @@ const topicParams = {
 const topicSchema = z.strictObject(topicParams)
 /** Features may send each other further parameters. */
 export type QueryParams = z.output<typeof topicSchema> & Record<string, string | number>
-export type QueryTarget = { peer: string } | { all: true; cell?: string } | { local: true }
+export interface QueryPage {
+  /** The number of members to ask. */
+  nodes?: number | undefined
+  /** `next` of the previous page. */
+  after?: string | undefined
+}
+export type QueryTarget = { peer: string } | { all: true; cell?: string; page?: QueryPage } | { local: true }
 /** A topic that a feature declares in its `queries`. */
 export type QueryTopic = string
 
@@ -56,6 +66,8 @@ export const queryMesh = defineRoute({
     peer: z.string().min(1).max(128).exactOptional().describe('Peer id or name; this node by default'),
     all: z.boolean().default(false).describe('The whole mesh'),
     cell: z.string().min(1).max(128).exactOptional().describe('All members of this cell'),
+    nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask one page of this many members'),
+    afterNode: z.string().min(1).max(300).exactOptional().describe('`next` of the previous page of members'),
     ...topicParams,
   }),
   answers: { rows: queryRow },

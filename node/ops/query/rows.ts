@@ -7,6 +7,8 @@ import { declaredTable } from '../../base/host/catalog.ts'
 /** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
 const IDS = ['CID', 'PEER']
 const DROP = ['SINCE', 'PROVEN', 'CELL', 'ROUND']
+/** In these columns, a node that differs from most others is worth naming. */
+const STATES = ['VERSION', 'READY', 'STATE', 'STATUS', 'IS']
 const ID_WIDTH = LEAST_OF_ID + 2
 
 /** A peer's document, in which any field may be missing or have another type. */
@@ -69,8 +71,16 @@ function columnsOf(what: QueryTopic, terminal: number | undefined): readonly Que
   return columns
 }
 
+/** Returns the titles and values of the columns in which nodes should be alike. */
+export function statesOf(what: QueryTopic, data: unknown): (readonly [column: string, value: string])[] {
+  const columns = columnsOf(what, undefined).filter(([title]) => STATES.includes(title))
+  return columns.map(([title, , show]) => [title, show(new Loose(data))])
+}
+
 /** Formats a node's answer or error as one line, followed by its history if that was requested. */
-export function queryLine(what: QueryTopic, { peerId, name, data, error }: QueryRow, terminal?: number): string {
+export function queryLine(what: QueryTopic, row: QueryRow, terminal?: number): string {
+  const { peerId, name, data, error } = row
+  if (row.next !== undefined) return `more: --after-node ${printable(row.next)}\n`
   const who = `${printable(name === '' ? peerId : name).padEnd(NAME_WIDTH - 1)} `
   if (error !== undefined) return `${who}${printable(error.code)}: ${printable(error.message)}\n`
   const document = new Loose(data)

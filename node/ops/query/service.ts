@@ -23,14 +23,16 @@ export function create(node: Pick<NodeContext, 'membership' | 'network' | 'opera
     start: () => protocol.start(),
     stop: () => protocol.stop(),
     handlers: [
-      serve(queryMesh, ({ params: { what, peer, all, cell, ...params }, signal }) =>
-        operations.query(what, cell === undefined ? targetOf(peer, all) : { all: true, cell }, signal, params),
-      ),
+      serve(queryMesh, ({ params: { what, peer, all, cell, nodes, afterNode: after, ...params }, signal }) => {
+        const page = (nodes ?? after) === undefined ? undefined : { nodes, after }
+        const isWide = all || cell !== undefined || (page !== undefined && peer === undefined)
+        const target = isWide ? { all: true as const, ...(cell && { cell }), ...(page && { page }) } : targetOf(peer)
+        return operations.query(what, target, signal, params)
+      }),
     ],
   }
 }
 
-function targetOf(peer: string | undefined, all: boolean): QueryTarget {
-  if (all) return { all: true }
+function targetOf(peer: string | undefined): QueryTarget {
   return peer === undefined ? { local: true } : { peer }
 }

@@ -1,3 +1,4 @@
+import { someOf } from '../../base/cli/text.ts'
 import type { CoherenceValue, GlobalCoherence } from './schemas.ts'
 
 /** Formats a T value, always with its false-alarm rate. */
@@ -8,9 +9,9 @@ export function coherenceText(value: CoherenceValue): string {
 
 export function globalText(value: GlobalCoherence): string {
   const { magnitudeSquared, collapsed, weightReporting, weightAgreeing, dissenters, falseAlarm } = value
-  const dissent = dissenters.length === 0 ? '' : `, dissent: ${dissenters.join(', ')}`
+  const dissent = dissenters.length === 0 ? '' : `, dissent: ${someOf(dissenters)}`
   const { otherRhythm = [], asOf } = value
-  const apart = otherRhythm.length === 0 ? '' : `, on another rhythm: ${otherRhythm.join(', ')}`
+  const apart = otherRhythm.length === 0 ? '' : `, on another rhythm: ${someOf(otherRhythm)}`
   const alarm = value.isFalseAlarmUnknown ? 'a full node shows the false-alarm rate' : chance(falseAlarm)
   const since = asOf === undefined ? '' : `, as of epoch ${asOf.epoch} at ${asOf.time.replace(/\.\d+Z$/, 'Z')}`
   const weights = `${percent(weightReporting)} of the weight reports, ${percent(weightAgreeing)} agrees`

@@ -12,6 +12,7 @@ import {
 import { askJournal, MAX_ENTRIES } from '../../../protocols/journal/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { reject, type Verdict } from '../../../protocols/shared/verdict.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Database } from '../../base/storage/database.ts'
@@ -35,8 +36,10 @@ const MAX_STEPS = 16
 const GROWTH = { burst: 1_048_576, ratePerSecond: 20 }
 /** The minimum interval between two `seen` entries about the same journal. */
 const NOTE_MS = 600_000
-/** The most journals that are followed, counting those that members started afresh. */
-const MAX_JOURNALS = 1_024
+/** The most journals that are followed, counting those that members started afresh. All sites of a cell fit. */
+export const MAX_JOURNALS = 2_560
+/** The number of visitors whose journals are checked at the same time. */
+const MAX_VISITORS = 8
 
 export interface CopiesInit {
   libp2p: Libp2p
@@ -80,6 +83,9 @@ export class JournalCopies {
   readonly #followed = new Map<string, Followed>()
   readonly #growth = new TokenBuckets(MAX_JOURNALS)
   readonly #stopped = new AbortController()
+  /** The checks that run or wait, by peer id. Two checks must not append to one copy. */
+  readonly #checks = new Map<string, Promise<void>>()
+  readonly #visitors = new Semaphore(MAX_VISITORS)
   #prunedAt = 0
   #timer: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
@@ -101,7 +107,18 @@ export class JournalCopies {
   async stop(): Promise<void> {
     this.#stopped.abort()
     clearTimeout(this.#timer)
-    await this.#looking
+    await Promise.all([this.#looking, ...this.#checks.values()])
+  }
+
+  get isFull(): boolean {
+    return this.#followed.size >= MAX_JOURNALS
+  }
+
+  /** Checks the journal of a peer that will not stay connected until the next polling round. It never rejects. */
+  visit(peer: PeerId): Promise<void> {
+    // A visitor that has left meanwhile is not dialled.
+    const isHere = (): boolean => this.#init.libp2p.getConnections(peer).length > 0
+    return this.#once(peer, () => this.#visitors.run(async () => (isHere() ? this.#check(peer) : undefined)))
   }
 
   /** Lists the followed journals, rewritten ones first. */
@@ -157,12 +174,23 @@ export class JournalCopies {
     await this.#prune()
     for (const peer of this.#init.peers()) {
       if (this.#stopped.signal.aborted) return
-      await this.#check(peer).catch((error: unknown) => {
+      // A long round must not dial the visitors that have left since it began.
+      if (this.#init.libp2p.getConnections(peer).length > 0) await this.#once(peer, () => this.#check(peer))
+    }
+  }
+
+  async #once(peer: PeerId, check: () => Promise<void>): Promise<void> {
+    const peerId = peer.toString()
+    if (this.#checks.has(peerId) || this.#stopped.signal.aborted) return this.#checks.get(peerId)
+    const done = check()
+      .catch((error: unknown) => {
         const [code, reason] = [codeOf(error), messageOf(error)]
         if (code === 'E_JOURNAL_LIE') this.#init.judge(peer, reject(code))
-        this.#init.log.debug('a journal was not checked', { peer: peer.toString(), code, reason })
+        this.#init.log.debug('a journal was not checked', { peer: peerId, code, reason })
       })
-    }
+      .finally(() => this.#checks.delete(peerId))
+    this.#checks.set(peerId, done)
+    return done
   }
 
   async #prune(): Promise<void> {
@@ -287,8 +315,7 @@ export class JournalCopies {
   async #follow(peer: PeerId, origin: string): Promise<Followed> {
     const known = this.#followed.get(origin)
     if (known !== undefined) return known
-    if (this.#followed.size >= MAX_JOURNALS)
-      throw new CodedError('E_JOURNAL_FULL', 'as many journals are followed as may be')
+    if (this.isFull) throw new CodedError('E_JOURNAL_FULL', 'as many journals are followed as may be')
     const store = await this.#open(origin)
     const kept = { peerId: peer.toString(), name: '', checkpoint: '', conflict: undefined, checkedAt: 0 }
     const followed = { ...kept, store, notedAt: 0 }

@@ -17,6 +17,14 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ],
     ],
   },
+  witnesses: {
+    inLargeMesh: 'known',
+    columns: [
+      ['WITNESS', 12, (witness) => witness.at('name').text()],
+      ['PEER', 53, (witness) => witness.at('peerId').text()],
+      ['CELL', 0, (witness) => witness.at('cell').text()],
+    ],
+  },
   witness: {
     columns: [
       ['JOURNAL OF', 12, (journal) => journal.at('name').text()],

@@ -5,13 +5,14 @@ import { checkpointText, formatNote, formatVerifierKey } from '../../../consensu
 import type { Role } from '../../../protocols/admission/index.ts'
 import { createJournalHandler, type JournalAnswer, type JournalRequest } from '../../../protocols/journal/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { bad, good, type Finding } from '../../base/host/findings.ts'
+import { someOf } from '../../base/cli/text.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { journalRemedy } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
-import { JournalCopies } from './copies.ts'
+import { JournalCopies, MAX_JOURNALS } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import { readEntry, type Said } from './entries.ts'
 import { Journal } from './journal.ts'
@@ -26,6 +27,7 @@ import { listen } from './sources.ts'
 import { headAnswer } from './head-answer.ts'
 import { JournalStore, readOrHashes } from './store.ts'
 import type { Source } from './tiles.ts'
+import { meetFullNodes, visitsOf, type WitnessVisits } from './visits.ts'
 
 /** Entries are read once and written in order, so a large cache would only waste memory. */
 const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
@@ -39,6 +41,11 @@ export const COPIES = { full: 'cell', witness: 'mesh', light: 'none', relay: 'no
 const MAX_WAITING = 10_000
 /** The time limit for all the reads that one query makes from a remote journal. */
 const REMOTE_MS = 30_000
+const FULL = warning(
+  'witness',
+  `this node follows ${MAX_JOURNALS} journals, and has no room for more`,
+  'add witnesses to the mesh, and full nodes to a cell with many light nodes',
+)
 const STOPPED = { state: 'stopped' }
 
 /** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
@@ -47,6 +54,10 @@ export class RunningJournal {
   readonly #config: JournalConfig
   readonly #protocol
   readonly #outside
+  readonly #stopped = new AbortController()
+  #visits: WitnessVisits | undefined
+  /** What a witness or a light node does in a large mesh. */
+  #meeting: Promise<void> | undefined
   #database!: Database
   #generation = 0
   #journal!: Journal
@@ -107,12 +118,34 @@ export class RunningJournal {
     const copies = COPIES[this.#node.membership.self.role]
     if (copies !== 'none') await this.#startCopies(copies)
     this.#outside.start()
+    if (this.#node.network.isLarge) this.#meetInLargeMesh()
+    else this.#node.network.events.on('large', () => this.#meetInLargeMesh())
+  }
+
+  #meetInLargeMesh(): void {
+    const { network, membership, log } = this.#node
+    const { signal } = this.#stopped
+    if (this.#meeting !== undefined || signal.aborted) return
+    if (membership.self.role === 'light') {
+      this.#visits = visitsOf(this.#node, (peerId) => this.#cosignatures.sizeOf(peerId) > 0)
+      this.#meeting = this.#visits.run(signal)
+    }
+    if (membership.self.role !== 'witness') return
+    const onConnect = (peer: PeerId): void => {
+      if (membership.member(peer)?.role === 'light') void this.#copies?.visit(peer)
+    }
+    network.libp2p.addEventListener('peer:identify', ({ detail }) => onConnect(detail.peerId), { signal })
+    this.#meeting = meetFullNodes(this.#node, signal).catch((error: unknown) =>
+      log.forComponent('kairos:witness').warn('this witness no longer dials the full nodes', { error }),
+    )
   }
 
   async stop(): Promise<void> {
     if (!this.#isStarted) return
     this.#isStarted = false
+    this.#stopped.abort()
     try {
+      await this.#meeting
       await this.#outside.stop()
       await this.#copies?.stop()
       await this.#protocol.stop()
@@ -193,12 +226,14 @@ export class RunningJournal {
     const { waiting, store } = this.#journal
     const slow = 'the disk is too slow: give the node one of its own'
     const rewritten = this.#copies?.rows().filter(({ state }) => state === 'rewritten') ?? []
-    const names = rewritten.map(({ name }) => name).join(', ')
+    const names = someOf(rewritten.map(({ name }) => name))
     return [
       waiting < MAX_WAITING
         ? good('journal', `${store.size} entries`)
         : bad('journal', `${waiting} entries wait for the disk`, slow),
       ...this.#outside.checks(),
+      ...(this.#visits?.checks() ?? []),
+      ...(this.#copies?.isFull === true ? [FULL] : []),
       ...(rewritten.length === 0
         ? []
         : [
@@ -270,8 +305,10 @@ export class RunningJournal {
     }
     // The checkpoint carries this node's own signature, so any peer may deliver it.
     if (request.type === 'known') await this.#compare(request.checkpoint)
-    else if (membership.member(peer)?.role === 'witness') await this.#cosignatures.add(peer.toString(), request)
-    else throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
+    else if (membership.member(peer)?.role === 'witness') {
+      await this.#cosignatures.add(peer.toString(), request)
+      this.#visits?.signedBy(peer.toString())
+    } else throw new CodedError('E_JOURNAL_STRANGER', 'only witnesses of the mesh sign a journal')
     return { type: 'taken' }
   }
 

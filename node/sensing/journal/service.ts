@@ -14,6 +14,7 @@ import { COPIES, RunningJournal } from './running.ts'
 import type { JournalStore } from './store.ts'
 import { tailEntries } from './tail.ts'
 import { readResource } from './tiles.ts'
+import { MAX_LISTED_WITNESSES } from './visits.ts'
 
 /** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
 const EPOCHS_TO_CARRY = 3
@@ -37,6 +38,11 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
         yield await running.head()
       },
       witness: () => running.witnessed(),
+      async *witnesses() {
+        const known = await node.network.peers({ role: 'witness' })
+        const best = known.sort((a, b) => Number(b.connected) - Number(a.connected)).slice(0, MAX_LISTED_WITNESSES)
+        yield* best.map(({ peerId, name, role, cell, addresses }) => ({ peerId, name, role, cell, addresses }))
+      },
     },
     handlers: [
       serve(route.listJournal, async (call) => {

@@ -2,6 +2,7 @@ import type { QueryDeclaration } from '../../base/host/query-topic.ts'
 
 export const QUERIES: Record<string, QueryDeclaration> = {
   practice: {
+    inLargeMesh: 'connected',
     columns: [
       ['PERSON', 20, (person) => person.at('name').text()],
       ['GLYPH', 20, (person) => person.at('glyph').text()],

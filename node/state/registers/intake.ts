@@ -12,9 +12,19 @@ export class Intake {
   readonly #spaces: Spaces
   readonly #membership: Members
   readonly #meet: (peerId: string) => void
+  readonly #isTrusted: (peerId: string) => boolean
 
-  /** @param meet - dials a writer that this node has not met, in order to see its certificate */
-  constructor(spaces: Spaces, membership: Members, meet: (peerId: string) => void) {
+  /**
+   * @param meet - is told of a writer whose certificate this node has not seen
+   * @param isTrusted - whether a peer has checked the writers on this node's behalf
+   */
+  constructor(
+    spaces: Spaces,
+    membership: Members,
+    meet: (peerId: string) => void,
+    isTrusted: (peerId: string) => boolean = () => false,
+  ) {
+    this.#isTrusted = isTrusted
     this.#spaces = spaces
     this.#membership = membership
     this.#meet = meet
@@ -26,7 +36,7 @@ export class Intake {
    * @throws {CodedError} E_FRAME_MALFORMED for an invalid signature
    */
   async take(space: Space, entries: readonly Entry[], holder?: string): Promise<number> {
-    const isVouchedFor = holder !== undefined && this.#writesIn(space, holder)
+    const isVouchedFor = holder !== undefined && (this.#writesIn(space, holder) || this.#isTrusted(holder))
     const wanted = entries.filter((entry) => {
       if (space.replica.entry(entry.id) !== undefined || !(isVouchedFor || this.#mayWrite(space, entry))) return false
       const limit = this.#spaces.limitFor(space, entry, HELD_LIMITS)

@@ -8,6 +8,7 @@ import {
   serveReplica,
 } from '../../../protocols/registers/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
@@ -28,6 +29,8 @@ const SENT_BYTES = { ratePerSecond: 262_144, burst: 524_288 }
 const RECEIVED_BYTES = { ratePerSecond: 327_680, burst: 1_048_576 }
 /** A request waits this long for the neighbours before it is answered from this node's copy. */
 const CATCH_UP_MS = 2000
+/** A site gives its full nodes this long to store an entry that it has heard at the same time. */
+const MEET_MS = 1000
 
 /** Keeps this node's replicas equal to those of its neighbours (protocols/registers/spec.md). */
 export class Replication {
@@ -43,13 +46,35 @@ export class Replication {
   #outbox: Uint8Array[] = []
   #hasMore = false
   #isSending = false
+  #isMeeting = false
 
   constructor(node: NodeContext, spaces: Spaces) {
     this.#node = node
     this.#spaces = spaces
     this.#topic = registersTopic(node.membership.meshId)
     this.#lookup = createAuthorLookup((peerId, signal) => node.network.connect(peerId, signal))
-    this.intake = new Intake(spaces, node.membership, (peerId) => this.#lookup.ask(peerId))
+    this.intake = new Intake(spaces, node.membership, (peerId) => this.#meet(peerId), this.#isTrusted)
+  }
+
+  get #isSite(): boolean {
+    return this.#node.network.isLarge && this.#node.membership.self.role === 'light'
+  }
+
+  readonly #isTrusted = (peerId: string): boolean => {
+    const { membership } = this.#node
+    const member = membership.member(peerId)
+    return this.#isSite && member?.role === 'full' && member.cell === membership.self.cell
+  }
+
+  /** Thousands of sites must not dial one new writer, so a site pulls the writer's entries from its cell's full nodes. */
+  #meet(writer: string): void {
+    if (!this.#isSite) return this.#lookup.ask(writer)
+    if (this.#isMeeting) return
+    this.#isMeeting = true
+    void rest(MEET_MS, this.#stopped.signal).then(() => {
+      this.#isMeeting = false
+      for (const peer of this.neighbours()) if (this.#isTrusted(peer.toString())) void this.#pull(peer)
+    })
   }
 
   get gossip(): TopicSpec {

@@ -12,6 +12,8 @@ const { PINNED_TEXT } = await import('./run.ts')
 const SETTLE_MS = 40_000
 /** Two rounds of the mesh clock. */
 const COUNTED_S = 16
+/** A site first visits its witnesses within a minute, most of which has passed by then. */
+const VISITS_MS = 20_000
 const PROFILE = ['--profile', 'test', '-q']
 const SIGNAL = {
   KAIROS_SIGNAL_SOURCE: 'synthetic',
@@ -97,11 +99,29 @@ async function pinAndRead(): Promise<string[]> {
   return Promise.all(cells.map((cell) => stage.did(`${cell}-light1`, ['cat', cid])))
 }
 
+async function ask(name: string, ...args: string[]): Promise<{ name: string; data?: any }[]> {
+  const rows = (await stage.did(name, ['query', ...args, '--json'])).split('\n').filter(Boolean)
+  return rows.map((row) => JSON.parse(row))
+}
+
+async function startWitness(): Promise<void> {
+  const ticket = await stage.did(founders[0]!, ['invite', '--role', 'witness', '-q'])
+  await stage.did('witness', ['join', ticket.trim(), '--name', 'witness', ...PROFILE])
+  await stage.run('witness')
+}
+
+async function countWitnessed(): Promise<number> {
+  await delay(VISITS_MS)
+  const rows = await ask(founders[0]!, 'journal', '--all')
+  return rows.filter(({ name, data }) => name.includes('-light') && data?.witnesses.length === 1).length
+}
+
 async function run(): Promise<WholeOutcome> {
   await found()
   await eventually('the chain runs', async () => (await epochsOf(founders[0]!)).some(({ height }) => height > 0))
   const members = await join('full', range(shape.fullNodes).slice(1))
   const sites = await join('light', range(shape.lightNodes))
+  if (shape.hasWitness === true) await startWitness()
   tell('all nodes have joined')
   for (const name of [...members, ...sites]) await start(name)
   tell('all nodes run')
@@ -127,6 +147,8 @@ async function run(): Promise<WholeOutcome> {
     heads,
     reports,
     read: await pinAndRead(),
+    answered: (await ask(founders[0]!, 'status', '--all')).filter(({ data }) => data !== undefined).length,
+    ...(shape.hasWitness === true && { witnessedSites: await countWitnessed() }),
   }
 }
 

@@ -10,6 +10,7 @@ export interface Shape {
   /** Of each cell. */
   lightNodes: number
   summaries: boolean
+  hasWitness?: boolean
 }
 
 export interface WholeOutcome {
@@ -26,6 +27,10 @@ export interface WholeOutcome {
   comparedSites: number
   /** What a light node of each cell has read of a file that another light node pinned. */
   read: string[]
+  /** The number of nodes that answered a validator's query to all. */
+  answered: number
+  /** The number of sites whose journal the witness has signed. */
+  witnessedSites?: number
 }
 
 export const PINNED_TEXT = 'pinned by a site\n'

@@ -177,8 +177,10 @@ export class MeshClock implements KeptMeshTime {
     if (isPaced && performance.now() < this.#nextRoundAt) return
     this.#nextRoundAt = this.#quickRounds-- > 0 ? 0 : performance.now() + ROUND_MS - 500
     this.sources.keepOnly(peerIds)
+    const { network, membership } = this.#node
+    const isBrief = network.isLarge && membership.self.role === 'light' && this.#quickRounds < 0
     const measured = await Promise.all(
-      peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId)] as const),
+      peerIds.map(async (peerId) => [peerId, await this.sources.measure(peerId, isBrief)] as const),
     )
     if (this.#isStopped) return
     this.#noticeSuspend()

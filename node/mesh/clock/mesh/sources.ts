@@ -4,6 +4,7 @@ import type { TimeDatagrams } from '../../../../protocols/time/datagrams.ts'
 import { TimeLink, type ClockState, type DatagramAccess, type Exchange } from '../../../../protocols/time/index.ts'
 
 const PINGS = 8
+const BRIEF_PINGS = 3
 /** A ping over UDP costs a fraction of one over the stream. */
 const UDP_PINGS = 32
 /** On a slow link, a burst ends early. */
@@ -48,8 +49,11 @@ export class Sources {
       }
   }
 
-  /** @returns undefined if the peer did not answer properly and in time */
-  async measure(peerId: string): Promise<Measurement | undefined> {
+  /**
+   * @param isBrief - sends few pings, because the peer may have a thousand other nodes to answer
+   * @returns undefined if the peer did not answer properly and in time
+   */
+  async measure(peerId: string, isBrief = false): Promise<Measurement | undefined> {
     const late = new AbortController()
     const timer = setTimeout(() => {
       late.abort()
@@ -60,7 +64,7 @@ export class Sources {
       const askedAt = performance.now()
       const { state, udp } = await link.state()
       const quick = udp === null ? [] : await this.#pingByUdp(peerId, udp)
-      const exchanges = quick.length > 0 ? quick : await burst(PINGS, () => link.ping())
+      const exchanges = quick.length > 0 ? quick : await burst(isBrief ? BRIEF_PINGS : PINGS, () => link.ping())
       this.#outcomes.set(peerId, quick.length > 0 ? 'udp' : 'stream')
       return { exchanges, state, askedAt }
     } catch (error) {

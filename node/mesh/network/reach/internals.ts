@@ -20,7 +20,7 @@ export interface DialQueue {
 
 /** The private parts of libp2p that this folder uses. test/integration/mesh/network/internals.test.ts guards them. */
 interface Components {
-  connectionManager: { dialQueue: DialQueue }
+  connectionManager: { dialQueue: DialQueue; setMaxConnections(most: number): void }
   transportManager: {
     getAddrs(): Multiaddr[]
     getTransports(): Transport[]

@@ -1,5 +1,6 @@
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { ROLES } from '../../../base/host/roles.ts'
+import { reservationLimit } from '../capacity.ts'
 import type { NetworkInit } from '../types.ts'
 
 /** Reservations that a full node gives to the full nodes of one other cell. */
@@ -22,12 +23,19 @@ export function relaysFor(relay: Standing, member: Standing): boolean {
  * Whether a relay gives this member a place, given the others that hold one. Other cells get at most half of a full node's
  * places, so that they cannot crowd out its own cell.
  */
-export function hasPlaceFor({ membership, config }: Relay, peerId: string, holders: { peerId: string }[]): boolean {
+export function hasPlaceFor(
+  { membership, config }: Relay,
+  peerId: string,
+  holders: { peerId: string }[],
+  isLarge = false,
+): boolean {
   const [relay, member] = [membership.self, membership.member(peerId)]
   if (member === undefined || !relaysFor(relay, member)) return false
+  const places = reservationLimit(config.relay, isLarge)
+  if (holders.filter((holder) => holder.peerId !== peerId).length >= places) return false
   if (ROLES[relay.role].relay === 'mesh' || member.cell === relay.cell) return true
   const others = holders.flatMap((holder) => (holder.peerId === peerId ? [] : (membership.member(holder.peerId) ?? [])))
   const guests = others.filter(({ cell }) => cell !== relay.cell)
   const ofCell = guests.filter(({ cell }) => cell === member.cell)
-  return guests.length < Math.floor(config.relay.maxReservations / 2) && ofCell.length < MAX_RESERVATIONS_PER_GUEST_CELL
+  return guests.length < Math.floor(places / 2) && ofCell.length < MAX_RESERVATIONS_PER_GUEST_CELL
 }

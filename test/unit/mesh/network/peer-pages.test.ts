@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { pageOfPeers, peerSumsText } from '../../../../node/mesh/network/peer-pages.ts'
+import { overviewOfPeers, pageOfPeers, peerSumsText } from '../../../../node/mesh/network/peer-pages.ts'
 
 const crowd = (): any[] =>
   Array.from({ length: 10_000 }, (_, at) => ({
@@ -28,6 +28,13 @@ describe('peers: a mesh of 10,000 nodes', () => {
   it('lists one cell, and lists all peers if no page is asked for', () => {
     expect(pageOfPeers(crowd(), { cell: 'cell-63' }).peers).to.have.length(156)
     expect(pageOfPeers(crowd(), {})).to.have.all.keys('peers')
+  })
+
+  it('gives the page the notable peers first, counts all of them, and finds any by its name', () => {
+    const { peers, total, cells } = overviewOfPeers(crowd(), { limit: 420 })
+    expect(peers.every(({ score, role }) => score < 0 || role === 'full')).to.equal(true)
+    expect([peers.length, total, cells.length, cells[0].peers]).to.eql([420, 10_000, 64, 157])
+    expect(overviewOfPeers(crowd(), { limit: 420, search: 'node-7777' }).total).to.equal(1)
   })
 
   it('sums the peers by cell and names the outliers', () => {

@@ -127,6 +127,16 @@ describe('admission: membership', () => {
       expect(alpha.members().map(({ peerId }) => peerId)).to.have.members([m.alpha.id, m.beta.id, joiner.id])
     })
 
+    it('lets no crowd of light nodes from other cells displace the nodes of its own cell', () => {
+      const node = membership(m, m.alpha)
+      const member = { peerId: 'own', name: 'x', cell: 'alpha', role: 'light' as const, rights: [] }
+      node.host.accepted(joiner.peerId, { member })
+      for (let i = 0; i < 10_000; i++)
+        node.host.accepted(joiner.peerId, { member: { ...member, cell: 'beta', peerId: `peer-${i}` } })
+      expect(node.member('own')).to.equal(member)
+      expect(node.members()).to.have.length(MAX_KNOWN_MEMBERS + 3)
+    })
+
     it('forgets a member when its certificate ends, and the oldest when there are too many', async () => {
       let now = NOW
       const node = membership(m, m.alpha, { now: () => now })

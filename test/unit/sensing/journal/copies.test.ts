@@ -87,6 +87,13 @@ describe('a witness of journals', () => {
     await rm(directory, { recursive: true })
   })
 
+  it('appends the entries of a visitor once, although a polling round checks it at the same time', async () => {
+    shown = await shownBy([...HONEST, ...AFTER])
+    await Promise.all([watching.visit(node!.peerId), watching.visit(node!.peerId)])
+    await watching.visit(node!.peerId)
+    expect(watching.rows().map(({ size, state }) => [size, state])).to.deep.equal([[420, 'whole']])
+  })
+
   for (const [what, entries, isRewritten] of TAMPERED) {
     it(`${isRewritten ? 'finds' : 'takes'} ${what}`, async () => {
       shown = await shownBy(entries())

@@ -31,6 +31,18 @@ describe('a replica of registers', () => {
     expect(await forged.catch(({ message }) => message)).to.include('invalid signature')
   })
 
+  it('takes an unknown writer’s entries from a peer that it trusts, but not from gossip', async () => {
+    const membership = { member: (peerId) => members[peerId], isRevoked: () => false }
+    const site = new Intake(
+      spaces,
+      membership,
+      () => undefined,
+      (peerId) => peerId === idOf(reader),
+    )
+    expect(await site.take(space, [await entryBy(stranger)])).to.equal(0)
+    expect(await site.take(space, [await entryBy(stranger)], idOf(reader))).to.equal(1)
+  })
+
   it('lets no later space take a name, also after a restart', async () => {
     const other = await spaces.define({ name: 'crew', writers: ['beta'] }, 'beta')
     const restarted = new Spaces(store, () => undefined)

@@ -1,6 +1,6 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
 import type { inviteMember } from '../../../../mesh/membership/routes.ts'
-import type { listPeers } from '../../../../mesh/network/routes.ts'
+import type { showPeerOverview } from '../../../../mesh/network/routes.ts'
 import type { showId, showStatus } from '../../../../ops/status/routes.ts'
 import { ApiError, get, post } from '../api.ts'
 import { clock, count, decimal, list, plural } from '../format.ts'
@@ -125,7 +125,7 @@ const isForBrowsers = (address: string): boolean => /\/ws(\/p2p\/\w+)?$/.test(ad
 async function forBrowsers(): Promise<{ own: string[]; others: string[] }> {
   const [{ addresses }, { peers }] = await Promise.all([
     get<typeof showId>('/api/v1/id', {}),
-    get<typeof listPeers>('/api/v1/peers', {}),
+    get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: 1000 }),
   ])
   const others = peers.flatMap(({ peerId, addresses }) =>
     addresses.filter(isForBrowsers).map((address) => `${address}/p2p/${peerId}`),

@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
-import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listSignals } from '../../../../../sensing/signals/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
 import { get } from '../../api.ts'
@@ -43,7 +43,7 @@ export default class CoherenceRoom extends Room {
     async (signal) => {
       const [self, { peers }] = await Promise.all([
         get<typeof showId>('/api/v1/id', {}, signal),
-        get<typeof listPeers>('/api/v1/peers', {}, signal),
+        get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: 1000 }, signal),
       ])
       const others = peers.filter(({ role }) => role === 'full' || role === 'light').map(({ name }) => name)
       return [self.name, ...others.toSorted()]

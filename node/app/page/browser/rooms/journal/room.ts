@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { journalStatus, listJournal } from '../../../../../sensing/journal/routes.ts'
 import type { JournalHead, JournalRow } from '../../../../../sensing/journal/schemas.ts'
-import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
 import { get, list } from '../../api.ts'
 import { count, date } from '../../format.ts'
@@ -40,7 +40,7 @@ export default class JournalRoom extends Room {
     async (signal) => {
       const [self, { peers }] = await Promise.all([
         get<typeof showId>('/api/v1/id', {}, signal),
-        get<typeof listPeers>('/api/v1/peers', {}, signal),
+        get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: 1000 }, signal),
       ])
       return [self, ...peers].map(({ peerId, name }) => ({ peerId, name }))
     },

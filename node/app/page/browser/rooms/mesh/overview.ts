@@ -13,6 +13,8 @@ export interface Known {
   status: StatusDocument
   coherence: CoherenceDocument | undefined
   peers: readonly PeerRow[] | undefined
+  /** The number of known peers that are not among `peers`. */
+  unlisted?: number
   validators: ValidatorsDocument | undefined
   /** Pins that lack a copy. */
   lacking: readonly PinStatusDocument[] | undefined
@@ -103,7 +105,7 @@ export function overviewOf(known: Known, nodes: readonly MeshNode[]): Overview {
   const operators = validators?.operators.length ?? status.operators.total
   const who = t(
     '{0} of {1}',
-    plural(nodes.length, t('node'), t('nodes')),
+    plural(nodes.length + (known.unlisted ?? 0), t('node'), t('nodes')),
     plural(operators, t('operator'), t('operators')),
   )
   // The alerts stand above this overview, so they need no note.

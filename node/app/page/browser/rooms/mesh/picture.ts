@@ -10,12 +10,19 @@ const MAX_NODES = 150
 /** The length of the hand of a steady signal, in node radii. */
 const LONGEST_HAND = 0.82
 
+interface CellSize {
+  cell: string
+  peers: number
+}
+
 const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The mesh: operators as rings around their nodes, lines where this node is connected, a hand for each signal. */
 class MeshPicture extends LitElement {
-  static override properties = { nodes: { attribute: false } }
+  static override properties = { nodes: { attribute: false }, cells: { attribute: false } }
   declare nodes: readonly MeshNode[]
+  /** The number of known peers in each cell, of which `nodes` may have only some. */
+  declare cells: readonly CellSize[] | undefined
   #frame = 0
   /** The signals that are shown, with their places in the picture. */
   #signals: Signal[] = []
@@ -56,14 +63,18 @@ class MeshPicture extends LitElement {
   }
 
   override render(): TemplateResult {
-    const { groups, box } = layoutOf(this.nodes.length > MAX_NODES ? operatorsOf(this.nodes) : this.nodes)
+    const { groups, box } = layoutOf(this.nodes.length > MAX_NODES ? operatorsOf(this.nodes, this.cells) : this.nodes)
     const self = groups.flatMap(({ x, y, nodes }) => nodes.map((one) => ({ ...one, x: one.x + x, y: one.y + y })))
     this.#signals = self.flatMap(signalOf)
     this.#box = { x: box.x - 0.1, y: box.y - 1, width: box.width + 0.2, height: box.height + 1.1 }
     const { x, y, width, height } = this.#box
     const here = self.find(({ node }) => node.isSelf)
     const linked = self.filter(({ node }) => node.isConnected && !node.isSelf)
-    const who = plural(this.nodes.length, t('node'), t('nodes'))
+    const who = plural(
+      this.cells?.reduce((sum, { peers }) => sum + peers, 1) ?? this.nodes.length,
+      t('node'),
+      t('nodes'),
+    )
     const label = t('{0}; the table below has the same data', t('{0} of {1}', who, operatorsIn(groups.length)))
     return html`<svg viewBox="${x} ${y} ${width} ${height}" role="img" aria-label=${label}>
         <defs>${STATES.map((state) => svg`<line class="hand ${state}" />`)}</defs>
@@ -111,14 +122,16 @@ function signalOf({ x, y, node }: Place & { node: MeshNode }): Signal[] {
 const short = (name: string): string => (name.length > 12 ? `${name.slice(0, 11)}…` : name)
 
 /** Merges each operator's nodes into one, with the mean of their signals. */
-function operatorsOf(nodes: readonly MeshNode[]): MeshNode[] {
+function operatorsOf(nodes: readonly MeshNode[], cells: readonly CellSize[] = []): MeshNode[] {
   return [...Map.groupBy(nodes, ({ cell }) => cell)].map(([cell, members]) => {
     const heard = members.flatMap(({ t }) => (t === null ? [] : [t]))
     const mean = (part: 0 | 1) => heard.reduce((sum, t) => sum + t[part], 0) / Math.max(1, heard.length)
     const common: [number, number] = [mean(0), mean(1)]
+    const peers = cells.find((one) => one.cell === cell)?.peers
+    const size = peers === undefined ? members.length : peers + Number(members.some(({ isSelf }) => isSelf))
     return {
       ...(members.find(({ isSelf }) => isSelf) ?? members.find(({ isConnected }) => isConnected) ?? members[0]!),
-      name: plural(members.length, t('node'), t('nodes')),
+      name: plural(size, t('node'), t('nodes')),
       cell,
       t: heard.length === 0 ? null : common,
       magnitudeSquared: common[0] ** 2 + common[1] ** 2,

@@ -3,7 +3,7 @@ import type { listAlerts } from '../../../../../ops/alerts/routes.ts'
 import type { listMembers } from '../../../../../mesh/cell/routes.ts'
 import type { showValidators } from '../../../../../mesh/chain/routes.ts'
 import type { showCoherence } from '../../../../../sensing/coherence/routes.ts'
-import type { listPeers } from '../../../../../mesh/network/routes.ts'
+import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
 import type { PinStatus } from '../../../../../files/pins/schemas.ts'
 import type { showStatus } from '../../../../../ops/status/routes.ts'
@@ -25,6 +25,8 @@ import { t } from '../../words.ts'
 const PEERS = ['peer.connected', 'peer.disconnected', 'peer.revoked'] as const
 const LACKING: PinStatus[] = ['pinning', 'pin_queued', 'pin_error', 'cluster_error', 'unexpectedly_unpinned']
 const MAX_LACKING = 100
+/** The page fetches at most this many peers, the most notable ones first. */
+const MAX_PEERS = 400
 /** The limit on rows in the table. Other nodes can be found by a search. */
 const MAX_ROWS = 50
 /** Part of the weight that must agree for the mesh to be in phase. */
@@ -41,12 +43,18 @@ export default class MeshRoom extends Room {
     kept: 'coherence',
     on: ['coherence'],
   })
-  readonly #peers = new Live(this, (signal) => get<typeof listPeers>('/api/v1/peers', {}, signal), {
-    kept: 'peers',
+  readonly #peers = new Live(this, (signal) => peersMatching('', signal), {
+    kept: 'peer overview',
     on: PEERS,
     restMs: 1000,
     everyMs: 10_000,
   })
+  /** The node searches the peers if the page has only some of them. */
+  readonly #found = new Live(
+    this,
+    async (signal) => (this.#search !== '' && this.#unlisted > 0 ? peersMatching(this.#search, signal) : undefined),
+    { everyMs: 10_000 },
+  )
   readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {
     kept: 'validators',
     on: ['motion', 'cell'],
@@ -75,6 +83,10 @@ export default class MeshRoom extends Room {
   #chosen: string | undefined
   #search = ''
 
+  get #unlisted(): number {
+    return unlistedIn(this.#peers.value)
+  }
+
   override render(): TemplateResult {
     const status = this.#status.value
     if (status === undefined) return html`${missing(this.#status.error)}`
@@ -82,6 +94,7 @@ export default class MeshRoom extends Room {
       status,
       coherence: this.#coherence.value,
       peers: this.#peers.value?.peers,
+      unlisted: this.#unlisted,
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
       firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
@@ -89,12 +102,14 @@ export default class MeshRoom extends Room {
       recovery: this.#epoch.value?.recovery,
     }
     const nodes = nodesOf(known)
-    const chosen = nodes.find(({ peerId }) => peerId === this.#chosen)
+    const found = this.#found.value
+    const listed = found === undefined ? nodes : nodesOf({ ...known, peers: found.peers })
+    const chosen = [...listed, ...nodes].find(({ peerId }) => peerId === this.#chosen)
     return html`<alert-list .firing=${known.firing} .canChange=${this.canChange}></alert-list>
       ${problemOfPart(this.#alerts.error)}
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
-        <mesh-picture .nodes=${nodes}></mesh-picture>
+        <mesh-picture .nodes=${nodes} .cells=${this.#peers.value?.cells}></mesh-picture>
         <dl class="figures">
           ${phase(known)} ${held(known, this.#lacking.error)} ${this.#newest(status.chain.height)}
         </dl>
@@ -104,7 +119,7 @@ export default class MeshRoom extends Room {
           <h2>${t('Nodes')}</h2>
           ${this.canChange ? html`<button @click=${this.#invite}>${t('Invite a node')}</button>` : nothing}
         </header>
-        ${this.#table(nodes)}
+        ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
       </section>
       <light-panel .canChange=${this.canChange}></light-panel>
       <invite-dialog></invite-dialog>
@@ -131,13 +146,13 @@ export default class MeshRoom extends Room {
     )
   }
 
-  #table(nodes: readonly MeshNode[]): TemplateResult {
+  #table(nodes: readonly MeshNode[], unlisted: number): TemplateResult {
     const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
     const shown = found.slice(0, MAX_ROWS)
-    return html`${nodes.length > MAX_ROWS ? this.#searching() : nothing}
+    return html`${nodes.length > MAX_ROWS || this.#search !== '' ? this.#searching() : nothing}
       ${
         found.length > shown.length
-          ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length))}</p>`
+          ? html`<p class="quiet">${t('Showing {0} of {1}.', count(shown.length), count(found.length + unlisted))}</p>`
           : nothing
       }
       <table class="nodes">
@@ -172,6 +187,7 @@ export default class MeshRoom extends Room {
   #searching(): TemplateResult {
     const search = (event: InputEvent) => {
       this.#search = (event.target as HTMLInputElement).value.trim()
+      this.#found.refresh()
       this.requestUpdate()
     }
     return html`<input
@@ -192,6 +208,14 @@ export default class MeshRoom extends Room {
     this.requestUpdate()
     void this.updateComplete.then(() => this.querySelector<NodeDialog>('node-dialog')!.open())
   }
+}
+
+function peersMatching(search: string, signal: AbortSignal) {
+  return get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: MAX_PEERS, ...(search && { search }) }, signal)
+}
+
+function unlistedIn(overview: { peers: readonly unknown[]; total: number } | undefined): number {
+  return overview === undefined ? 0 : overview.total - overview.peers.length
 }
 
 function words({ title, tone, notes }: Overview): TemplateResult {

@@ -1,0 +1,87 @@
+import type { Libp2p } from '@libp2p/interface'
+import { queryAll, type QueryRequest } from '../../../protocols/query/index.ts'
+import { errorDocument } from '../../base/host/errors.ts'
+import { askForMembers, noteAddresses, peerIdOf, type Introduction } from '../../mesh/network/index.ts'
+import type { QueryPage, QueryRow } from './routes.ts'
+
+/** The connections to light nodes are closed after this many members, so that a walk cannot use up all connections. */
+const BATCH = 256
+/** Twice the signal sites that a cell may have. */
+const MAX_OF_CELL = 4096
+
+export interface WalkInit {
+  self: Introduction
+  /** The members that this node knows, including itself. */
+  known: readonly Introduction[]
+  /** Returns further members of a cell from one of its full nodes. A small mesh does not need it. */
+  membersOf?: ((fullNode: Introduction) => Promise<Introduction[]>) | undefined
+  ask(members: readonly Introduction[]): AsyncIterable<QueryRow>
+}
+
+/** Asks the members cell by cell. Each row names its cell, and a page that is not the last ends with a row that has `next`. */
+export async function* walk(init: WalkInit, { nodes = Infinity, after = '' }: QueryPage): AsyncGenerator<QueryRow> {
+  const slash = after.lastIndexOf('/')
+  const [afterCell, afterPeer] = [after.slice(0, Math.max(0, slash)), after.slice(slash + 1)]
+  const cells = [...Map.groupBy(init.known, ({ cell }) => cell)].sort(([a], [b]) => (a < b ? -1 : 1))
+  let [room, next] = [nodes, after]
+  for (const [cell, known] of cells.filter(([name]) => name >= afterCell)) {
+    const { members, failures } = room > 0 ? await rosterOf(init, known) : { members: known, failures: [] }
+    const left = members.filter(({ peerId }) => cell > afterCell || peerId > afterPeer)
+    const asked = left.slice(0, room)
+    yield* failures
+    for (let at = 0; at < asked.length; at += BATCH)
+      for await (const row of init.ask(asked.slice(at, at + BATCH))) yield { ...row, cell }
+    room -= asked.length
+    if (asked.length > 0) next = `${cell}/${asked.at(-1)!.peerId}`
+    if (asked.length < left.length) return yield { peerId: init.self.peerId, name: init.self.name, next }
+  }
+}
+
+/** A light node of a large mesh is known only to the full nodes of its cell that it is connected to. */
+async function rosterOf({ self, membersOf }: WalkInit, known: readonly Introduction[]) {
+  const all = new Map(known.map((member) => [member.peerId, member]))
+  const failures: QueryRow[] = []
+  const askOne = async (fullNode: Introduction): Promise<void> => {
+    const { peerId, name, cell } = fullNode
+    try {
+      for (const member of (await membersOf?.(fullNode)) ?? []) {
+        const met = all.get(member.peerId)
+        if (member.cell !== cell || (met === undefined && all.size >= MAX_OF_CELL)) continue
+        // This node may know a member by its peer id only, or under addresses that are out of date.
+        const isNamed = met !== undefined && met.name !== met.peerId
+        all.set(
+          member.peerId,
+          isNamed ? { ...met, addresses: member.addresses } : { ...member, ...(met && { role: met.role }) },
+        )
+      }
+    } catch (cause) {
+      const error = errorDocument(cause)
+      const message = `its light nodes may be missing, because it did not list them: ${error.message}`
+      failures.push({ peerId, name, cell, error: { ...error, message } })
+    }
+  }
+  await Promise.all(known.filter(({ role, peerId }) => role === 'full' && peerId !== self.peerId).map(askOne))
+  return { members: [...all.values()].sort((a, b) => (a.peerId < b.peerId ? -1 : 1)), failures }
+}
+
+export function membersThrough(libp2p: Libp2p, signal: AbortSignal): NonNullable<WalkInit['membersOf']> {
+  return ({ peerId, cell }) =>
+    askForMembers(libp2p, peerIdOf(peerId), { what: 'peers', params: { cell } }, { most: MAX_OF_CELL, signal })
+}
+
+/** Asks members, and then closes the connections to light nodes that were opened for this. */
+export async function* visit(
+  libp2p: Libp2p,
+  members: readonly Introduction[],
+  request: QueryRequest,
+  signal: AbortSignal,
+): AsyncGenerator<QueryRow> {
+  const asked = members.map((member) => ({ ...member, peer: peerIdOf(member.peerId) }))
+  const away = asked.filter(({ peer }) => libp2p.getConnections(peer).length === 0)
+  await Promise.allSettled(away.map((member) => noteAddresses(libp2p, member)))
+  try {
+    yield* queryAll(libp2p, asked, request, { signal })
+  } finally {
+    await Promise.allSettled(away.filter(({ role }) => role === 'light').map(({ peer }) => libp2p.hangUp(peer)))
+  }
+}
