@@ -15,7 +15,7 @@ import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
 import { connectionLimit } from './capacity.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './dormant-topics.ts'
-import { FewPeers, skipRedials } from './few-peers.ts'
+import { FewPeers, offerToSites, skipRedials } from './few-peers.ts'
 import { createGater } from './gater.ts'
 import { INVALID_MESSAGE_WEIGHT, topicValidator } from './gossip.ts'
 import { PeerScores } from './peer-score.ts'
@@ -185,6 +185,7 @@ class MeshNetwork implements Network {
   #createFewPeers(): FewPeers {
     skipUpkeepWhile(this.libp2p.services.dht, () => this.#isSite)
     skipRedials(this.libp2p, (peerId) => this.#isSite || this.#isOtherSite(peerId))
+    offerToSites(this.pubsub, (peerId) => this.#isOtherSite(peerId))
     return new FewPeers({
       libp2p: this.libp2p,
       keepsEpochs: (peerId) => ['full', 'witness'].includes(this.#init.membership.member(peerId)?.role ?? ''),

@@ -1,5 +1,8 @@
+import type { GossipSubComponents } from '@libp2p/gossipsub'
 import { expect } from 'chai'
-import { FewPeers, preferredBy, type FewPeersInit } from '../../../../node/mesh/network/few-peers.ts'
+import { AddressRanges } from '../../../../node/mesh/network/address-range.ts'
+import { FewPeers, offerToSites, preferredBy, type FewPeersInit } from '../../../../node/mesh/network/few-peers.ts'
+import { gossipService } from '../../../../node/mesh/network/gossip.ts'
 
 const CELL = { members: ['m1', 'm2', 'm3', 'm4', 'm5'], validators: ['m1', 'm2', 'm3', 'm4', 'm5'] }
 const [FIRST, SECOND, THIRD] = preferredBy('site', CELL) as [string, string, string]
@@ -45,5 +48,19 @@ describe('a light node of a large mesh', () => {
   it('chooses so that a thousand sites spread evenly', () => {
     const chosen = Array.from({ length: 1000 }, (_, at) => preferredBy(`site${at}`, CELL).slice(0, 2)).flat()
     for (const member of CELL.members) expect(chosen.filter((one) => one === member).length).to.be.within(340, 460)
+  })
+})
+
+describe('a full node of a large mesh', () => {
+  it('offers a message to every site that it does not forward it to, and to six other peers', () => {
+    const components = { logger: { forComponent: () => () => undefined } } as unknown as GossipSubComponents
+    const pubsub = gossipService({ topics: [], trusted: new AddressRanges([]), score: () => 0 })(components)
+    const isSite = (peerId: string): boolean => peerId.startsWith('site')
+    offerToSites(pubsub, isSite)
+    const named = (kind: string, length: number) => Array.from({ length }, (_, at) => `${kind}${at}`)
+    const inner = pubsub as unknown as { doEmitGossip(...args: unknown[]): void; gossip: Map<string, unknown> }
+    inner.doEmitGossip('topic', new Set([...named('site', 200), ...named('full', 20)]), [Uint8Array.of(1)])
+    const offered = [...inner.gossip.keys()]
+    expect([offered.filter(isSite).length, offered.length]).to.deep.equal([200, 206])
   })
 })
