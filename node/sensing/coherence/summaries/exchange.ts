@@ -21,6 +21,7 @@ import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } 
 import { reportBudget } from '../report-publisher.ts'
 import type { ReportPool } from '../reports.ts'
 import { CellSigner } from './cell-signer.ts'
+import { ThinCount } from './thin-count.ts'
 import { SummarySender } from './sender.ts'
 
 /** A site keeps connections to this many members of its cell, so that no single member can silence it. */
@@ -53,6 +54,8 @@ export class SummaryExchange {
   readonly #node: EarlyContext
   readonly #sender: SummarySender
   readonly #senders = new TokenBuckets(MAX_SENDERS)
+  readonly #thin: ThinCount
+  #isStopped = false
   #signer: CellSigner | undefined
   #countPublished = (): void => undefined
   #joining: Promise<void> | undefined
@@ -65,6 +68,12 @@ export class SummaryExchange {
     this.#init = init
     this.#node = init.node
     this.names = summaryTopics(membership.meshId, membership.self.cell)
+    const count = async (height: number): Promise<number> =>
+      summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports).reduce(
+        (sum, { size }) => sum + size,
+        0,
+      )
+    this.#thin = new ThinCount({ count, now: () => performance.now() })
     const paceMs = (): number => mesh.state.policy.epochMs
     const deliver = ({ data }: Pick<GossipMessage, 'data'>): void =>
       void (this.#delivery?.data === data && this.#delivery.run())
@@ -94,11 +103,12 @@ export class SummaryExchange {
   async start(): Promise<void> {
     const { mesh } = this.#node
     this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
-    this.#noteSize(mesh.state, false)
+    this.#noteSize(mesh.state)
     if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true
     this.#unsubscribe()
     await this.#joining
     this.#signer?.stop()
@@ -162,17 +172,17 @@ export class SummaryExchange {
   #final({ block }: FinalEpoch, state: MeshState): void {
     const { pool, proofs } = this.#init
     const { membership, mesh } = this.#node
-    if (!knowsSummaries(state)) return this.#noteSize(state, false)
-    // The summaries of a large mesh are left out of a light node's epochs.
+    this.#noteSize(state)
+    if (!knowsSummaries(state)) return
     const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
-    this.#noteSize(state, isThin)
+    if (isThin && !this.#node.network.isLarge) this.#countThin(state.height).catch(this.#node.fatal)
     this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !mesh.isCurrent) return
     if (this.#signer === undefined && this.#hearsGossip) return
     const summaries = summariesIn(state.mesh, block.reports)
     if (this.#signer === undefined) {
       pool.summaries.putFinal(block.header, summaries, this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0)
-      this.#noteSize(state, false)
+      this.#noteSize(state)
       return this.#meet(summaries)
     }
     const own = summaries.find(({ cell }) => cell === membership.self.cell)
@@ -180,11 +190,16 @@ export class SummaryExchange {
     if (own !== undefined && reports !== undefined) proofs.keep(own.epoch, reports)
   }
 
+  async #countThin(height: number): Promise<void> {
+    if ((await this.#thin.update(height)) && !this.#isStopped) this.#noteSize(this.#node.mesh.state)
+  }
+
   /** A mesh stays large until the node restarts, so that an outage does not make every site dial a dozen peers. */
-  #noteSize({ operators, policy }: MeshState, isThin: boolean): void {
+  #noteSize({ operators, policy }: MeshState): void {
     const { network, membership } = this.#node
     const fullNodes = operators.reduce((sum, { members }) => sum + members.length, 0)
-    const isLarge = network.isLarge || isThin || Math.max(fullNodes, this.#init.pool.summaries.reports) > MAX_SMALL_MESH
+    const size = Math.max(fullNodes, this.#init.pool.summaries.reports, this.#thin.reports)
+    const isLarge = network.isLarge || size > MAX_SMALL_MESH
     if (!isLarge || !hasSummaries(policy)) return network.setLarge(undefined)
     const { members = [], validators = [] } = operators.find(({ cell }) => cell === membership.self.cell) ?? {}
     network.setLarge({ members: members.map(peerIdOf), validators: validators.map(peerIdOf) })
