@@ -20,6 +20,7 @@ export class MemoryVersions {
     return {
       writer,
       head: async () => (before('head'), this.head),
+      descends: async (_, earlier) => this.history.some(({ id }) => id === earlier.id),
       list: async (ref) => (before('listing'), this.listings.get(ref)!),
       async *read({ ref }) {
         before('fetch')

@@ -20,8 +20,22 @@ export interface Found {
   vault: Vault
 }
 
+const isIdOf = ({ id }: { id: string }, given: string): boolean => given.length >= MIN_ID_CHARS && id.startsWith(given)
+
+/** Whoever makes a folder chooses its name, so a name must not pass for the whole id of another folder. */
 const isCalled = (folder: { name: string; id: string }, given: string): boolean =>
-  folder.name === given || (given.length >= MIN_ID_CHARS && folder.id.startsWith(given))
+  isIdOf(folder, given) || (folder.name === given && !/^[0-9a-f]{64}$/.test(given))
+
+/** Any cell can share a folder of any name with this node, and joining it would hand that cell the directory's files. */
+function refuseGuess({ id, vault }: Found, given: string, silent: readonly string[]): void {
+  if (silent.length === 0 || isIdOf({ id }, given)) return
+  const { cell } = vault.address
+  throw new CodedError(
+    'E_FOLDER_UNKNOWN',
+    `the cell ${cell} has a folder "${given}", but the cell ${silent[0]} did not answer and may have one too`,
+    { hint: `if you mean the folder of ${cell}, add --cell ${cell}` },
+  )
+}
 
 function nameFor(directory: string, given: string | undefined): string {
   const words = basename(directory).toLowerCase()
@@ -117,7 +131,9 @@ export class Folders {
   join(given: { name: string; directory: string; cell?: string | undefined }, signal: AbortSignal): Promise<Joined> {
     return this.#changing.run(async () => {
       const directory = await this.#vacant(given.directory, false)
-      const { name, id, vault } = await this.#discover(given.name, given.cell, signal)
+      const found = await this.#discover(given.name, given.cell, signal)
+      refuseGuess(found, given.name, found.silent)
+      const { name, id, vault } = found
       this.#refuseTaken(id)
       const lists = vault.opened!.version.access.hashes
       // Two operators may have chosen the same name.
@@ -183,18 +199,24 @@ export class Folders {
     return (await Promise.all((await this.device.home.list(cell, signal)).map(open))).flat()
   }
 
-  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found> {
+  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found & { silent: string[] }> {
     const { membership } = this.device.node
     const { self } = membership
     const matching = async (where: string): Promise<Found[]> =>
       (await this.#shared(where, signal)).filter((folder) => isCalled(folder, name))
     let found = await matching(cell ?? self.cell)
+    const silent: string[] = []
+    const ask = (other: string): Promise<Found[]> =>
+      matching(other).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.push(other)
+        return []
+      })
     if (found.length === 0 && cell === undefined) {
       const others = new Set(Array.from(membership.members(), (member) => member.cell))
       others.delete(self.cell)
-      found = (await Promise.all(Array.from(others, (other) => matching(other).catch(() => [])))).flat()
+      found = (await Promise.all(Array.from(others, ask))).flat()
     }
-    if (found.length === 1) return found[0]!
+    if (found.length === 1) return { ...found[0]!, silent }
     const choices = found.map(({ id, vault }) => `${id.slice(0, 12)} (cell ${vault.address.cell})`)
     if (found.length > 1)
       throw new CodedError('E_FOLDER_UNKNOWN', `several folders are called "${name}"`, {

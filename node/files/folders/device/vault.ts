@@ -6,6 +6,7 @@ import type { Lease } from '../../content/index.ts'
 import {
   openAsNode,
   readVersion,
+  sumOf,
   Tree,
   writePieces,
   writeVersion,
@@ -28,6 +29,9 @@ export interface Opened {
   version: Version
   keyring: Keyring
 }
+
+/** So many commits may arrive between reading the head and reading the history. */
+const NEWER_VERSIONS = 16
 
 type Draft = Pick<Version, 'access' | 'tree'>
 
@@ -111,6 +115,21 @@ export class Vault implements VersionStore {
     return syncVersionOf((await this.open(signal).catch(withRemedy)).version)
   }
 
+  /** Each commit adds one to the counters, so they tell how far back in the history the earlier version must be. */
+  async descends(head: SyncVersion, earlier: Omit<SyncVersion, 'root'>, signal: AbortSignal): Promise<boolean> {
+    let reached = { version: head.id, at: Number.MAX_SAFE_INTEGER }
+    for (let left = sumOf(head.counters) - sumOf(earlier.counters); left > 0;) {
+      const page = { until: reached.at, limit: left + 1 + NEWER_VERSIONS }
+      const rows = await this.#device.home.history(this.address, signal, page).catch(withRemedy)
+      const from = rows.map(({ version }) => version).indexOf(reached.version)
+      const steps = from < 0 ? 0 : Math.min(left, rows.length - 1 - from)
+      if (steps === 0) return true
+      reached = rows[from + steps]!
+      left -= steps
+    }
+    return reached.version === earlier.id
+  }
+
   async write(content: AsyncIterable<Uint8Array>, previous: StoredFile | undefined): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
@@ -123,8 +142,10 @@ export class Vault implements VersionStore {
     }
     try {
       const pieces = await writePieces(put, keyring, content, previous && piecesOf(previous))
-      const { lease } = (this.#written ??= { lease: node.content.local.hold(), identities: keyring.identities.length })
-      for (const cid of cids) await lease.add(cid)
+      const written = (this.#written ??= { lease: node.content.local.hold(), identities: Infinity })
+      // A slow file may have been encrypted under an older key than those that ended before it.
+      written.identities = Math.min(written.identities, keyring.identities.length)
+      for (const cid of cids) await written.lease.add(cid)
       return refOf(pieces)
     } finally {
       own.release()

@@ -41,7 +41,7 @@ export interface Version {
   access: Access
 }
 
-const sumOf = (counters: Record<string, number>): number => Object.values(counters).reduce((a, b) => a + b, 0)
+export const sumOf = (counters: Record<string, number>): number => Object.values(counters).reduce((a, b) => a + b, 0)
 
 /** Reads a version, and verifies its head and all its access lists. It needs no key. */
 export async function readVersion(get: Get, cid: string, id?: string): Promise<Version> {
@@ -89,9 +89,17 @@ export const continuesAccess = (previous: Version, next: Version): boolean =>
 export const newestFirst = (a: Version, b: Version): number =>
   b.access.hashes.length - a.access.hashes.length || b.sequence - a.sequence
 
-/** Refuses a version with an older or forked access list, or with a counter that has fallen. */
+/**
+ * Refuses a version with an older or forked access list, or one that does more than add one to its writer's counter. A
+ * writer that could set other counters could use up an owner's, and so prevent its own removal.
+ */
 export function checkSuccessor(previous: Version, next: Version): void {
   if (!continuesAccess(previous, next)) throw invalid('the version has an older or forked access list')
   const hasFallen = Object.entries(previous.counters).some(([writer, count]) => (next.counters[writer] ?? 0) < count)
   if (hasFallen || next.sequence <= previous.sequence) throw invalid('the version is older than the one it replaces')
+  if (
+    next.sequence !== previous.sequence + 1 ||
+    next.counters[next.writer] !== (previous.counters[next.writer] ?? 0) + 1
+  )
+    throw invalid("the version must add one to its writer's counter, and change no other")
 }

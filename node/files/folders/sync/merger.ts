@@ -54,7 +54,7 @@ export class Merger {
     await this.#scan(signal)
     const head = await folder.options.store.head(signal)
     const isListed = await this.#mirror.follow(head.root, signal)
-    await this.#meet(head)
+    await this.#meet(head, signal)
     const trees = { base: folder.index.base, local: folder.local, remote: folder.remote }
     const steps = this.#plan(trees, {
       paths: folder.unsettled,
@@ -98,12 +98,13 @@ export class Merger {
   }
 
   /** Brings the base up to date with what the head reveals: a rollback, or the fate of a commit that got no answer. */
-  async #meet(head: Version): Promise<void> {
+  async #meet(head: Version, signal: AbortSignal): Promise<void> {
     const { index, remote, options } = this.folder
-    const { counters, outgoing } = index.notes
-    if (Object.entries(counters).some(([writer, count]) => (head.counters[writer] ?? 0) < count)) {
+    const { version, outgoing } = index.notes
+    const seen = { counters: head.counters, version: head.id }
+    if (await this.#isRolledBack(head, signal)) {
       this.folder.unsettleAll()
-      await index.save({ reset: true, counters: head.counters, outgoing: null })
+      await index.save({ reset: true, ...seen, outgoing: null })
     } else if (outgoing !== null && outgoing.parent !== head.id) {
       const hasLanded = (head.counters[options.store.writer] ?? 0) > outgoing.count
       const entries: Entries = (hasLanded ? outgoing.entries : []).map(([path, entry]) => [
@@ -112,10 +113,18 @@ export class Merger {
       ])
       for (const [path] of entries) this.folder.unsettled.add(path)
       if (hasLanded) this.#uploaded.clear()
-      await index.save({ entries, counters: head.counters, outgoing: null })
-    } else if (Object.entries(head.counters).some(([writer, count]) => counters[writer] !== count)) {
-      await index.save({ counters: head.counters })
+      await index.save({ entries, ...seen, outgoing: null })
+    } else if (version !== head.id) {
+      await index.save(seen)
     }
+  }
+
+  /** A writer that was restored together with the home cell uses its counts again, so the counters are not enough. */
+  async #isRolledBack(head: Version, signal: AbortSignal): Promise<boolean> {
+    const { counters, version } = this.folder.index.notes
+    if (Object.entries(counters).some(([writer, count]) => (head.counters[writer] ?? 0) < count)) return true
+    if (version === null || version === head.id) return false
+    return !(await this.folder.options.store.descends(head, { id: version, counters }, signal))
   }
 
   async #carryOut(

@@ -81,6 +81,7 @@ class Planner {
       if (local !== undefined && local.kind !== 'ignored') this.#skip(path, 'an ignored entry has the same name')
       return true
     }
+    if (local?.kind === 'blocked' && local.isMount) this.#record(path, undefined)
     if (local?.kind === 'blocked') return this.#skip(path, local.reason)
     if (remote?.kind === 'blocked') return this.#skip(path, remote.reason)
     if (local?.kind === 'directory') {

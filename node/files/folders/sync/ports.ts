@@ -48,6 +48,8 @@ export interface VersionStore extends VersionReader {
   readonly writer: string
   /** Returns the newest version, and throws if the home cell cannot be asked. */
   head(signal: AbortSignal): Promise<Version>
+  /** Returns false if the history that is kept shows that `head` does not descend from `earlier`. */
+  descends(head: Version, earlier: Omit<Version, 'root'>, signal: AbortSignal): Promise<boolean>
   /**
    * Encrypts and stores content, and returns its reference. Several calls run at once. A file that changes while it is
    * read makes `content` throw. `previous` is the stored file at that path, whose unchanged pieces can be kept.

@@ -11,9 +11,16 @@ import type { Blocked, LocalEntry } from './tree.ts'
 
 /** After so many hints the system may have dropped some, so everything is scanned. */
 const MAX_HINTS = 4000
+const MAX_RULE_COPIES = 16
 const MAX_IGNORE_BYTES = 64 * 1024
 
 const blocked = (reason: string): Blocked => ({ kind: 'blocked', reason })
+
+/** @param rules - the texts of several ignore files, with a zero byte between them */
+function ignoresOf(rules: string): Ignores {
+  const files = rules.split('\0').map(parseIgnores)
+  return (path, isDirectory) => files.some((ignores) => ignores(path, isDirectory))
+}
 
 /** Keeps the local tree equal to the disk. It watches each directory, and takes events only as hints where to look. */
 export class Scanner {
@@ -28,6 +35,8 @@ export class Scanner {
   #hints = new Set<string>()
   #everything = true
   #rules = ''
+  /** The conflict copies of the ignore file. */
+  #ruleCopies: string[] = []
 
   constructor(folder: Folder, onHint: () => void) {
     this.#folder = folder
@@ -61,9 +70,9 @@ export class Scanner {
     this.#everything = false
     this.unreadable.clear()
     try {
-      const rules = await this.#readRules()
+      const rules = await this.#readRules(everything || hints.values().some((path) => path.startsWith(IGNORE_FILE)))
       const hasNewRules = rules !== this.#rules
-      if (hasNewRules) this.ignores = parseIgnores(rules)
+      if (hasNewRules) this.ignores = ignoresOf(rules)
       if (everything || hasNewRules) {
         this.isBlind = false
         await this.#scanDirectory('', signal)
@@ -79,17 +88,30 @@ export class Scanner {
       return hasNewRules
     } catch (error) {
       this.#everything = true
-      this.ignores = parseIgnores(this.#rules)
+      this.ignores = ignoresOf(this.#rules)
       throw error
     }
   }
 
-  /** Rules that cannot be read stop the sync, because going on would send what they keep private. */
-  async #readRules(): Promise<string> {
-    const file = this.#folder.at(IGNORE_FILE)
+  /** Rules that lost a conflict still apply, because the device would otherwise send what they keep private. */
+  async #readRules(mayHaveNewCopies: boolean): Promise<string> {
+    if (mayHaveNewCopies) {
+      const names = [...(await this.#folder.disk.list(this.#folder.at(''))).keys()]
+      this.#ruleCopies = names.filter((name) => name.startsWith(`${IGNORE_FILE}.conflict-`)).sort()
+    }
+    if (this.#ruleCopies.length > MAX_RULE_COPIES)
+      throw new Error(`${IGNORE_FILE} has more than ${MAX_RULE_COPIES} conflict copies; merge and delete them`)
+    const texts: string[] = []
+    for (const name of [IGNORE_FILE, ...this.#ruleCopies]) texts.push(await this.#readRuleFile(name))
+    return texts.join('\0')
+  }
+
+  /** Rules that cannot be read stop the sync, for the same reason. */
+  async #readRuleFile(name: string): Promise<string> {
+    const file = this.#folder.at(name)
     const facts = await this.#folder.disk.stat(file)
     if (facts !== undefined && (facts.kind !== 'file' || facts.size > MAX_IGNORE_BYTES)) {
-      throw new Error(`${IGNORE_FILE} must be a regular file of at most 64 KiB`)
+      throw new Error(`${name} must be a regular file of at most 64 KiB`)
     }
     return (await readText(this.#folder.disk, file)) ?? ''
   }
@@ -136,7 +158,7 @@ export class Scanner {
       if (facts.kind === 'link') return blocked('it is a symbolic link')
       if (facts.kind === 'special') return blocked('it is not a regular file')
       if (facts.kind === 'file') return await this.#lookAtFile(path, facts, signal)
-      return facts.dev === this.#folder.dev ? DIRECTORY : blocked('another disk is mounted there')
+      return facts.dev === this.#folder.dev ? DIRECTORY : { ...blocked('another disk is mounted there'), isMount: true }
     } catch (error) {
       signal.throwIfAborted()
       return this.#failed(path, error)

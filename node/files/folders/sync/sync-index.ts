@@ -11,6 +11,8 @@ export type Entries = Array<[path: string, entry: BaseEntry | null]>
 interface Notes {
   /** The highest counters that the base has seen. */
   counters: Record<string, number>
+  /** The version that has these counters. */
+  version: string | null
   paused: 'by hand' | 'mass change' | null
   /** What is about to be written to the disk. */
   incoming: Entries
@@ -36,7 +38,7 @@ function lineOf(value: object): string {
  */
 export class SyncIndex {
   readonly base = new Tree<BaseEntry>()
-  readonly notes: Notes = { counters: {}, paused: null, incoming: [], outgoing: null }
+  readonly notes: Notes = { counters: {}, version: null, paused: null, incoming: [], outgoing: null }
   readonly #disk: Disk
   readonly #directory: string
   readonly #header: string

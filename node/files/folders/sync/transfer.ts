@@ -128,7 +128,7 @@ export class Transfer {
       hasSent = true
       if (version === undefined) return true
       for (const { path } of ready) uploaded.delete(path)
-      await folder.index.save({ entries, counters: version.counters, outgoing: null })
+      await folder.index.save({ entries, counters: version.counters, version: version.id, outgoing: null })
       parent = version
     }
     uploaded.clear()

@@ -13,6 +13,8 @@ export interface LocalFile {
 export interface Blocked {
   kind: 'blocked'
   reason: string
+  /** Another disk is mounted there. When it goes, the directory that it hid may well be empty. */
+  isMount?: true
 }
 
 export const DIRECTORY = { kind: 'directory' } as const

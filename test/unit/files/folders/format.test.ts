@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { hash, randomBytes } from 'node:crypto'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { generateKeyPair } from '@libp2p/crypto/keys'
+import { Folders } from '../../../../node/files/folders/device/folders.ts'
 import { Joined, readRecords } from '../../../../node/files/folders/device/joined.ts'
 import { refuseFork } from '../../../../node/files/folders/device/recovery.ts'
 import * as format from '../../../../node/files/folders/format/index.ts'
@@ -67,6 +70,15 @@ describe('the versions of a folder', () => {
     for (const bad of [first, second, await next(second), await writeVersion(put, writer, { ...second, access })])
       assert.throws(() => checkSuccessor(second, bad), INVALID)
   })
+
+  it("let no writer use up the owner's counter, or add counters", async () => {
+    const { put, first, writer } = await folder()
+    checkSuccessor(first, await writeVersion(put, writer, first))
+    for (const counters of [{ [first.writer]: 2 ** 40 }, { ...first.counters, nobody: 1 }]) {
+      const next = await writeVersion(put, writer, { ...first, counters })
+      assert.throws(() => checkSuccessor(first, next), INVALID)
+    }
+  })
 })
 
 describe('a device that syncs a folder', () => {
@@ -100,6 +112,40 @@ describe('a device that syncs a folder', () => {
     await assert.rejects(vault.head(signal), INVALID)
     const [record] = await readRecords(node)
     await assert.rejects(new Joined({ node, home }, record).vault.head(signal), INVALID)
+  })
+
+  it('finds the version that it last saw in the history, over several pages, unless that is no longer kept', async () => {
+    const rows = Array.from({ length: 2500 }, (_, at) => ({ version: `v${at}`, at }))
+      .slice(10)
+      .reverse()
+    const history = async (_folder, _signal, { until, limit }) =>
+      rows.filter(({ at }) => at <= until).slice(0, Math.min(limit, 1000))
+    const { home, vault } = await device()
+    Object.assign(home, { history })
+    const follows = (id: string, count: number) =>
+      vault.descends({ id: 'v2497', counters: { a: 2497 } }, { id, counters: { a: count } }, signal)
+    for (const count of [2497, 2496, 10]) {
+      assert.equal(await follows(`v${count}`, count), true)
+      assert.equal(await follows('lost', count), false)
+    }
+    assert.equal(await follows('v5', 5), true)
+  })
+
+  it('joins a folder of another cell by its name only if every cell has answered', async () => {
+    const { node, home, first } = await device()
+    const list = async (cell: string) => {
+      if (cell === 'asleep') throw new Error('no answer')
+      return cell === 'stranger' ? [{ id: first.id }] : []
+    }
+    Object.assign(home, { list })
+    Object.assign(node.membership, { members: () => [{ cell: 'asleep' }, { cell: 'stranger' }] })
+    const [own, directory] = ['node', 'photos'].map((name) => join(tmpdir(), first.id, name))
+    const folders = new Folders({ node: { ...node, paths: { root: own, data: own, blocks: own } }, home })
+    await assert.rejects(folders.join({ name: 'photos', directory }, signal), {
+      code: 'E_FOLDER_UNKNOWN',
+      hint: /--cell stranger/,
+    })
+    assert.equal((await folders.find('photos', signal)).id, first.id)
   })
 
   it('commits nothing that a node which was removed meanwhile could read', async () => {

@@ -63,6 +63,17 @@ describe('the rules of folder sync', function () {
     ])
   })
 
+  it('deletes nothing when a disk that took the place of a synced directory is unmounted', async () => {
+    await start({ 'm/f': 'one' })
+    for (const dev of [2, a.merger!.folder.dev!]) {
+      a.remove('m')
+      a.disk.add('/f/m', 'directory').dev = dev
+      a.merger!.scanner.hint()
+      await syncAll()
+    }
+    for (const device of [a, b]) expect(texts(device)).to.have.members(['one'])
+  })
+
   it('skips names that the disk cannot tell apart, and keeps them for the others', async () => {
     await start({ 'Dir/x': '1', 'dir/y': '2', '\u00E9': '3', 'e\u0301': '4' }, true)
     expect(texts(a)).to.have.length(4)
@@ -98,6 +109,14 @@ describe('the rules of folder sync', function () {
     c.write({ secret: 'key' })
     await c.sync()
     expect(versions.contents()).to.have.keys('.kairosignore')
+  })
+
+  it('keeps to its own ignore rules when they become a conflict copy', async () => {
+    await start({ '.kairosignore': '*.log' })
+    const c = new Device('c', versions)
+    c.write({ '.kairosignore': 'secret', secret: 'key', 'x.log': 'log' })
+    await c.sync()
+    expect(Object.values(versions.contents())).to.have.members(['*.log', 'secret'])
   })
 
   it('commits no file that changed while it was read', async () => {
@@ -150,6 +169,17 @@ describe('the rules of folder sync', function () {
     versions.history.pop()
     await syncAll()
     for (const device of [a, b]) expect(texts(device)).to.include.members(['old', 'new', 'added'])
+  })
+
+  it('notices a rollback whose counters have risen again while it was away', async () => {
+    await start({ f: 'old' })
+    a.write({ f: 'new', g: 'added' })
+    await syncAll()
+    versions.history.pop()
+    for (const path of ['x', 'y']) versions.commit('a', [{ path, entry: { kind: 'directory' } }])
+    b.kill()
+    await b.sync()
+    expect(texts(b)).to.have.members(['old', 'new', 'added'])
   })
 
   it('has a file on its disk before it commits the directory that displaces the file', async () => {
