@@ -13,7 +13,7 @@ import type { AddressBook } from './address-book.ts'
 import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './address-range.ts'
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './ban-store.ts'
-import { connectionLimit } from './capacity.ts'
+import { connectionLimit, reservationLimit } from './capacity.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './dormant-topics.ts'
 import { FewPeers, offerToSites, skipRedials } from './few-peers.ts'
 import { createGater } from './gater.ts'
@@ -34,7 +34,7 @@ import { hasPlaceFor } from './reach/relay-policy.ts'
 import { destinationOf } from './read-address.ts'
 import { Reconnect } from './reconnect.ts'
 import { recoveryServices } from './recovery.ts'
-import { releaseReservation, reservationsOf } from './relay.ts'
+import { limitReservations, releaseReservation, reservationsOf } from './relay.ts'
 import { ReplayWindow } from './replay-window.ts'
 import { ProviderRecords } from './provider-records.ts'
 import type { ReachSummary } from './schemas.ts'
@@ -207,8 +207,11 @@ class MeshNetwork implements Network {
   setLarge(cell: OwnCell | undefined): void {
     const [wasLarge, wasSite] = [this.isLarge, this.#isSite]
     this.isLarge = cell !== undefined
-    if (this.isLarge !== wasLarge)
-      componentsOf(this.libp2p).connectionManager.setMaxConnections(connectionLimit(this.#init.config, this.isLarge))
+    if (this.isLarge !== wasLarge) {
+      const { config } = this.#init
+      componentsOf(this.libp2p).connectionManager.setMaxConnections(connectionLimit(config, this.isLarge))
+      limitReservations(this.libp2p.services.relay, reservationLimit(config.relay, this.isLarge))
+    }
     this.#few.keepTo(this.#isSite ? cell : undefined)
     if (wasSite !== this.#isSite)
       for (const topic of ordinaryTopics(this.#init.topics)) this.pubsub[wasSite ? 'subscribe' : 'unsubscribe'](topic)

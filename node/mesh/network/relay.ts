@@ -5,7 +5,6 @@ import type {
   CircuitRelayTransportComponents,
 } from '@libp2p/circuit-relay-v2'
 import { hostOf } from './address-range.ts'
-import { reservationLimit } from './capacity.ts'
 import { MAX_CIRCUITS_PER_SOURCE } from './limits.ts'
 import { isAnswering } from './liveness.ts'
 import { replacing } from './reach/internals.ts'
@@ -74,8 +73,7 @@ export async function relayServer(
     maxInboundHopStreams: 2 * MAX_CIRCUITS_PER_SOURCE,
     maxOutboundStopStreams: 4 * MAX_CIRCUITS_PER_SOURCE,
     reservations: {
-      // `hasPlaceFor` enforces the current limit.
-      maxReservations: reservationLimit(config, true),
+      maxReservations: config.maxReservations,
       reservationTtl: 3_600_000,
       applyDefaultLimit: true,
       defaultDurationLimit: config.maxDurationMs,
@@ -94,6 +92,13 @@ export async function relayServer(
     const service: CircuitRelayService = make(replacing(components, { connectionGater, connectionManager }))
     return service
   }
+}
+
+/** The library has no public way to change the number of places. */
+export function limitReservations(service: CircuitRelayService | undefined, most: number): void {
+  if (service === undefined) return
+  const { reservationStore } = service as unknown as { reservationStore: { maxReservations: number } }
+  reservationStore.maxReservations = most
 }
 
 /** Frees the place of a member that has left. The library would keep it for the rest of its hour. */

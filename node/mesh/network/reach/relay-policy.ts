@@ -32,7 +32,6 @@ export function hasPlaceFor(
   const [relay, member] = [membership.self, membership.member(peerId)]
   if (member === undefined || !relaysFor(relay, member)) return false
   const places = reservationLimit(config.relay, isLarge)
-  if (holders.filter((holder) => holder.peerId !== peerId).length >= places) return false
   if (ROLES[relay.role].relay === 'mesh' || member.cell === relay.cell) return true
   const others = holders.flatMap((holder) => (holder.peerId === peerId ? [] : (membership.member(holder.peerId) ?? [])))
   const guests = others.filter(({ cell }) => cell !== relay.cell)
