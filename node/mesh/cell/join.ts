@@ -15,8 +15,8 @@ export interface JoinInit {
   log: Log
   /** Reports why the node has not joined yet. */
   onProblem: (problem: CodedError) => void
-  /** The problem to report while no member is connected, if that is expected. */
-  alone?: CodedError
+  /** Returns the problem to report while no member is connected, if that is expected. */
+  alone?: () => CodedError | undefined
 }
 
 /**
@@ -28,7 +28,7 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
   const { signal, log, incarnation } = init
   while (!signal.aborted) {
     const members = init.members()
-    if (members.length === 0) init.onProblem(init.alone ?? nobody())
+    if (members.length === 0) init.onProblem(init.alone?.() ?? nobody())
     for (const peer of members) {
       try {
         const answer = await requestJoin(init.open, peer, incarnation, { signal, timeoutMs: 5000 })

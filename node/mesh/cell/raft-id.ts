@@ -23,6 +23,8 @@ export class RaftIdentity {
   #isJoining = false
   /** Whether this node founds the cell if no member answers in time. */
   #mayBegin = false
+  /** Whether the chain has no operator for this node's cell. */
+  #isUnadmitted = false
 
   constructor(init: RaftIdentityInit) {
     this.#init = init
@@ -46,7 +48,7 @@ export class RaftIdentity {
     const ask = (until: AbortSignal, more: Pick<JoinInit, 'alone'> = {}): Promise<number | undefined> =>
       joinCell({ ...asking, ...more, incarnation: log.incarnation, signal: until })
     this.#isJoining = true
-    let raftId = await ask(AbortSignal.any([signal, this.#first.signal]), this.#mayBegin ? { alone: waits() } : {})
+    let raftId = await ask(AbortSignal.any([signal, this.#first.signal]), { alone: () => this.#whyAlone() })
     this.#isJoining = false
     if (raftId === undefined && !signal.aborted)
       raftId = (await isFounder(this.#init, log, true)) ? FOUNDER_RAFT_ID : await ask(signal)
@@ -57,8 +59,22 @@ export class RaftIdentity {
 
   /** Called with each new state of the chain. If it lists this node first in a new cell, the node founds that cell. */
   recorded(state: Pick<MeshState, 'operators'>): void {
-    if (this.#isJoining && isFirstOfRecord(this.#init.membership, state)) this.#first.abort()
+    const { membership } = this.#init
+    this.#isUnadmitted = !state.operators.some(({ cell }) => cell === membership.self.cell)
+    if (this.#isJoining && isFirstOfRecord(membership, state)) this.#first.abort()
   }
+
+  #whyAlone(): CodedError | undefined {
+    if (this.#mayBegin) return waits()
+    return this.#isUnadmitted ? unadmitted(this.#init.membership.self) : undefined
+  }
+}
+
+function unadmitted({ cell, peerId }: { cell: string; peerId: string }): CodedError {
+  const motion = `kairos validator move operator --name ${cell} --cell ${cell} --weight 1 --member ${peerId}`
+  return new CodedError('E_NO_QUORUM', `the cell ${cell} starts only after the validators have admitted its operator`, {
+    hint: `ask an operator of the mesh to run "${motion}"`,
+  })
 }
 
 function waits(): CodedError {

@@ -120,6 +120,21 @@ describe('cell: its founding where the genesis does not know it', () => {
     expect(isFirstOfRecord(place(first), { operators: [{ ...operator, members: [] }] })).to.equal(false)
   })
 
+  it('waits for a motion, and names the command that moves it', async () => {
+    const stopped = new AbortController()
+    const told = Promise.withResolvers<{ hint: string }>()
+    const identity = new RaftIdentity({
+      membership: place(first),
+      log: { raftId: 0, incarnation: bytes(1) },
+      asking: { members: () => [], onProblem: told.resolve },
+    } as unknown as ConstructorParameters<typeof RaftIdentity>[0])
+    identity.recorded({ operators: [] })
+    const joined = identity.join(stopped.signal)
+    expect((await told.promise).hint).to.include(`--cell beta --weight 1 --member ${peerIdOf(first)}`)
+    stopped.abort()
+    expect(await joined).to.equal(undefined)
+  })
+
   it('is over when the cell has said anything, and never for a cell of the genesis', () => {
     const attested = { epoch: 7, index: 1, root: new Uint8Array(36), t: null }
     expect(isFirstOfRecord(place(first), { operators: [{ ...operator, attested }] })).to.equal(false)
