@@ -133,6 +133,8 @@ describe('a private folder', function () {
     ;({ version } = await reaches('desk', 'in sync'))
     await did('desk', 'folder', 'restore', 'photos', '2025/', '--at', before.version, '--to', path('old'))
     assert.equal(await readFile(path('old', '2025', `${PLANTED}.txt`), 'utf8'), `${PLANTED} content`)
+    await did('desk', 'folder', 'restore', 'Photos', path('Photos', '2025'), '--to', path('new'))
+    assert.deepEqual(await contentOf(path('new', '2025')), await contentOf(path('Photos', '2025')))
     assert.equal(await refusal('desk', 'folder', 'restore', 'photos', '--at', '3d'), 'E_FOLDER_UNKNOWN')
   })
 

@@ -23,8 +23,9 @@ export interface Found {
 const isIdOf = ({ id }: { id: string }, given: string): boolean => given.length >= MIN_ID_CHARS && id.startsWith(given)
 
 /** Whoever makes a folder chooses its name, so a name must not pass for the whole id of another folder. */
+/** Case does not matter, because the folder of the directory Photos is called photos. */
 const isCalled = (folder: { name: string; id: string }, given: string): boolean =>
-  isIdOf(folder, given) || (folder.name === given && !/^[0-9a-f]{64}$/.test(given))
+  isIdOf(folder, given) || (folder.name.toLowerCase() === given.toLowerCase() && !/^[0-9a-f]{64}$/.test(given))
 
 /** Any cell can share a folder of any name with this node, and joining it would hand that cell the directory's files. */
 function refuseGuess({ id, vault }: Found, given: string, silent: readonly string[]): void {
@@ -101,7 +102,7 @@ export class Folders {
       const directory = await this.#vacant(given.directory, true)
       const name = nameFor(directory, given.name)
       this.#refuseTaken(name)
-      if ((await this.#shared(cell, signal)).some((folder) => folder.name === name))
+      if ((await this.#shared(cell, signal)).some((folder) => isCalled(folder, name)))
         throw new CodedError('E_FOLDER_EXISTS', `the cell already has a folder "${name}"`, {
           hint: `sync with it by "kairos folder join ${name} DIRECTORY", or choose another --name`,
         })

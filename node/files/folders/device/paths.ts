@@ -1,4 +1,4 @@
-import { realpath, stat } from 'node:fs/promises'
+import { access, constants, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Paths } from '../../../base/config/paths.ts'
@@ -22,6 +22,26 @@ async function realPathOf(path: string): Promise<string> {
   }
 }
 
+/** A shell completes whole paths, so one that lies in the folder's directory stands for the path below it. */
+export async function pathInFolder(directory: string | undefined, given: string): Promise<string> {
+  if (directory === undefined || !isAbsolute(given)) return given
+  const path = await realPathOf(resolve(given)).catch(() => given)
+  return isWithin(path, directory) ? relative(directory, path).replaceAll(sep, '/') : given
+}
+
+/** Checks the directory, or the nearest one above it if it does not exist yet. */
+async function requireWritable(directory: string): Promise<void> {
+  try {
+    await access(directory, constants.W_OK | constants.X_OK)
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return requireWritable(dirname(directory))
+    throw refusal(
+      `the node cannot write to ${directory} (${codeOf(error)})`,
+      'give the user that runs the node write access, or choose another directory',
+    )
+  }
+}
+
 /** Returns the real path of a directory that may hold a folder's files. */
 export async function usableDirectory(paths: Paths, given: string, { mustExist = false } = {}): Promise<string> {
   if (!isAbsolute(given)) throw refusal(`${given} is not an absolute path`, 'give the whole path')
@@ -32,5 +52,6 @@ export async function usableDirectory(paths: Paths, given: string, { mustExist =
   for (const own of [paths.root, paths.data, paths.blocks])
     if (overlaps(directory, await realPathOf(resolve(own))))
       throw refusal(`${given} overlaps the node's own directory ${own}`, 'choose a directory beside it')
+  await requireWritable(directory)
   return directory
 }

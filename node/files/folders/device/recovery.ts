@@ -17,7 +17,7 @@ import { extract } from '../sync/extract.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { getFrom, readerOf } from './blocks.ts'
 import type { Folders } from './folders.ts'
-import { usableDirectory } from './paths.ts'
+import { pathInFolder, usableDirectory } from './paths.ts'
 import type { Extracted } from './routes.ts'
 
 const CONNECTING_MS = 15_000
@@ -90,7 +90,7 @@ export async function restore(
     chosen = before.version
   }
   const version = await readVersion(vault.get(signal), chosen, id)
-  const place = { subpath: given.subpath ?? '', directory }
+  const place = { subpath: await pathInFolder(folders.local(id)?.record.directory, given.subpath ?? ''), directory }
   return { name, at: iso(version.at), ...(await extractVersion(vault, version, place, signal)) }
 }
 

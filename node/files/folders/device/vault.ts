@@ -17,7 +17,14 @@ import {
   type Version,
 } from '../format/index.ts'
 import type { FolderAddress, FolderHome } from '../home/types.ts'
-import type { Change, StoredFile, Version as SyncVersion, VersionReader, VersionStore } from '../sync/ports.ts'
+import {
+  StaleContent,
+  type Change,
+  type StoredFile,
+  type Version as SyncVersion,
+  type VersionReader,
+  type VersionStore,
+} from '../sync/ports.ts'
 import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
 
 export interface Device {
@@ -161,7 +168,7 @@ export class Vault implements VersionStore {
     }))
     const draft = async (blocks: Blocks) => {
       if (this.#written !== undefined && this.#written.identities !== opened.keyring.identities.length)
-        throw new CodedError('E_FOLDER_KEY', 'a node was removed from the folder, so the changes are encrypted again')
+        throw new StaleContent('a node was removed from the folder, so the changes are encrypted again')
       return { access: opened.version.access, tree: await new Tree(blocks, opened.keyring).change(parent.root, stored) }
     }
     const version = await this.amend(opened.version, draft, signal).catch((error: unknown) => {

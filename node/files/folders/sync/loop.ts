@@ -4,7 +4,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { realDisk, reasonOf } from './disk.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
-import type { FolderSync, SyncOptions, SyncStatus } from './ports.ts'
+import { StaleContent, type FolderSync, type SyncOptions, type SyncStatus } from './ports.ts'
 
 /** A round starts when the disk has been quiet for a moment, or has been busy for a second. */
 const QUIET_MS = 200
@@ -180,7 +180,7 @@ class Loop implements FolderSync {
       this.#failure = undefined
       return outcome
     } catch (error) {
-      if (signal.aborted) return 'again'
+      if (signal.aborted || error instanceof StaleContent) return 'again'
       this.#failure = reasonOf(error)
       return 'later'
     }

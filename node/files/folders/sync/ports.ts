@@ -59,6 +59,9 @@ export interface VersionStore extends VersionReader {
   commit(parent: Version, changes: Change[], signal: AbortSignal): Promise<Version | undefined>
 }
 
+/** A commit throws this if its content must be written again. It is no failure, and the next round begins at once. */
+export class StaleContent extends Error {}
+
 export interface SyncOptions {
   /** The absolute path of the person's directory, which `markFolder` has marked. */
   directory: string

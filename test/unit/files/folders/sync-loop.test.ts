@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { extract } from '../../../../node/files/folders/sync/extract.ts'
 import { startSync } from '../../../../node/files/folders/sync/loop.ts'
 import { markFolder } from '../../../../node/files/folders/sync/marker.ts'
-import type { FolderSync } from '../../../../node/files/folders/sync/ports.ts'
+import { StaleContent, type FolderSync } from '../../../../node/files/folders/sync/ports.ts'
 import { MemoryVersions } from '../../../helpers/folder-devices.ts'
 import { until } from '../../../helpers/until.ts'
 
@@ -21,14 +21,14 @@ describe('the sync loop on a real disk', function () {
     fs.mkdirSync(dirname(at(path)), { recursive: true })
     fs.writeFileSync(at(path), text, { mode })
   }
-  const start = async (device: string) => {
+  const start = async (device: string, before?: (call: string) => void) => {
     const marker = (markers[device] ??= await markFolder(at(device)))
     const places = { directory: at(device), stateDirectory: at(`${device}-state`) }
     const loop = await startSync({
       ...places,
       marker,
       device,
-      store: versions.storeFor(device),
+      store: versions.storeFor(device, before),
       readOnly: () => false,
       now: Date.now,
     })
@@ -54,6 +54,18 @@ describe('the sync loop on a real disk', function () {
     write('a/x/y/z/f', 'one')
     await until(() => versions.contents()['x/y/z/f'] === 'one' && a.status().state === 'in sync')
     expect(a.status()).to.include({ files: 1, bytes: 3 })
+  })
+
+  it('does not fail when the key changes during an upload', async () => {
+    write('a/f', 'one')
+    let commits = 0
+    const seen: string[] = []
+    await start('a', (call) => {
+      if (call === 'commit' && commits++ === 0) throw new StaleContent()
+      if (call === 'head' && commits > 0) seen.push(loops[0]!.status().state)
+    })
+    await until(() => versions.contents().f === 'one')
+    expect(seen).to.include('syncing').and.not.include('failed')
   })
 
   it('carries the executable bit and the time, and keeps a private file private', async () => {
