@@ -101,8 +101,10 @@ export class SummaryExchange {
   }
 
   async start(): Promise<void> {
-    const { mesh } = this.#node
+    const { mesh, membership } = this.#node
     this.#unsubscribe = mesh.onFinal((final, state) => this.#final(final, state))
+    // A light site stores no reports. After a restart it may sign a second one for an epoch, and then counts only in the next.
+    if (membership.self.role === 'light') mesh.pace.wakeWhile(() => mesh.state.height < (this.firstReportedEpoch ?? 0))
     this.#noteSize(mesh.state)
     if (knowsSummaries(mesh.state)) await (this.#joining = this.#join())
   }
