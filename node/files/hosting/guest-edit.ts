@@ -113,9 +113,10 @@ export class GuestEdit {
     if (last?.version === version && last.sequence === sequence) return
     const { retainMs } = this.guest!
     const begunAt = (place: string | undefined, absent: number): number => Number(place?.split('/')[2] ?? absent)
-    const isNew = now - begunAt(lastKey, -Infinity) > retainMs / EARLIER_HEADS
-    if (last === undefined && heads.keys(this.tree, `${this.cell}/`).toArray().length >= MAX_HEADS_OF_GUEST)
-      throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
+    const isDue = now - begunAt(lastKey, -Infinity) > retainMs / EARLIER_HEADS
+    // All guests share one map. A guest that has used up its part replaces its newest heads, and adds none.
+    const isNew = isDue && heads.keys(this.tree, `${this.cell}/`).toArray().length < MAX_HEADS_OF_GUEST
+    if (last === undefined && !isNew) throw tooMany(`${MAX_HEADS_OF_GUEST} heads`)
     // The retention of a head begins when the next one replaces it, however old it is by then.
     for (const [index, [old]] of kept.entries())
       if (begunAt(kept[index + 1]?.[0], now) < now - retainMs) this.#heads.set(old, null)

@@ -122,9 +122,11 @@ async function commit(
     const next = await readVersion(get, version, id)
     if (next.writer !== peerId)
       throw new CodedError('E_FOLDER_INVALID', `version ${version} is signed by ${next.writer}, which did not send it`)
-    if (base !== null) checkSuccessor(await readVersion(get, base, id), next)
+    const previous = base === null ? undefined : await readVersion(get, base, id)
+    if (previous !== undefined) checkSuccessor(previous, next)
+    const isSharing = previous?.tree === next.tree && previous.access.hashes.length < next.access.hashes.length
     const blocks = await fetchNewBlocks(CID.parse(version), base === null ? undefined : CID.parse(base), get)
-    const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease })
+    const tip = await swapHead(node, request, { roles: rolesOf(next), blocks, lease, isSharing })
     isHandedOver =
       tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
     return tip !== undefined || head() === version
@@ -138,14 +140,15 @@ async function commit(
 async function swapHead(
   node: NodeContext,
   { id, base, version, hosts }: Request,
-  { roles, blocks, lease }: { roles: Roles; blocks: readonly CID[]; lease: Lease },
+  { roles, blocks, lease, isSharing }: { roles: Roles; blocks: readonly CID[]; lease: Lease; isSharing: boolean },
 ): Promise<string | undefined> {
   let tip: string | undefined
   const proposer = { cell: node.cellState!, self: node.membership.self.peerId }
   const isSwapped = await changeFolder(proposer, id, async (before, tree) => {
     if ((before?.version ?? null) !== base || before?.isRemoved === true) return undefined
     const [roots, at] = [rootsOf(tree, id), Math.max(Math.floor(node.clock.now()), before?.at ?? 0)]
-    if (tipsOf(roots).length >= MAX_TIPS)
+    // An owner must be able to remove the writer that has used up the roots.
+    if (!isSharing && tipsOf(roots).length >= MAX_TIPS)
       throw new CodedError('E_FOLDER_LIMIT', 'the folder has changed too often in the last 30 days', {
         hint: 'ignore the files that change all the time, and wait until old versions are released',
       })

@@ -253,6 +253,21 @@ describe('the home cell of a folder', () => {
     expect(chain.tip).to.equal(String(deltas[2].cid))
   })
 
+  it('lets an owner remove a writer that has used up the roots', async () => {
+    const { revision: _, ...folder } = folders.get(home.tree, home.folder.id)
+    const root = { cid: folder.version, chain: null, at: home.now }
+    const change = { type: 'folder-change', folderId: home.folder.id, roles: null, pins: [] }
+    for (let from = 2; from < 1000; from += 16) {
+      const roots = Array.from({ length: 16 }, (_, at) => [from + at, root])
+      const { revision } = folders.get(home.tree, home.folder.id)
+      await home.submit({ ...change, was: revision, folder: { ...folder, last: from + 15, chain: null }, roots })
+    }
+    expect(await failureOf(home.save('more'))).to.equal('E_FOLDER_LIMIT')
+    const access = await home.list(OWNER.key, home.head.access, [MEMBERS[0]])
+    const unshared = await writeVersion(home.put, OWNER.key, { ...home.head, access })
+    expect(await home.send(OWNER, unshared)).to.equal('committed')
+  })
+
   it('reports the newest version that a host has whole', async () => {
     const first = home.head.cid
     const copy = async () => (await home.client.copies(home.folder, NEVER)).hosts[0]
