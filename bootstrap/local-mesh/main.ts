@@ -10,6 +10,7 @@ import { buildPage } from '../page.js'
 import { raiseAlert } from './alert.ts'
 import { documentOf } from './document.ts'
 import { keepExampleFolder } from './example-folder.ts'
+import { deployExampleFunction } from './example-function.ts'
 import { runExampleJob } from './example-job.ts'
 import { publishExample } from './example-site.ts'
 import { pinGlyphs } from './glyphs.ts'
@@ -88,7 +89,9 @@ async function run(options: Options, stop: AbortController): Promise<number> {
       const either = AbortSignal.any([stop.signal, over.signal])
       const pinned = pinGlyphs(nodes[0]!, either).then(() => publishExample(nodes[0]!, root, either))
       const alerted = raiseAlert(nodes[0]!, (text) => (mesh.alertNews = text), either)
-      const submitted = pinned.then(() => runExampleJob(nodes[0]!, either))
+      const submitted = pinned
+        .then(() => runExampleJob(nodes[0]!, either))
+        .then(() => deployExampleFunction(nodes[0]!, either))
       const kept = pinned.then(() => keepExampleFolder(nodes[0]!, nodes[1]!, root, either))
       await watch(mesh, options.for, stop.signal)
       over.abort()

@@ -76,6 +76,7 @@ describe('local mesh', () => {
       const says = (text: RegExp, ...args: string[]) =>
         eventually(args.join(' '), async () => text.test((await stage.kairos('m/alpha-1', args)).stdout))
       await says(/ done /, 'job', 'ls')
+      await says(/breath/, 'function', 'ls')
       await says(/example site/, 'gateway', 'ls')
       await says(/in sync[^]*beta: held/, 'folder', 'status', 'example-folder', '--wait')
       const { agreed: hosted } = (await viewOf(join(mesh, 'beta-1')))!.status.pins

@@ -25,6 +25,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   disk: async () => (await import('./state-keys.ts')).benchStateKeys,
   recover: async () => (await import('./cell-recover.ts')).benchRecover,
   jobs: async () => (await import('./jobs.ts')).benchJobs,
+  functions: async () => (await import('./functions.ts')).benchFunctions,
   names: async () => (await import('./names.ts')).benchNames,
   access: async () => (await import('./access.ts')).benchAccess,
   kv: async () => (await import('./kv.ts')).benchKv,

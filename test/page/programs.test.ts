@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
+import { ask } from '../helpers/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
 
@@ -33,6 +34,21 @@ describe('the programs on the page', () => {
     await button('jury').click()
     await button('jury.1').waitFor()
     await looking.inspect('programs')
+  })
+
+  it('show a function with its address, and its log as text', async () => {
+    const file = stage.path('greet.js')
+    await writeFile(
+      file,
+      'export default { fetch: ({ headers }) => (console.log(headers.get("name")), new Response("hello")) }',
+    )
+    await stage.did('one', ['function', 'deploy', 'greet', file])
+    const functions = looking.page.locator('function-list')
+    await functions.getByRole('button', { name: 'greet' }).click()
+    const { port, host } = new URL((await functions.getByRole('link').getAttribute('href'))!)
+    expect((await ask(port, '/', { host, name: '<b>Ada</b>' })).text).to.equal('hello')
+    await functions.getByText('<b>Ada</b>').waitFor()
+    await looking.inspect('functions')
   })
 
   it('show a job with the command that prints its output', async () => {

@@ -120,6 +120,14 @@ describe('functions in a cell', () => {
     expect((await visit(url)).status).to.equal(404)
   })
 
+  it('streams the cues of the example, which follow the clock of the mesh', async () => {
+    await did('function', 'deploy', 'breath', resolve('bootstrap/examples/functions/breath.ts'), '--allow', 'time.read')
+    const { port, host } = await urlOf('b', 'breath')
+    const [cues] = await once(request({ host: '127.0.0.1', port, path: '/cues', headers: { host } }).end(), 'response')
+    const [first] = await cues.take(1).toArray()
+    expect(String(first)).to.match(/^data: \{"cue":"(in","sinceMs":\d+0|out","sinceMs":\d+5)000\}\n\n/)
+  })
+
   it('develops against the node, and keeps the last version that loaded', async () => {
     const script = await file('dev.ts', SHOP)
     const dev = cell.stage.watch(

@@ -8,30 +8,8 @@ import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
 import { Fetcher } from '../../../../node/compute/agents/index.ts'
 import { FunctionServer } from '../../../../node/compute/functions/server.ts'
 import { packScript } from '../../../../node/compute/sandbox/index.ts'
+import { APPS, REQUESTS, seenOf } from '../../../helpers/function-apps.ts'
 import { until } from '../../../helpers/until.ts'
-
-const HONO = `import { Hono } from 'hono'
-import { cors } from 'hono/cors'
-import { getCookie, setCookie } from 'hono/cookie'
-import { etag } from 'hono/etag'
-import { sign, verify } from 'hono/jwt'
-import { logger } from 'hono/logger'
-import { streamSSE } from 'hono/streaming'
-export default new Hono().use(cors()).use(logger())
-  .get('/price/:item', etag(), (c) => c.json({ item: c.req.param('item'), n: c.req.query('n') }))
-  .post('/form', async (c) => c.text(await (await c.req.parseBody()).file.text()))
-  .post('/json', async (c) => c.json(await c.req.json(), 201))
-  .get('/cookie', (c) => (setCookie(c, 'a', '1'), setCookie(c, 'b', '2'), c.text(getCookie(c, 'c'))))
-  .get('/jwt', async (c) => c.json(await verify(await sign({ sub: 'ü' }, 'key'), 'key', 'HS256')))
-  .get('/away', (c) => c.redirect('/price/tea'))
-  .get('/events', (c) => streamSSE(c, async (s) => { for (const data of 'ab') { await s.writeSSE({ data }); await s.sleep(1) } }))`
-
-const ITTY = `import { AutoRouter, cors, error } from 'itty-router'
-const { preflight, corsify } = cors()
-export default AutoRouter({ before: [preflight], finally: [corsify] })
-  .get('/price/:item', ({ item, query }) => ({ item, n: query.n }))
-  .post('/json', (request) => request.json())
-  .get('/away', () => error(418, 'no'))`
 
 const OWN = `let timers = 0
 const endless = (fill, cancel) => new Response(new ReadableStream({ pull: fill, cancel }))
@@ -101,27 +79,14 @@ describe('the server of functions', () => {
   beforeEach(() => void logs.splice(0))
   after(() => Promise.all([...closers.map((close) => close()), fetcher.stop(), rm(root, { recursive: true })]))
 
-  for (const [name, source] of Object.entries({
-    hono: HONO.replace('.use(logger())', '.use(logger(() => {}))'),
-    itty: ITTY,
-  }))
+  for (const [name, source] of Object.entries(APPS))
     it(`gives the answers that an application of ${name} gives in Node`, async () => {
       await load(name, source)
       const { default: app } = await import(join(root, `${name}.mjs`))
-      const form = new FormData()
-      form.append('file', new Blob(['content']), 'a.txt')
-      const gets = ['price/gr%C3%BCn?n=1', 'cookie', 'jwt', 'away', 'events', 'none'].map((path) => [path, {}])
-      const posts = Object.entries({ form, json: '{"a":[1]}' }).map(([path, body]) => [path, { method: 'POST', body }])
-      const compared = ['content-type', 'etag', 'location', 'set-cookie', 'access-control-allow-origin']
-      const seen = async (response) => [
-        response.status,
-        compared.map((one) => response.headers.get(one)),
-        await response.text(),
-      ]
-      for (const [path, given] of [...gets, ...posts, ['json', { method: 'OPTIONS' }]]) {
+      for (const [path, given] of REQUESTS) {
         const init = { ...given, headers: { name, cookie: 'c=3' } }
-        const expected = await seen(await app.fetch(new Request(`http://f/${path}`, init)))
-        expect(await seen(await call(path, init)), `${path} ${logs}`).to.deep.equal(expected)
+        const expected = await seenOf(await app.fetch(new Request(`http://f/${path}`, init)))
+        expect(await seenOf(await call(path, init)), `${path} ${logs}`).to.deep.equal(expected)
       }
     })
 

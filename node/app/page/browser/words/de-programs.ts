@@ -12,6 +12,10 @@ export const dePrograms = {
   Since: 'Seit',
   Output: 'Ausgabe',
   Programs: 'Programme',
+  Functions: 'Funktionen',
+  'A function is a script that answers web requests on every full node of the cell.':
+    'Eine Funktion ist ein Skript, das auf jedem vollen Knoten der Zelle Web-Anfragen beantwortet.',
+  Rights: 'Rechte',
   Agents: 'Agenten',
   Collectives: 'Kollektive',
   'An agent is a script that keeps its state and reacts to messages, events and timers.':

@@ -6,6 +6,7 @@ import { missing, noneYet, problem, Room } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import './agent.ts'
+import './functions.ts'
 import './jobs.ts'
 
 const STATES: Record<AgentRow['state'], string> = {
@@ -16,7 +17,7 @@ const STATES: Record<AgentRow['state'], string> = {
   unreachable: t('not reachable'),
 }
 
-/** The jobs, agents and collectives of the cell. */
+/** The jobs, functions, agents and collectives of the cell. */
 export default class ProgramsRoom extends Room {
   /** The collective whose members are listed, and the agent that is open. */
   #collective: string | undefined
@@ -46,6 +47,11 @@ export default class ProgramsRoom extends Room {
         <h2>${t('Jobs')}</h2>
         <p class="quiet">${t('A job runs a program once, in a sandbox on a node of the cell.')}</p>
         <job-list></job-list>
+      </section>
+      <section>
+        <h2>${t('Functions')}</h2>
+        <p class="quiet">${t('A function is a script that answers web requests on every full node of the cell.')}</p>
+        <function-list></function-list>
       </section>
       <section>
         <h2>${t('Agents')}</h2>
