@@ -45,7 +45,7 @@ async function rate(name: string, url: Pick<URL, 'port' | 'host'>): Promise<Figu
 async function flooded(cell: RealCell, leader: string, url: URL): Promise<Figure[]> {
   const writes = async () =>
     quantile(await repeated(1, () => cell.post(leader, 'kv/put', { key: 'a', value: 'b' })), 0.99)
-  const term = async () => (await cell.get(leader, 'status')).cell.term
+  const term = async () => (await cell.get(leader, 'status')).cells[0].term
   const calm = { name: 'cell write p99, calm', value: await writes(), unit: 'ms' }
   const before = await term()
   const [value] = await Promise.all([writes(), repeated(FLOODERS, () => visit(url, [200, 503]))])

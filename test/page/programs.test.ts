@@ -43,6 +43,7 @@ describe('the programs on the page', () => {
       'export default { fetch: ({ headers }) => (console.log(headers.get("name")), new Response("hello")) }',
     )
     await stage.did('one', ['function', 'deploy', 'greet', file])
+    await looking.page.getByRole('link', { name: 'Programs', exact: true }).click()
     const functions = looking.page.locator('function-list')
     await functions.getByRole('button', { name: 'greet' }).click()
     const { port, host } = new URL((await functions.getByRole('link').getAttribute('href'))!)

@@ -75,8 +75,8 @@ class Thread {
 
 /** Spreads requests over the threads of a runner process, which exists only while functions are in use. */
 export class Pool {
-  /** At a low priority, visitors cannot take the processor from the cell's consensus. */
-  readonly #runner = new Runner('low')
+  /** Visitors wait, so a busy machine must not starve the runner. Its few threads leave the node its share. */
+  readonly #runner = new Runner('normal')
   readonly #threads = new Set<Thread>()
   readonly #now: () => number
   #lastId = 0
