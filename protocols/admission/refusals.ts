@@ -77,7 +77,7 @@ export const REFUSALS = {
   ),
   E_TICKET_RIGHTS: refusal(
     'the ticket gives more than its issuer has',
-    'ask a node that has the right for a ticket',
+    'ask a node that has the right for a ticket; a new cell needs `found`, and `kairos member grant NODE issue` lets a node invite to its own cell',
     'only a full node with the right `issue` invites, for its own cell; a new cell needs the right `found`',
   ),
   E_TICKET_NOT_ISSUER: refusal(

@@ -54,5 +54,6 @@ export const register: Register = (program, io) => {
     'kairos invite --role light --allow signal.write kv.read:config/',
     'kairos invite --folder photos --as reader',
     'kairos invite --role full --for 2h --uses 3',
+    'kairos invite --cell beta --rights issue found',
   )
 }
