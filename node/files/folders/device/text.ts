@@ -32,7 +32,11 @@ function copyLines({ copies, cell }: FolderStatus): string[] {
   if (copies === null) return [`unknown, because the home cell ${cell} did not report them`]
   const hosts = copies.hosts.map(({ host, state, message }) => `${host}: ${state}${message && ` (${message})`}`)
   const none = 'no other operator keeps a copy; "kairos folder hosts" adds one'
-  return [`home cell ${cell}: complete on ${counted(copies.holders, 'node')}`, ...(hosts.length > 0 ? hosts : [none])]
+  const home =
+    copies.holders === 0
+      ? 'no node has confirmed a complete copy yet'
+      : `complete on ${counted(copies.holders, 'node')}`
+  return [`home cell ${cell}: ${home}`, ...(hosts.length > 0 ? hosts : [none])]
 }
 
 export function statusText(status: FolderStatus): string {

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import type { FolderAnswers, FolderRequest } from '../../../../protocols/folders/index.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { holds } from '../../../base/host/member-limit.ts'
@@ -130,10 +130,21 @@ async function commit(
     isHandedOver =
       tip !== undefined && pinOf(cell.tree, tip)?.allocations.includes(node.membership.self.peerId) !== true
     return tip !== undefined || head() === version
+  } catch (error) {
+    throw codeOf(error) === 'E_QUOTA' ? homeIsFull(node, error) : error
   } finally {
     if (isHandedOver) setTimeout(() => lease.release(), HANDOVER_MS).unref()
     else lease.release()
   }
+}
+
+/** The device shows this error, and must not take it for one of its own store. */
+function homeIsFull(node: NodeContext, cause: unknown): CodedError {
+  const { name } = node.membership.self
+  return new CodedError('E_QUOTA', `${name} of the home cell cannot store the changes: ${messageOf(cause)}`, {
+    hint: `make room or raise content.quota_bytes on ${name}, or move the largest new files out of the folder`,
+    cause,
+  })
 }
 
 /** @returns the delta that was claimed, or undefined if the head is no longer the base */
