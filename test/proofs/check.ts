@@ -49,6 +49,11 @@ function requireText(file: string, text: string, remedy: string): void {
   if (!readFileSync(file, 'utf8').includes(text)) throw new Error(`${file} no longer contains "${text}"; ${remedy}`)
 }
 
+/** Whether the source has this expression whole. `a > b` is not in a source that has only `a > b * 2`. */
+export function hasExpression(source: string, code: string): boolean {
+  return source.split(code).some((rest, at) => at > 0 && !/^(\w|\s+[-+*/|&?])/.test(rest))
+}
+
 /** @returns the first event that the model cannot explain, with the events before it */
 async function firstRejected(cwd: string, { steps }: Source, traces: readonly Event[][]) {
   for (const [at, events] of traces.entries()) {
@@ -59,7 +64,7 @@ async function firstRejected(cwd: string, { steps }: Source, traces: readonly Ev
       ...Array.from({ length: MAX_ARGS }, (_, index) => args[index] ?? 0),
     ])
     const report = await output('./pan', ['-n', '-E', '-w10', '-m100000'], { cwd, input: rows.flat().join(' ') })
-    const explained = report.match(/^explained /gm)?.length ?? 0
+    const explained = Math.max(0, ...[...report.matchAll(/^explained (\d+)/gm)].map(([, count]) => Number(count)))
     if (explained === events.length) continue
     const texts = events.slice(0, explained + 1).map(({ step, args, view }) => `${step}(${args.join()})=${view ?? ''}`)
     return { where: `seed ${at + 1}, event ${explained + 1}, ${texts.at(-1)}`, before: texts.slice(-40, -1).join(' ') }
@@ -90,7 +95,9 @@ async function validate(name: string, source: Source, model: Model, options: Opt
 /** Each claim echoes `holds:` or `fails:` before z3 looks for a counterexample. */
 export async function checkArithmetic(file: string): Promise<string[]> {
   const text = readFileSync(file, 'utf8')
-  for (const [, path, code] of text.matchAll(/^; code (\S+): (.*)/gm)) requireText(path!, code!, `update ${file}`)
+  for (const [, path, code] of text.matchAll(/^; code (\S+): (.*)/gm))
+    if (!hasExpression(readFileSync(path!, 'utf8'), code!))
+      throw new Error(`${path} no longer contains "${code}"; update ${file}`)
   const answers = [...(await output('z3', [file])).matchAll(/^((holds|fails): .*)\n(.*)/gm)]
   if (answers.length !== text.match(/\(check-sat\)/g)?.length)
     throw new Error(`z3 did not answer every claim of ${file}`)

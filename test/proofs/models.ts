@@ -69,6 +69,7 @@ export const MODELS: Readonly<Record<string, Model>> = {
     seeds: 12,
     mutants: [
       { file: 'node/files/folders/format/version.ts', from: '!continuesAccess(previous, next)', to: 'false' },
+      { file: 'node/files/folders/home/commands.ts', from: '?? null) !== was)', to: '?? null) === -1)' },
       {
         file: 'node/files/folders/device/sharing.ts',
         from: '[identityOf(), ...keyring.identities]',

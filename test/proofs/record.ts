@@ -13,6 +13,11 @@ registerHooks({
   },
 })
 
+// A trace must depend only on its seed, so the real code's time limits never run out, however slow the machine is.
+const { setTimeout: realTimeout } = globalThis
+Object.assign(globalThis, { setTimeout: () => realTimeout(() => {}, 0) })
+AbortSignal.timeout = () => new AbortController().signal
+
 const { Dice } = await import('../simulation/dice.ts')
 const { default: run } = (await import(`./runs/${name}.ts`)) as { default: Run }
 const traces: Event[][] = []

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { expect } from 'chai'
+import { hasExpression } from '../proofs/check.ts'
 import { verdictOf } from '../proofs/spin.ts'
 
 describe('npm run prove', () => {
@@ -13,6 +14,11 @@ describe('npm run prove', () => {
 
   it('names the models when it does not know one', () => {
     expect(prove('leese').stderr).to.include('no model named leese').and.include('lease|recovery')
+  })
+
+  it('does not take the beginning of a longer expression for a quoted threshold', () => {
+    const sources = ['a > b\n}', 'a > b * 2\n}', 'a > bc', 'a > b ||\n c', 'a >= b']
+    expect(sources.map((source) => hasExpression(source, 'a > b'))).to.eql([true, false, false, false, false])
   })
 
   it('fails a search that has hit a limit, although it found no error', () => {

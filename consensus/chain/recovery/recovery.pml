@@ -105,8 +105,8 @@ inline adopt(n) { /* fair step: n < 2 */
   !signing[n] && HEIGHT(followed[1 - n]) > HEIGHT(followed[n]) -> store(n, followed[1 - n])
 }
 
-/* The liar completes a statement itself, even one that both honest signers have given up. */
-inline offer(n, s) { /* step: n < 2, s < 24 */
+/* The liar completes a statement itself, even one that both honest signers have given up. 60 is 2 * TOP. */
+inline offer(n, s) { /* step: n < 2, s < 60 */
   !signing[n] && HEIGHT(s) > HEIGHT(followed[n]) && HAS_SIGNED(0, s) && HAS_SIGNED(1, s) -> store(n, s)
 }
 

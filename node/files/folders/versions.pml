@@ -1,5 +1,6 @@
 /*
- * The versions and keys of a folder: format/version.ts, format/access.ts, device/sharing.ts and home/commits.ts.
+ * The versions and keys of a folder: format/version.ts, format/access.ts, device/sharing.ts, home/commits.ts and
+ * home/commands.ts.
  * A device builds on the version that it read last. It may cheat, and may do so after it has lost its role.
  */
 #define SWAPS_ANY_HEAD (defect == 1)
