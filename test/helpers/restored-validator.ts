@@ -22,7 +22,10 @@ export function validatorOn(disk: { epochs: number; wal: number }) {
     get height() {
       return disk.wal
     },
-    append: async (height) => void (disk.wal = height),
+    async append(height) {
+      if (height < disk.wal) throw new Error('the log cannot go back')
+      disk.wal = height
+    },
     reports: async () => [],
   }
   const log = { warn() {}, error() {} }

@@ -198,7 +198,8 @@ export class Validating {
       log.warn('this node was restored from an older copy, and fetches what it signed since then', {})
     this.#hasForgotten = true
     if (!this.#isReleased) this.#isCatchingUp = true
-    if (record.state.validators.length > 1) await wal.append(height + 2, [])
+    // The log is further ahead if this node has signed a recovery meanwhile.
+    if (record.state.validators.length > 1 && wal.height < height + 2) await wal.append(height + 2, [])
   }
 
   /**

@@ -62,6 +62,30 @@ describe('a node whose directory was put back from an older copy', () => {
       await goOnTogether(four.slice(1))
       expect(await mesh.evidence('beta')).to.deep.equal([])
     })
+
+    it('names the recovery that continues a mesh of two, which cannot decide an epoch without it', async () => {
+      const two = ['alpha', 'beta']
+      await mesh.found(two, 300)
+      await Promise.all(two.map((name) => mesh.run(name)))
+      await mesh.reach(2, two)
+      await mesh.end('beta')
+      await copy(mesh.stage, 'beta')
+      const { height } = (await mesh.chain('alpha'))!
+      await mesh.run('beta')
+      await mesh.reach(height + 4, two)
+      await mesh.end('beta')
+      await putBack(mesh.stage, 'beta')
+      await mesh.run('beta')
+      await eventually('beta has all epochs, and names the remedy', async () => {
+        const [alpha, beta] = await Promise.all(two.map((name) => mesh.chain(name)))
+        return (
+          beta!.height >= alpha!.height && beta!.problem?.hint?.includes('each operator runs `kairos chain recover`')
+        )
+      })
+      for (const name of ['beta', 'alpha']) await mesh.stage.did(name, ['chain', 'recover'])
+      await mesh.reach((await mesh.chain('alpha'))!.height + 2, two)
+      expect(await mesh.evidence('alpha')).to.deep.equal([])
+    })
   })
 
   it('catches up with its cell, and says so', async () => {

@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import type { Change, MeshState, Recovery } from '../../../../consensus/chain/index.ts'
+import { isQuorum, totalPower, type Change, type MeshState, type Recovery } from '../../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
 import { strictKeyOf } from '../../../../protocols/admission/index.ts'
@@ -55,7 +55,8 @@ export class RecoveryOperations {
         without,
         this.#waiting.map(({ text }) => text),
       )
-    return recovery.isUndecided ? problems.undecided() : undefined
+    if (recovery.isUndecided) return problems.undecided()
+    return this.#withholdsQuorum ? problems.abstaining(this.#state) : undefined
   }
 
   /** A node that is not connected to the validators can tell only by the silence that the chain has halted. */
@@ -244,6 +245,14 @@ export class RecoveryOperations {
     return missingQuorum(this.#state, { ...naming, isConnected }) !== undefined
   }
 
+  /** Whether this validator skips the next epoch, because it has lost its log, although the others need its vote. */
+  get #withholdsQuorum(): boolean {
+    const { record, naming } = this.#init
+    const { height, validators } = this.#state
+    if (record.wal?.height !== height + 2 || validators.length < 2) return false
+    return !isQuorum(totalPower(validators.filter(({ key }) => !naming.isSelf(key))), totalPower(validators))
+  }
+
   /** Only a validator is sure to be connected to all other validators. */
   get #isHalted(): boolean {
     const { recovery, naming } = this.#init
@@ -299,7 +308,7 @@ export class RecoveryOperations {
       )
     if (recovery.isStalled && !this.#lacksQuorum) return
     const isRewind = without.length === 0 && this.#isAhead
-    if (recovery.mayVote && !this.#lacksQuorum && !this.#othersHavePledged && !isRewind)
+    if (recovery.mayVote && !this.#lacksQuorum && !this.#withholdsQuorum && !this.#othersHavePledged && !isRewind)
       throw refusal(
         'the chain is not halted: validators with more than two thirds of the power are connected',
         'a running chain removes an operator by a motion: `kairos validator move remove-operator CELL`',

@@ -13,6 +13,15 @@ describe('a validator that was restored from an older copy', () => {
       expect(validator.isVoting()).to.equal(true)
     })
 
+  it('goes on fetching epochs when a recovery has moved its log ahead', async () => {
+    const disk = { epochs: 1, wal: 1 }
+    const validator = validatorOn(disk)
+    await validator.fetch(true)
+    disk.wal = 20
+    await validator.fetch(false)
+    expect(disk).to.eql({ epochs: 3, wal: 20 })
+  })
+
   it('votes at once if no epoch has a signature that it does not know', async () => {
     const validator = validatorOn({ epochs: 0, wal: 1 })
     await validator.fetch(true, false, false)
