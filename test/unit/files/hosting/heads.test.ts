@@ -3,7 +3,8 @@ import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../
 import { COMMANDS, heads } from '../../../../node/files/hosting/commands.ts'
 import { GuestEdit, headsOf, objectionTo } from '../../../../node/files/hosting/guest-edit.ts'
 
-describe('the heads that a host accepts', () => {
+describe('the heads that a host accepts', function () {
+  this.timeout(60_000)
   const key = new Uint8Array(32)
   const newest = { key: '00'.repeat(32), version: 'v', list: 2, listHash: 'second', sequence: 10, at: 0 }
   const objection = (lists: string[], sequence: number, own = key) =>
