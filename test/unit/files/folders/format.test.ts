@@ -10,6 +10,7 @@ import { refuseFork } from '../../../../node/files/folders/device/recovery.ts'
 import * as format from '../../../../node/files/folders/format/index.ts'
 import { decodeListing } from '../../../../node/files/folders/format/listing.ts'
 import { getDirectory, putDirectory, putFile } from '../../../../node/files/folders/format/unixfs.ts'
+import { StaleContent } from '../../../../node/files/folders/sync/ports.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 
 const { checkSuccessor, identityOf, openAsNode, readVersion, Tree, writeAccess, writeVersion } = format
@@ -159,7 +160,7 @@ describe('a device that syncs a folder', () => {
     const early = await change()
     home.version = unshared.cid
     const parent = await vault.head(signal)
-    await assert.rejects(vault.commit(parent, [early], signal), { code: 'E_FOLDER_KEY' })
+    await assert.rejects(vault.commit(parent, [early], signal), StaleContent)
     const { root } = await vault.commit(parent, [await change()], signal)
     const [[, stored]] = await vault.list(root, signal)
     assert.equal(String(await Array.fromAsync(vault.read(stored, signal))), 'new')
