@@ -18,13 +18,20 @@ function refuse(message: string): never {
 
 function parse() {
   try {
-    return parseArgs({ allowPositionals: true, options: { large: { type: 'boolean' }, seeds: { type: 'string' } } })
+    return parseArgs({
+      allowPositionals: true,
+      options: { large: { type: 'boolean' }, seeds: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+    })
   } catch (error) {
     return refuse(`${messageOf(error)}\n${USAGE}`)
   }
 }
 
 const { values, positionals } = parse()
+if (values.help) {
+  console.log(USAGE)
+  process.exit(0)
+}
 const unknown = positionals.find((name) => !NAMES.includes(name))
 if (unknown !== undefined) refuse(`there is no model named ${unknown}\n${USAGE}`)
 if (!/^[1-9]\d*$/.test(values.seeds ?? '1')) refuse(`--seeds needs a whole number above 0\n${USAGE}`)

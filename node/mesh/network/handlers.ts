@@ -4,7 +4,7 @@ import { serve } from '../../base/http/serve.ts'
 import { agreedMembers } from './agreed-members.ts'
 import { checkNetwork } from './checks.ts'
 import { observeReach } from './metrics.ts'
-import { overviewOfPeers, pageOfPeers } from './peer-pages.ts'
+import { overviewOfPeers, pageOfPeers, requireKnownCell } from './peer-pages.ts'
 import * as route from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
@@ -19,7 +19,11 @@ export function create(node: NodeContext): RunningFeature {
       },
     },
     handlers: [
-      serve(route.listPeers, async ({ params }) => pageOfPeers(await operations.peers(), params)),
+      serve(route.listPeers, async ({ params }) => {
+        const peers = await operations.peers()
+        requireKnownCell(peers, node.membership.self.cell, params.cell)
+        return pageOfPeers(peers, params)
+      }),
       serve(route.showPeerOverview, async ({ params }) => overviewOfPeers(await operations.peers(), params)),
       serve(route.pingPeer, ({ params: { peer, count }, signal }) => operations.ping(peer, count, signal)),
       serve(route.connectPeer, ({ params, signal }) => operations.connect(params.address, signal)),

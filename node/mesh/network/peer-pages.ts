@@ -1,3 +1,4 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import type { PeerRow } from './schemas.ts'
@@ -42,6 +43,14 @@ export function overviewOfPeers<Row extends Pick<PeerRow, 'name' | 'cell' | 'rol
   const peers = [...new Set([...firsts, ...matching])].slice(0, limit)
   const cells = [...Map.groupBy(all, ({ cell }) => cell ?? '')].map(([cell, own]) => ({ cell, peers: own.length }))
   return { peers, total: matching.length, cells }
+}
+
+/** @throws {CodedError} E_INVALID_INPUT if a cell is named that is neither this node's nor that of a peer */
+export function requireKnownCell(peers: Pick<PeerRow, 'cell'>[], own: string, cell: string | undefined): void {
+  if (cell === undefined || cell === own || peers.some((peer) => peer.cell === cell)) return
+  throw new CodedError('E_INVALID_INPUT', `this node knows no member of the cell ${cell}`, {
+    hint: '`kairos peers` shows the cells',
+  })
 }
 
 /** Sums many peers by cell, and names those that stand out. */

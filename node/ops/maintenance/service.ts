@@ -1,5 +1,6 @@
 import { labelsOf, seats } from '../../../consensus/cell-state/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
 import { gather, proofOf } from './gather.ts'
@@ -17,7 +18,11 @@ const LEASES_EVERY_MS = 2000
 export function create(node: NodeContext): RunningFeature<Stability> {
   const stopped = new AbortController()
   const signer = new Signer(node, stopped.signal)
-  const gathered = (signal: AbortSignal) => gather(node, (nonce) => signer.sign(nonce, signal), signal)
+  const gathered = (signal: AbortSignal) => {
+    // Without this right every member would refuse to answer, and a healthy mesh would seem to be down.
+    requireRight(node.membership.self.allow, ['status.read'])
+    return gather(node, (nonce) => signer.sign(nonce, signal), signal)
+  }
   const stability: Stability = {
     askToStop: (question, signal) => askToStop(nodeSource(node, signal), question),
     release: (peer) => releaseLease(nodeSource(node, stopped.signal), peer),

@@ -1,9 +1,8 @@
 import { queryAll } from '../../../protocols/query/index.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
-import { MAX_LISTED_PEERS, peerIdOf, type Introduction } from '../../mesh/network/index.ts'
+import { MAX_LISTED_PEERS, peerIdOf, requireKnownCell, type Introduction } from '../../mesh/network/index.ts'
 import type { QueryParams, QueryRow, QueryTarget, QueryTopic } from './routes.ts'
 import { membersThrough, visit, walk } from './walk.ts'
 
@@ -26,10 +25,7 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   const hasSelf = 'all' in target && (cell === undefined || cell === membership.self.cell)
   const reach = network.isLarge ? declaredTable('queries')[what]?.inLargeMesh : undefined
   const known = await network.peers(cell === undefined ? {} : { cell })
-  if (cell !== undefined && !hasSelf && known.length === 0)
-    throw new CodedError('E_INVALID_INPUT', `this node knows no member of the cell ${cell}`, {
-      hint: '`kairos peers` shows the cells',
-    })
+  requireKnownCell(known, membership.self.cell, cell)
   const rows = known.filter(({ connected }) => connected || reach !== 'connected')
   const isWhole = network.isLarge && reach === undefined
   if ('all' in target && (isWhole || page !== undefined || (!network.isLarge && rows.length > MAX_LISTED_PEERS))) {

@@ -139,6 +139,7 @@ describe('limited members in a mesh of two cells', () => {
     const commands = {
       'content.read': ['cat', cid],
       'pin.write': ['pin', 'rm', cid],
+      'status.read': ['stable'],
       'kv.write:door': ['kv', 'put', 'door', 'open'],
       'topic.pub': ['topic', 'pub', 'door', 'open'],
       'signal.write:roof': ['signal', 'add', 'roof', '--push', '--level', '--slot', '1s'],

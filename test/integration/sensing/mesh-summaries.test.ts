@@ -33,6 +33,7 @@ describe('a mesh that switches to summaries by cell', () => {
     await Promise.all(['second', 'sensor'].map((name) => mesh.run(name, PATIENT)))
     earlier = await epochThat('lists three reports', ({ reports }) => reports === 3)
     await eventually('the second node votes', async () => (await mesh.chain('second'))?.role === 'validator')
+    await doctorSays('sensor', /no signal site, because the mesh has no summaries/)
     await mesh.setPolicy(['alpha', 'second', 'beta'], { summaries: true })
   })
   after(() => mesh.close())

@@ -18,7 +18,11 @@ const EXAMINED_EPOCHS = 3
 export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const { mesh, membership, coherence } = node
   const { height, policy, operators } = mesh.state
-  if (!hasSummaries(policy) || !coherence.isLive) return []
+  const isLight = membership.self.role === 'light'
+  if (!coherence.isLive)
+    return isLight ? [good(CHECK, 'this node is no signal site, because it has no signal `default`')] : []
+  if (!hasSummaries(policy))
+    return isLight ? [good(CHECK, 'this node is no signal site, because the mesh has no summaries')] : []
   if (!holds(membership.self.allow, SIGNAL_WRITERS))
     return [good(CHECK, 'this node is no signal site, because it lacks the right signal.write')]
   if (!mayBeSite(node)) return [good(CHECK, 'this node is no signal site, because of `power` or `phase.light_site`')]

@@ -1,5 +1,10 @@
 import { expect } from 'chai'
-import { overviewOfPeers, pageOfPeers, peerSumsText } from '../../../../node/mesh/network/peer-pages.ts'
+import {
+  overviewOfPeers,
+  pageOfPeers,
+  peerSumsText,
+  requireKnownCell,
+} from '../../../../node/mesh/network/peer-pages.ts'
 
 const crowd = (): any[] =>
   Array.from({ length: 10_000 }, (_, at) => ({
@@ -35,6 +40,12 @@ describe('peers: a mesh of 10,000 nodes', () => {
     expect(peers.every(({ score, role }) => score < 0 || role === 'full')).to.equal(true)
     expect([peers.length, total, cells.length, cells[0].peers]).to.eql([420, 10_000, 64, 157])
     expect(overviewOfPeers(crowd(), { limit: 420, search: 'node-7777' }).total).to.equal(1)
+  })
+
+  it('refuses a cell that it does not know, but not its own cell without peers', () => {
+    expect(() => requireKnownCell(crowd(), 'home', 'cell-64')).to.throw('knows no member of the cell cell-64')
+    for (const cell of ['home', 'cell-63', undefined])
+      expect(() => requireKnownCell(crowd(), 'home', cell)).not.to.throw()
   })
 
   it('sums the peers by cell and names the outliers', () => {
