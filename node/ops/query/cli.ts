@@ -94,6 +94,9 @@ function refuseForeign(params: Params, isSummed: boolean): void {
   const own = (declaredTable('queries')[what]?.params ?? []).map((name) => (name === 'cid' ? 'a CID' : `--${name}`))
   const foreign = Object.entries(given).find(([name, value]) => value !== undefined && !own.includes(name))
   if (foreign === undefined) return
-  const hint = own.length === 0 ? `${what} takes --peer and --all only` : `with ${what} go ${own.join(', ')}`
+  const hint =
+    own.length === 0
+      ? `${what} takes only the flags that choose members, such as --peer, --all, --cell and --nodes`
+      : `with ${what} go ${own.join(', ')}`
   throw new CodedError('E_USAGE', `${foreign[0]} says nothing about ${what}`, { hint })
 }
