@@ -1,7 +1,7 @@
 // Bundles the npm packages of a script. The script's own files stay as they are, so stack traces name their lines.
 import { createRequire } from 'node:module'
 import { dirname, join, posix, relative, resolve, sep } from 'node:path'
-import type { BuildFailure, BuildOptions, Plugin } from 'esbuild'
+import type { build as esbuild, BuildFailure, BuildOptions, Plugin } from 'esbuild'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Script } from './script.ts'
 
@@ -26,7 +26,7 @@ const OPTIONS = {
   logLevel: 'silent',
 } satisfies BuildOptions
 
-function loadEsbuild(path: string, { place, specifier }: PackageImport): typeof import('esbuild') {
+function loadEsbuild(path: string, { place, specifier }: PackageImport): { build: typeof esbuild } {
   for (const from of [resolve(path), import.meta.url]) {
     try {
       return createRequire(from)('esbuild')
