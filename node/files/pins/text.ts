@@ -12,7 +12,7 @@ import type {
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
-import { hostedCopyText } from './hosted-copies.ts'
+import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
 export function pinSummaryText({ agreed, pinned, underWay, failed }: PinSummary): string {
@@ -227,3 +227,16 @@ export function planText({ moves, short, more, names }: RepairPlanDocument & Nam
     ),
   ].join('')
 }
+
+/** For example `at beta: held, proven 3h ago`. */
+function hostedCopyText({ host, state, message, proven, fault }: HostedCopy, now: number): string {
+  const ago = (time: string): string => `${humanDuration(Math.max(0, now - Date.parse(time)) / 1000)} ago`
+  const parts = [
+    `at ${host}: ${state}`,
+    message === '' ? '' : ` (${message})`,
+    proven === null ? '' : `, proven ${ago(proven)}`,
+    fault === null || fault.message === message ? '' : `; ${ago(fault.at)}, ${fault.message}`,
+  ]
+  return printable(parts.join(''))
+}
+

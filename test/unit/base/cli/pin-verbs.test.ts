@@ -210,6 +210,7 @@ describe('verbs of pins', () => {
     expect((await run('pin plan')).stdout).to.contain('lost')
     expect(calls).to.deep.equal([
       `pins.remove "${FAKE_CID}"`,
+      `pins.get "${FAKE_CID}"`,
       `pins.update "${FAKE_CID}" "${FAKE_CID}" {"keep":true}`,
       'pins.recover  {"local":true}',
       'pins.plan',

@@ -140,6 +140,7 @@ describe('API of pins', () => {
     await get(`/pins/status?path=${FAKE_CID}&local=true`)
     expect(operations.calls).to.deep.equal([
       `pins.remove "${FAKE_CID}"`,
+      `pins.get "${FAKE_CID}"`,
       `pins.update "${FAKE_CID}" "${FAKE_CID}" {"keep":true}`,
       'pins.recover  {"local":true}',
       `pins.verify "${FAKE_CID}" {"repair":true}`,
