@@ -239,4 +239,3 @@ function hostedCopyText({ host, state, message, proven, fault }: HostedCopy, now
   ]
   return printable(parts.join(''))
 }
-
