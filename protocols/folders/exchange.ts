@@ -51,5 +51,12 @@ export const FOLDERS: Protocol<FolderRequest> = {
 }
 
 /** An answer is a map whose one key is the request's `op`. */
-export const folderAnswerCodec = defineCodec('folder answer', MAX_ANSWER_BYTES, z.strictObject(answers).partial())
+export const folderAnswerCodec = defineCodec(
+  'folder answer',
+  MAX_ANSWER_BYTES,
+  z
+    .strictObject(answers)
+    .partial()
+    .refine((answer) => Object.keys(answer).length === 1),
+)
 export const foldersCodecs = [FOLDERS.requests, folderAnswerCodec] as const
