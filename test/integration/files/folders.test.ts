@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { hash, randomBytes } from 'node:crypto'
-import { mkdir, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import { ROOT } from '../../helpers/kairos.ts'
+import { BIN, ROOT } from '../../helpers/kairos.ts'
 import { Operators } from '../../helpers/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { runAsTyped } from '../../helpers/shell-pages.ts'
@@ -90,6 +90,16 @@ describe('a private folder', function () {
     assert.ok(findings.includes('skips 1 file') && !findings.includes(PLANTED))
     await rm(path('Photos', `${PLANTED}-link`))
     assert.equal((await reaches('desk', 'in sync')).files, Object.keys(FILES).length)
+  })
+
+  it('refuses to write the recovery key into the folder that it opens', async function () {
+    if (process.platform !== 'linux') this.skip()
+    await mkdir(path('Notes'))
+    const key = await open(path('Notes', 'notes.key'), 'w')
+    const words = [BIN, '--path', path('desk'), 'folder', 'add', path('Notes')]
+    const { stderr } = spawnSync(process.execPath, words, { stdio: ['ignore', key.fd, 'pipe'] })
+    await key.close()
+    assert.match(String(stderr), /E_FOLDER_PATH: the recovery key would be written into the folder/)
   })
 
   it('refuses directories that overlap a folder or the node, and nodes that it is not shared with', async () => {

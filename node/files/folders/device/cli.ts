@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, readlink, realpath } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
 import type { Command } from 'commander'
@@ -10,6 +10,7 @@ import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
 import { EXIT, type ExitCode } from '../../../base/host/error-kinds.ts'
+import { isWithin } from './paths.ts'
 import * as routes from './routes.ts'
 import { extractedText, foldersText, membersText, statusText } from './text.ts'
 
@@ -18,6 +19,17 @@ const absolute = async <T extends { directory: string }>(given: T): Promise<T> =
   directory: resolve(given.directory),
 })
 const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.length > 0 ? EXIT.error : EXIT.ok)
+
+/** A recovery key inside its folder would be sent to every reader. Only Linux tells where the output goes. */
+async function keyStaysOutside<T extends { directory: string }>(given: T): Promise<T> {
+  const [output, directory] = await Promise.all([readlink('/proc/self/fd/1'), realpath(given.directory)]).catch(
+    () => [],
+  )
+  if (output?.startsWith('/') !== true || !isWithin(output, directory!)) return given
+  throw new CodedError('E_FOLDER_PATH', `the recovery key would be written into the folder itself, to ${output}`, {
+    hint: 'redirect the output to a file outside the folder',
+  })
+}
 
 async function readKey(io: Io, file: string): Promise<string> {
   if (file.toUpperCase().startsWith('AGE-SECRET-KEY-'))
@@ -39,7 +51,7 @@ function syncVerbs(folder: Command, io: Io): void {
     flags: { with: { value: 'cells' } },
     description: 'make a directory an encrypted folder, and print its recovery key once',
     examples: ['kairos folder add ~/Photos --with beta', 'kairos folder add ~/Photos --with beta > photos.key'],
-    meant: absolute,
+    meant: (given) => absolute(given).then(keyStaysOutside),
     text({ name, directory, recoveryKey, warnings }) {
       for (const line of warnings) io.note(printable(line))
       advise(io, printable(`${directory} is now the folder ${name}. Follow it with \`kairos folder status ${name}\`.`))
