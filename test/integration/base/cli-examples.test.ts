@@ -42,7 +42,7 @@ const ELSEWHERE = [
 ]
 /** The fake node has none of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
 const ON_DEMAND_VERBS = FEATURES.flatMap(({ onDemand, verbs = {} }) => (onDemand ? Object.keys(verbs) : []))
-const ON_DEMAND_FLAGS = / --(public|outside|stolen)\b/
+const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with)\b/
 
 const needsRealNode = ({ verb, line }: Example): boolean =>
   ELSEWHERE.some((start) => line.startsWith(start)) ||

@@ -169,6 +169,9 @@ describe('fetching blocks from members', () => {
     const small = await startNode({ limits: { quotaBytes: 2 * MIB } })
     const holder = await serve(blocks)
     await connect(small.libp2p, holder.libp2p)
+    // Without a lease, the store would make room by dropping the blocks that have come.
+    const lease = small.content.local.hold()
+    for (const { cid } of blocks) await lease.add(cid)
     const get = small.content.fetching({ holders: [holder.peer] })
     const codes = await Promise.all(blocks.map(({ cid }) => codeThrown(() => get(cid, signal)).catch(() => 'came')))
     expect(codes.sort()).to.deep.equal(['E_QUOTA', 'E_QUOTA', 'came', 'came'])
