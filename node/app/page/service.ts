@@ -1,13 +1,14 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { preview } from '../../base/http/preview.ts'
 import { Reply } from '../../base/http/reply.ts'
 import { noRoute } from '../../base/http/router.ts'
 import { json } from '../../base/http/answer.ts'
 import { bearerOf, type Admit, type Caller } from '../../base/http/caller.ts'
 import { isAccepted } from '../../base/http/media-type.ts'
-import { serve } from '../../base/http/serve.ts'
+import { serve, type Call } from '../../base/http/serve.ts'
+import type { ContentOperations } from '../../files/content/index.ts'
 import { pageFile } from './files.ts'
-import { preview } from './preview.ts'
 import * as route from './routes.ts'
 import { Sessions, type Right } from './sessions.ts'
 
@@ -23,7 +24,7 @@ export function create({ clock, membership, config, store, admit, operations }: 
         return pageFile('index.html', header)
       }),
       serve(route.showPageFile, ({ params: { rest }, header }) => pageFile(rest, header)),
-      serve(route.showPreview, (call) => preview(operations.content, call)),
+      serve(route.showPreview, (call) => previewContent(operations.content, call)),
       serve(route.makeCode, ({ params: { right, expiresInSeconds }, header }) => {
         const until = clock.system() + expiresInSeconds * 1000
         const origin = `${isSecure ? 'https' : 'http'}://${header('host')}`
@@ -43,6 +44,16 @@ export function create({ clock, membership, config, store, admit, operations }: 
       }),
     ],
   }
+}
+
+/** The file is read by its CID, because a name may meanwhile move to a file of another length. */
+export async function previewContent(
+  content: Pick<ContentOperations, 'cat' | 'stat'>,
+  call: Call<{ path: string }>,
+): Promise<Reply> {
+  const { params, signal } = call
+  const { cid, size } = await content.stat(params.path, signal, { shallow: true })
+  return preview(call, { size, version: cid, read: (offset, length) => content.cat(cid, { offset, length }, signal) })
 }
 
 /** A code is good for signing in, and for nothing else. */

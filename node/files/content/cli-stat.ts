@@ -10,7 +10,7 @@ export const register: Register = (program, io) => {
     name: 'stat',
     arguments: ['path'],
     flags: { path: { value: 'cid' } },
-    meant: async ({ path }, client) => ({ path: await contentMeant(client, path) }),
+    meant: async (given, client) => ({ ...given, path: await contentMeant(client, given.path) }),
     description: 'show the size and type of a CID or CID/path',
     examples: ['kairos stat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'],
     text: describe,

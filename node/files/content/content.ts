@@ -291,10 +291,10 @@ class ContentService implements Content {
     yield* coded(signal, this.#read(path, signal, list))
   }
 
-  async stat(path: string, signal: AbortSignal): Promise<StatDocument> {
+  async stat(path: string, signal: AbortSignal, { shallow = false } = {}): Promise<StatDocument> {
     try {
       const { cid, tree } = await this.#resolve(path, signal)
-      return await statDag(cid, tree)
+      return await statDag(cid, tree, shallow)
     } catch (error) {
       throw inOurCodes(signal, error)
     }

@@ -27,12 +27,12 @@ export function create(node: NodeContext): RunningFeature {
         return call.params.public ? addPublic(node, call.params.pin, add) : add()
       }),
       serve(route.readContent, ({ params: { path, ...range }, signal }) => content.cat(path, range, signal)),
-      serve(route.getContent, ({ params: { path, car }, signal }) => {
+      serve(route.getContent, ({ params: { path, car, name }, signal }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal) }
-        return { type: TAR_TYPE, chunks: writeTar(asTarEntries(content.walk(path, signal), path)) }
+        return { type: TAR_TYPE, chunks: writeTar(asTarEntries(content.walk(path, signal), path, name)) }
       }),
       serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
-      serve(route.statContent, ({ params, signal }) => content.stat(params.path, signal)),
+      serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),
       serve(route.showRepo, async () => ({ ...(await repo.stat()), beside: await beside() })),
       serve(route.collectGarbage, ({ signal }) => repo.gc(signal)),
       serve(route.verifyRepo, ({ params: { repair }, signal }) => repo.verify({ repair }, signal)),
@@ -79,12 +79,18 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
 }
 
 /** Names start with the root's own, as in kubo: the last part of what was asked for. */
-async function* asTarEntries(entries: AsyncIterable<WalkEntry>, asked: string): AsyncIterable<TarEntry> {
+async function* asTarEntries(
+  entries: AsyncIterable<WalkEntry>,
+  asked: string,
+  given?: string,
+): AsyncIterable<TarEntry> {
   const name =
+    given ??
     asked
       .replace(/^@/, '')
       .split('/')
-      .findLast((part) => part !== '') ?? asked
+      .findLast((part) => part !== '') ??
+    asked
   let root: string | undefined
   for await (const entry of entries) {
     root ??= entry.path

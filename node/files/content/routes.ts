@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
-import { nothing, cidPath as path } from '../../base/http/shapes.ts'
+import { lineOfText, nothing, cidPath as path } from '../../base/http/shapes.ts'
 import { gcRow, lsRow, repoStatDocument, statDocument, verifyRow } from './schemas.ts'
 
 const onePath = z.strictObject({ path })
@@ -24,7 +24,14 @@ export const getContent = defineRoute({
   action: 'content.read',
   resources: ({ path }) => [path],
   summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
-  params: z.strictObject({ path, car: z.boolean().default(false) }),
+  params: z.strictObject({
+    path,
+    car: z.boolean().default(false),
+    name: lineOfText(255)
+      .regex(/^(?!\.\.?$)[^/\\]+$/, 'give the name of one file or directory')
+      .exactOptional()
+      .describe('The name of the root in the tar archive; the default is the end of the path'),
+  }),
   answers: { bytes: [TAR_TYPE, CAR_TYPE] },
 })
 
@@ -46,7 +53,13 @@ export const statContent = defineRoute({
   action: 'content.read',
   resources: ({ path }) => [path],
   summary: 'Returns the size and type of a CID’s content.',
-  params: onePath,
+  params: z.strictObject({
+    path,
+    shallow: z
+      .boolean()
+      .exactOptional()
+      .describe('Read only the root block; `dagSize` is then what it states, and `blocks` counts it and its links'),
+  }),
   answers: { document: statDocument },
 })
 

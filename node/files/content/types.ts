@@ -121,7 +121,8 @@ export interface ContentOperations {
   /** A CARv1 of the whole DAG. */
   car(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
   ls(path: string, signal: AbortSignal): AsyncIterable<LsRow>
-  stat(path: string, signal: AbortSignal): Promise<StatDocument>
+  /** With `shallow` only the root block is read, and its links count with the sizes that it states. */
+  stat(path: string, signal: AbortSignal, options?: { shallow?: boolean }): Promise<StatDocument>
 }
 
 export interface AddEntry {

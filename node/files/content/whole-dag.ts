@@ -96,7 +96,7 @@ function withHint(error: unknown, hint: string): unknown {
  * What a path is and how large the DAG below it: distinct blocks and their bytes. Leaves of files
  * are not fetched for it: their sizes are those that their parents state.
  */
-export async function statDag(root: CID, options: TreeOptions): Promise<StatDocument> {
+export async function statDag(root: CID, options: TreeOptions, shallow: boolean): Promise<StatDocument> {
   const bytes = await options.get(root, options.signal)
   const node = decodeNode(root, bytes)
   const size = 'size' in node ? node.size : 0
@@ -112,7 +112,7 @@ export async function statDag(root: CID, options: TreeOptions): Promise<StatDocu
   const visit: Visitor<undefined, never> = (bytes, { cid }) => {
     if (!count(cid, bytes.byteLength) || cid.code !== dagPb.code) return { output: [], children: [] }
     const inner = dagPb.decode(bytes).Links.filter((link) => {
-      if (link.Hash.code === raw.code && link.Tsize !== undefined) count(link.Hash, link.Tsize)
+      if (shallow || (link.Hash.code === raw.code && link.Tsize !== undefined)) count(link.Hash, link.Tsize ?? 0)
       else return !seen.has(keyOf(link.Hash.bytes))
       return false
     })

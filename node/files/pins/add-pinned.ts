@@ -33,7 +33,7 @@ export function pinningContent(
     walk: (path, signal) => content.walk(path, signal),
     car: (path, signal) => content.car(path, signal),
     ls: (path, signal) => content.ls(path, signal),
-    stat: (path, signal) => content.stat(path, signal),
+    stat: (path, signal, options) => content.stat(path, signal, options),
   }
 }
 

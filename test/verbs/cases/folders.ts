@@ -33,6 +33,14 @@ async function unhosted(s) {
   return [await s.file(), '--key', await s.file(await s.did('folder', 'add', path))]
 }
 
+async function conflicted(s) {
+  const path = await directory(s)
+  await writeFile(join(path, 'note.conflict-two-1a2b3c4d'), 'other text')
+  await s.did('folder', 'add', path)
+  await s.did('folder', 'status', basename(path), '--wait')
+  return [basename(path), 'note.conflict-two-1a2b3c4d', '--keep', 'both']
+}
+
 export const CASES: Cases = {
   'folder add': { args: async (s) => [await directory(s)], says: /^AGE-SECRET-KEY-1/m, has: 'recoveryKey' },
   'folder join': { args: left, says: /now syncs/, has: 'directory' },
@@ -41,6 +49,7 @@ export const CASES: Cases = {
   'folder history': { args: added, says: /baf/, has: 'versions' },
   'folder restore': { args: async (s) => [...(await added(s)), '--to', await s.file()], says: /1 file/, has: 'files' },
   'folder recover': { args: unhosted, says: /no host that answered/, has: false, codes: [8] },
+  'folder settle': { args: conflicted, says: /now note \(two\)/, has: 'copy' },
   'folder pause': { args: added, says: /is paused/, has: 'state' },
   'folder resume': { args: added, says: /is resumed/, has: 'state' },
   'folder share': { args: async (s) => [...(await added(s)), 'two'], says: /two +writer/, has: 'members' },

@@ -90,6 +90,16 @@ function syncVerbs(folder: Command, io: Io): void {
   })
 }
 
+function settleVerb(folder: Command, io: Io): void {
+  routeVerb(folder, io, routes.settleConflict, {
+    name: 'settle',
+    arguments: ['name', 'path'],
+    description: 'settle a conflict by keeping the original, the conflict copy, or both',
+    examples: ['kairos folder settle photos report.conflict-laptop-1a2b3c4d.txt --keep both'],
+    text: ({ copy }) => printable(copy === null ? 'the copy is deleted' : `the copy is now ${copy}`),
+  })
+}
+
 function statusVerb(folder: Command, io: Io): void {
   const command = folder
     .command('status')
@@ -198,6 +208,7 @@ export const register: Register = (program, io) => {
   examples(folder, 'kairos folder add ~/Photos --with beta', 'kairos folder status photos')
   syncVerbs(folder, io)
   statusVerb(folder, io)
+  settleVerb(folder, io)
   readVerbs(folder, io)
   shareVerbs(folder, io)
 }

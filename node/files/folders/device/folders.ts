@@ -83,6 +83,15 @@ export class Folders {
     return { name: folder.record.name, id: folder.record.id, vault: folder.vault }
   }
 
+  /** Lists the folders that are shared with this node, and that it does not sync. */
+  async offers(everywhere: boolean, signal: AbortSignal) {
+    const { cell } = this.device.node.membership.self
+    const silent: string[] = []
+    const found = await this.#sharedIn([cell, ...(everywhere ? this.#otherCells() : [])], silent, signal)
+    const offers = found.filter(({ id }) => this.local(id) === undefined)
+    return { offers: offers.map(({ name, id, vault }) => ({ name, id, cell: vault.address.cell })), silent }
+  }
+
   /** Returns the free space that each host allows. A light node cannot ask, and learns of a refusal from the status. */
   async allowances(hosts: readonly string[], signal: AbortSignal): Promise<[place: string, freeBytes: number][]> {
     const { node } = this.device
@@ -200,23 +209,30 @@ export class Folders {
     return (await Promise.all((await this.device.home.list(cell, signal)).map(open))).flat()
   }
 
-  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found & { silent: string[] }> {
-    const { membership } = this.device.node
-    const { self } = membership
-    const matching = async (where: string): Promise<Found[]> =>
-      (await this.#shared(where, signal)).filter((folder) => isCalled(folder, name))
-    let found = await matching(cell ?? self.cell)
-    const silent: string[] = []
-    const ask = (other: string): Promise<Found[]> =>
-      matching(other).catch((error: unknown) => {
-        if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.push(other)
+  /** @param silent - receives the cells that did not answer */
+  async #sharedIn(cells: readonly string[], silent: string[], signal: AbortSignal): Promise<Found[]> {
+    const ask = (cell: string): Promise<Found[]> =>
+      this.#shared(cell, signal).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_MEMBER_OUTDATED') silent.push(cell)
         return []
       })
-    if (found.length === 0 && cell === undefined) {
-      const others = new Set(Array.from(membership.members(), (member) => member.cell))
-      others.delete(self.cell)
-      found = (await Promise.all(Array.from(others, ask))).flat()
-    }
+    return (await Promise.all(cells.map(ask))).flat()
+  }
+
+  #otherCells(): string[] {
+    const { membership } = this.device.node
+    const cells = new Set(Array.from(membership.members(), (member) => member.cell))
+    cells.delete(membership.self.cell)
+    return [...cells]
+  }
+
+  async #discover(name: string, cell: string | undefined, signal: AbortSignal): Promise<Found & { silent: string[] }> {
+    const { self } = this.device.node.membership
+    const matches = (folder: Found): boolean => isCalled(folder, name)
+    let found = (await this.#shared(cell ?? self.cell, signal)).filter(matches)
+    const silent: string[] = []
+    if (found.length === 0 && cell === undefined)
+      found = (await this.#sharedIn(this.#otherCells(), silent, signal)).filter(matches)
     if (found.length === 1) return { ...found[0]!, silent }
     const choices = found.map(({ id, vault }) => `${id.slice(0, 12)} (cell ${vault.address.cell})`)
     if (found.length > 1)

@@ -119,9 +119,10 @@ export class Joined {
     return isUnproven ? { ...status, state: 'syncing' } : status
   }
 
-  row({ state, reason, version, files, bytes, pending }: SyncStatus = this.status()): FolderRow {
+  row({ state, reason, version, files, bytes, pending, conflicts }: SyncStatus = this.status()): FolderRow {
     const { id, cell, name, directory } = this.record
-    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, files, bytes, pending }
+    const counts = { files, bytes, pending, conflictCopies: conflicts.length }
+    return { name, id, cell, directory, state, reason: reason ?? null, version: version ?? null, ...counts }
   }
 
   /** Events reach the journal, so they hold only the id, and mark trouble and its end rather than every save. */

@@ -3,7 +3,7 @@
  * who can read a folder, have no action: only the node's owner may call them.
  */
 import { z } from 'zod'
-import { defineRoute } from '../../../base/http/route.ts'
+import { BYTES_TYPE, defineRoute, TAR_TYPE } from '../../../base/http/route.ts'
 import { nothing } from '../../../base/http/shapes.ts'
 
 const name = z.string().min(1).max(64).describe('The name or id of the folder')
@@ -25,6 +25,7 @@ const folder = named
     files: z.number(),
     bytes: z.number(),
     pending: z.object({ files: z.number(), bytes: z.number() }),
+    conflictCopies: z.number(),
   })
   .meta({ id: 'Folder' })
 const member = z.object({ peerId: z.string(), name: z.string().nullable(), role })
@@ -79,6 +80,78 @@ export const folderHistory = defineRoute({
   summary: 'The versions of a folder that can be restored, newest first, and at most 1000.',
   params: z.strictObject({ name, at: at.describe('List the versions up to this age or date, such as 3d') }),
   answers: { document: named.extend({ versions: z.array(z.object({ version: z.string(), at: z.string() })) }) },
+})
+
+const inFolder = z.string().max(4096).describe('A path in the folder')
+const entry = z.object({
+  name: z.string(),
+  type: z.enum(['file', 'directory']),
+  size: z.number().describe('Bytes; for a directory, those of all files below it'),
+  modified: z.string().nullable(),
+})
+const listing = entry
+  .extend({
+    location: z.string().describe('The absolute path on the machine of the node'),
+    entries: z.array(entry).describe('The first 10,000 entries of a directory'),
+    total: z.number(),
+  })
+  .meta({ id: 'FolderListing' })
+export type FolderEntry = z.output<typeof entry>
+export type FolderListing = z.output<typeof listing>
+
+export const listFolderFiles = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders/{name}/files',
+  policy: 'read',
+  action: 'folder.read',
+  ...byName,
+  summary: 'Describes a file or a directory of a folder on this device, and lists what the directory holds.',
+  params: z.strictObject({ name, path: inFolder.default('') }),
+  answers: { document: listing },
+})
+
+export const readFolderFiles = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folders/{name}/content',
+  policy: 'admin',
+  isUnnoted: true,
+  summary: 'Returns a file of a folder on this device, or a directory as a tar archive. A file supports Range.',
+  params: z.strictObject({ name, path: inFolder.default('') }),
+  answers: { bytes: [BYTES_TYPE, TAR_TYPE, 'text/plain; charset=utf-8', 'image/*', 'audio/*', 'video/*'] },
+})
+
+const keep = z.enum(['original', 'copy', 'both'])
+export type Settlement = z.output<typeof keep>
+
+export const settleConflict = defineRoute({
+  method: 'POST',
+  path: '/api/v1/folders/{name}/settle',
+  policy: 'admin',
+  subject: [],
+  summary: 'Deletes a conflict copy, puts it in the place of the original, or gives it an ordinary name.',
+  params: z.strictObject({
+    name,
+    path: inFolder.min(1).describe('The path of the conflict copy in the folder'),
+    keep: keep.describe('Which file to keep'),
+  }),
+  answers: {
+    document: z.object({ copy: z.string().nullable().describe('The new path of the copy; null if deleted') }),
+  },
+})
+
+export const listFolderOffers = defineRoute({
+  method: 'GET',
+  path: '/api/v1/folder-offers',
+  policy: 'admin',
+  isUnnoted: true,
+  summary: 'The folders that are shared with this node, and that it does not sync yet.',
+  params: z.strictObject({ everywhere: z.boolean().optional().describe('Also ask the cells of other operators') }),
+  answers: {
+    document: z.object({
+      offers: z.array(named.extend({ cell: z.string() })),
+      silent: z.array(z.string()).describe('The cells that did not answer'),
+    }),
+  },
 })
 
 export const addFolder = defineRoute({

@@ -4,8 +4,10 @@ import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import type { Member } from '../format/index.ts'
 import { folderHome } from '../home/feature.ts'
+import { listFiles, sendFiles, settle } from './browse.ts'
 import { Folders } from './folders.ts'
 import { checkFolder, measureFolders } from './health.ts'
+import { pathInFolder } from './paths.ts'
 import { recover, restore, timeOf } from './recovery.ts'
 import * as routes from './routes.ts'
 import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
@@ -47,6 +49,26 @@ function reading(folders: Folders): Handler[] {
     }),
     serve(routes.restoreFolder, ({ params, signal }) => restore(folders, params, signal)),
     serve(routes.recoverFolder, ({ params, signal }) => recover(node, params, signal)),
+  ]
+}
+
+function browsing(folders: Folders): Handler[] {
+  return [
+    serve(routes.listFolderFiles, ({ params, caller }) => {
+      const folder = folders.require(params.name)
+      demand(caller, 'folder.read', folder.record.name)
+      return listFiles(folder, params.path)
+    }),
+    serve(routes.readFolderFiles, (call) => sendFiles(folders.require(call.params.name), call)),
+    serve(routes.settleConflict, async ({ params, signal }) => {
+      const folder = folders.require(params.name)
+      // Syncing first puts both files into a version, from which the one that is given up can be restored.
+      await folder.scanned(briefly(signal))
+      const copy = await settle(folder, await pathInFolder(folder.record.directory, params.path), params.keep)
+      await folder.scanned(briefly(signal))
+      return { copy }
+    }),
+    serve(routes.listFolderOffers, ({ params, signal }) => folders.offers(params.everywhere === true, signal)),
   ]
 }
 
@@ -110,7 +132,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       share: async (id, peerId, role, signal) =>
         setRole(node, (await folders.find(id, signal)).vault, { peerId, role }, signal),
     },
-    handlers: [...reading(folders), ...changing(folders)],
+    handlers: [...reading(folders), ...browsing(folders), ...changing(folders)],
     checks: () => Array.from(folders.joined, checkFolder),
   }
 }

@@ -4,7 +4,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { realDisk, reasonOf } from './disk.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
-import { StaleContent, type FolderSync, type SyncOptions, type SyncStatus } from './ports.ts'
+import { StaleContent, type FolderSync, type KnownFiles, type SyncOptions, type SyncStatus } from './ports.ts'
 
 /** A round starts when the disk has been quiet for a moment, or has been busy for a second. */
 const QUIET_MS = 200
@@ -59,7 +59,7 @@ class Loop implements FolderSync {
     const { folder, skipped, transfer, version } = this.#merger
     const { paused } = folder.index.notes
     const reason = paused === null ? this.#failure : PAUSES[paused]
-    const known = this.#isIdle() && folder.local.size === 0 ? folder.index.base : folder.local
+    const known = this.known()
     return {
       state: this.#state(),
       ...(reason === undefined ? {} : { reason }),
@@ -70,6 +70,11 @@ class Loop implements FolderSync {
       conflicts: [...folder.conflicts].sort(),
       skipped,
     }
+  }
+
+  known(): KnownFiles {
+    const { folder } = this.#merger
+    return this.#isIdle() && folder.local.size === 0 ? folder.index.base : folder.local
   }
 
   wake(): void {

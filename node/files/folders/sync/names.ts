@@ -15,7 +15,7 @@ export const TOO_WIDE = 'the directory has more than 50,000 entries'
 export const TOO_DEEP = 'it is more than 64 levels deep'
 
 const MAX_NAME_BYTES = 255
-const CONFLICT = /\.conflict-[\w-]+-[0-9a-f]{8}(-\d+)?(\.[^./]*)?$/
+const CONFLICT = /\.conflict-([\w-]+)-[0-9a-f]{8}(?:-\d+)?(\.[^./]*)?$/
 const NOT_ON_WINDOWS = /[\\:*?"<>|]|[. ]$|~\d|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i
 
 export const isTooDeep = (path: string): boolean => path.split('/').length > MAX_DEPTH
@@ -54,4 +54,15 @@ export function conflictPath(path: string, device: string, hash: string, attempt
   const stem = Array.from(name.slice(0, name.length - extension.length))
   while (Buffer.byteLength(stem.join('') + ending) > MAX_NAME_BYTES) stem.pop()
   return childOf(parentOf(path), stem.join('') + ending)
+}
+
+/** Takes the name of a conflict copy apart. The original is called `stem + extension`, unless the stem was shortened. */
+export function conflictOf(path: string) {
+  const name = nameOf(path)
+  const found = CONFLICT.exec(name)
+  if (found === null) return undefined
+  const [, device = '', extension = ''] = found
+  // The character that did not fit had up to four bytes.
+  const isShortened = Buffer.byteLength(name) > MAX_NAME_BYTES - 4
+  return { stem: name.slice(0, found.index), device, extension, isShortened }
 }

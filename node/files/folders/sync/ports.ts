@@ -1,5 +1,7 @@
 /** The interfaces between the sync loop and stored versions. A path is relative to the folder, with `/` between names. */
 
+import type { LocalEntry, Tree } from './tree.ts'
+
 export interface StoredFile {
   kind: 'file'
   /** Whatever the store needs to read the content again. The loop never looks into it. */
@@ -100,8 +102,12 @@ export interface SyncStatus {
   skipped: Skipped[]
 }
 
+export type KnownFiles = Pick<Tree<LocalEntry>, 'get' | 'children' | 'files' | 'bytes'>
+
 export interface FolderSync {
   status(): SyncStatus
+  /** What the last scan found in the directory. */
+  known(): KnownFiles
   /** Tells the loop that the head may have changed, or that the home cell can be reached again. */
   wake(): void
   /** Scans the whole folder, merges, and returns the status after that. */

@@ -4,7 +4,8 @@ import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { buildPage } from '../../../../bootstrap/page.js'
 import { CORE_ROUTES } from '../../../helpers/routes.ts'
-import { preview, rangeOf, typeOf } from '../../../../node/app/page/preview.ts'
+import { previewContent } from '../../../../node/app/page/service.ts'
+import { rangeOf, typeOf } from '../../../../node/base/http/preview.ts'
 import type { Api } from '../../../../node/base/http/server.ts'
 import { fakeOperations } from '../../../helpers/fake-operations.ts'
 import { ask, startApi, type Answer } from '../../../helpers/start-api.ts'
@@ -158,7 +159,7 @@ describe('previews', () => {
       },
     }
     const call = { params: { path: '@name' }, header: () => undefined }
-    const { headers, body } = await preview(content, call as unknown as Parameters<typeof preview>[1])
+    const { headers, body } = await previewContent(content, call as unknown as Parameters<typeof previewContent>[1])
     expect([headers['content-length'], await text(body as AsyncIterable<Uint8Array>)]).to.deep.equal([
       '10',
       'first file',

@@ -1,9 +1,8 @@
 import { buffer } from 'node:stream/consumers'
-import type { ContentOperations } from '../../files/content/index.ts'
-import { bytes } from '../../base/http/answer.ts'
-import { FRAMES_HEADER } from '../../base/http/frames.ts'
-import { Reply } from '../../base/http/reply.ts'
-import type { Call } from '../../base/http/serve.ts'
+import { bytes } from './answer.ts'
+import { FRAMES_HEADER } from './frames.ts'
+import { Reply } from './reply.ts'
+import type { Call } from './serve.ts'
 
 /** Enough to tell a kind of file by how it begins. */
 const HEAD_BYTES = 1024
@@ -33,22 +32,23 @@ const HEADERS = {
   'accept-ranges': 'bytes',
 }
 
+interface PreviewedFile {
+  size: number
+  /** Differs whenever the content does. */
+  version: string
+  read(offset: number, length: number): AsyncIterable<Uint8Array>
+}
+
 /** A file with the type that a browser needs to show it, or the part of it that is asked for (RFC 9110 §14). */
-export async function preview(
-  content: Pick<ContentOperations, 'cat' | 'stat'>,
-  call: Call<{ path: string }>,
-): Promise<Reply> {
-  const { params, signal } = call
-  // The file is read by its CID, because a name may meanwhile move to a file of another length.
-  const { cid, size } = await content.stat(params.path, signal)
-  const type = typeOf(await buffer(content.cat(cid, { length: HEAD_BYTES }, signal)))
-  const etag = `"${cid}"`
+export async function preview(call: Call<object>, { size, version, read }: PreviewedFile): Promise<Reply> {
+  const type = typeOf(await buffer(read(0, HEAD_BYTES)))
+  const etag = `"${version}"`
   // A client that holds a part of another version must get the whole file. No date is ever sent, so none can match.
   const isSame = (call.header('if-range') ?? etag) === etag
   const range = isSame ? rangeOf(call.header('range'), size) : undefined
   if (range === 'outside') return new Reply(416, { ...HEADERS, 'content-range': `bytes */${size}` })
   const { offset, length } = range ?? { offset: 0, length: size }
-  const { body, headers } = await bytes(call, content.cat(cid, { offset, length }, signal), type)
+  const { body, headers } = await bytes(call, read(offset, length), type)
   const isPlain = !('trailer' in headers) && !(FRAMES_HEADER in headers)
   const all = { ...headers, ...HEADERS, etag, ...(isPlain && { 'content-length': String(length) }) }
   if (range === undefined) return new Reply(200, all, body)

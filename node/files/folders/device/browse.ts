@@ -1,0 +1,143 @@
+/** Lists, reads and settles the files of a folder on this device. Only what the sync loop knows is reached. */
+import { lstat, open, realpath, rename, unlink } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { bytes } from '../../../base/http/answer.ts'
+import { preview } from '../../../base/http/preview.ts'
+import type { Reply } from '../../../base/http/reply.ts'
+import { TAR_TYPE } from '../../../base/http/route.ts'
+import type { Call } from '../../../base/http/serve.ts'
+import { writeTar } from '../../content/index.ts'
+import { moveUnlessTaken, realDisk, reasonOf } from '../sync/disk.ts'
+import { conflictOf } from '../sync/names.ts'
+import type { FolderSync, KnownFiles } from '../sync/ports.ts'
+import { childOf, nameOf, parentOf } from '../sync/tree.ts'
+import type { FolderEntry, FolderListing, Settlement } from './routes.ts'
+
+const MAX_LISTED = 10_000
+const MAX_NAME_ATTEMPTS = 100
+
+interface Browsed {
+  record: { name: string; directory: string }
+  sync: Pick<FolderSync, 'known'>
+}
+
+function unknown({ record }: Browsed, path: string): CodedError {
+  return new CodedError('E_FOLDER_UNKNOWN', `the folder ${record.name} has no "${path}" on this device`, {
+    hint: `if it was deleted, "kairos folder restore ${record.name}" can bring it back`,
+  })
+}
+
+function kindAt(folder: Browsed, path: string): 'file' | 'directory' {
+  const kind = path === '' ? 'directory' : folder.sync.known().get(path)?.kind
+  if (kind === 'file' || kind === 'directory') return kind
+  throw unknown(folder, path)
+}
+
+/** A link may have replaced the file or a directory above it since the last scan. */
+async function onDisk(folder: Browsed, path: string) {
+  try {
+    const whole = join(await realpath(folder.record.directory), path)
+    const stats = await lstat(whole)
+    if (stats.isFile() && (await realpath(whole)) === whole) return { whole, stats }
+  } catch {
+    // The file is gone or cannot be reached, which is reported below.
+  }
+  throw unknown(folder, path)
+}
+
+function sizeOf(known: KnownFiles, path: string): number {
+  const entry = known.get(path)
+  if (entry?.kind === 'file') return entry.size
+  let size = 0
+  for (const name of known.children(path).keys()) size += sizeOf(known, childOf(path, name))
+  return size
+}
+
+function syncedIn(known: KnownFiles, path: string): [name: string, type: 'file' | 'directory'][] {
+  return [...known.children(path)].flatMap(([name, { kind }]) =>
+    kind === 'file' || kind === 'directory' ? [[name, kind]] : [],
+  )
+}
+
+export async function listFiles(folder: Browsed, path: string): Promise<FolderListing> {
+  const { directory } = folder.record
+  const known = folder.sync.known()
+  const describe = async (at: string, type: FolderEntry['type']): Promise<FolderEntry> => {
+    const size = sizeOf(known, at)
+    const stats = await lstat(join(directory, at)).catch(() => undefined)
+    return { name: nameOf(at), type, size, modified: stats?.mtime.toJSON() ?? null }
+  }
+  const self = await describe(path, kindAt(folder, path))
+  const all = syncedIn(known, path).sort(([a], [b]) => (a < b ? -1 : 1))
+  const entries: FolderEntry[] = []
+  for (const [name, type] of all.slice(0, MAX_LISTED)) entries.push(await describe(childOf(path, name), type))
+  return { ...self, location: join(directory, path), entries, total: all.length }
+}
+
+async function* read(whole: string, start: number, length: number): AsyncIterable<Uint8Array> {
+  if (length === 0) return
+  const file = await open(whole, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  yield* file.createReadStream({ start, end: start + length - 1 })
+}
+
+async function* archived(folder: Browsed, path: string, as: string): Parameters<typeof writeTar>[0] {
+  yield { path: as, type: 'directory', size: 0 }
+  for (const [name, type] of syncedIn(folder.sync.known(), path)) {
+    const [inner, named] = [childOf(path, name), `${as}/${name}`]
+    if (type === 'directory') {
+      yield* archived(folder, inner, named)
+      continue
+    }
+    const { whole, stats } = await onDisk(folder, inner)
+    const attributes = { mode: stats.mode & 0o777, mtime: String(Math.floor(stats.mtimeMs / 1000)) }
+    yield { path: named, type, size: stats.size, content: read(whole, 0, stats.size), ...attributes }
+  }
+}
+
+/** Answers with a file as a browser needs it, or with a directory as a tar archive. */
+export async function sendFiles(folder: Browsed, call: Call<{ path: string }>): Promise<Reply> {
+  const { path } = call.params
+  if (kindAt(folder, path) === 'directory')
+    return bytes(call, writeTar(archived(folder, path, nameOf(path) || folder.record.name)), TAR_TYPE)
+  const { whole, stats } = await onDisk(folder, path)
+  const { size, ino, mtimeMs } = stats
+  return preview(call, {
+    size,
+    version: `${ino}-${size}-${mtimeMs}`,
+    read: (offset, length) => read(whole, offset, length),
+  })
+}
+
+/** @returns the path of the file that has the copy's content afterwards, or null if the copy was deleted */
+export async function settle(folder: Browsed, path: string, keep: Settlement): Promise<string | null> {
+  const conflict = conflictOf(path)
+  if (conflict === undefined)
+    throw new CodedError('E_INVALID_INPUT', `"${path}" is not a conflict copy`, {
+      hint: `"kairos folder status ${folder.record.name}" lists the conflict copies`,
+    })
+  kindAt(folder, path)
+  const { whole } = await onDisk(folder, path)
+  const beside = (name: string): string => join(dirname(whole), name)
+  const { stem, extension, device, isShortened } = conflict
+  const moved = async (): Promise<string | null> => {
+    if (keep === 'original') return unlink(whole).then(() => null)
+    if (keep === 'copy') {
+      if (isShortened) throw new Error('its name may have been shortened, so the original is not known')
+      return rename(whole, beside(stem + extension)).then(() => stem + extension)
+    }
+    for (let attempt = 1; attempt <= MAX_NAME_ATTEMPTS; attempt++) {
+      const name = `${stem} (${device}${attempt === 1 ? '' : ` ${attempt}`})${extension}`
+      if (await moveUnlessTaken(realDisk, whole, beside(name))) return name
+    }
+    throw new Error('all other names are taken')
+  }
+  const name = await moved().catch((error: unknown) => {
+    const reason = codeOf(error) === 'EISDIR' ? 'a directory has the original name' : reasonOf(error)
+    throw new CodedError('E_FOLDER_PATH', `the conflict of "${path}" cannot be settled: ${reason}`, {
+      hint: `rename or delete the copy in ${dirname(whole)}`,
+    })
+  })
+  return name === null ? null : childOf(parentOf(path), name)
+}
