@@ -39,6 +39,7 @@ import { practice } from './sensing/practice/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
 import { registers } from './state/registers/feature.ts'
+import { resolutions } from './ops/resolutions/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
 import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/autoscale/feature.ts'
@@ -93,6 +94,7 @@ export const FEATURES: readonly Feature[] = [
   agents,
   functions,
   chain,
+  resolutions,
   coherence,
   signals,
   channels,

@@ -12,6 +12,7 @@ import {
   type Read,
 } from './fields.ts'
 import { MAX_CELL_VALIDATORS, MAX_FIRST_MEMBERS, MAX_OMEGA, MAX_TOTAL_WEIGHT } from './limits.ts'
+import { readResolutionChange } from './resolutions.ts'
 import type { Change, Policy } from './types.ts'
 
 const requiredFields = {
@@ -72,5 +73,6 @@ export const readChange: Read<Change> = (value) => {
   const type = (value as { type?: unknown } | null)?.type
   if (type === 'operator-set') return operatorSet(value)
   if (type === 'cell-generation') return cellGeneration(value)
+  if (type === 'resolution') return readResolutionChange(value)
   return type === 'operator-remove' ? operatorRemove(value) : policySet(value)
 }

@@ -1,7 +1,7 @@
 import { equalBytes } from '../light/bytes.ts'
 import { powersOf } from '../light/powers.ts'
 import { MAX_MEMBERS, MAX_OUT, MAX_REVOKED, MAX_VALIDATORS } from './limits.ts'
-import type { MeshState, Motion, Operator, Policy, Revocation } from './types.ts'
+import type { MeshState, Motion, Operator, Policy, Resolution, Revocation } from './types.ts'
 
 /** A state while one epoch is applied to it. */
 export class Draft {
@@ -11,6 +11,7 @@ export class Draft {
   operators: readonly Operator[]
   policy: Policy
   motions: readonly Motion[]
+  resolutions: readonly Resolution[] | undefined
   revoked: readonly Revocation[]
   out: readonly Uint8Array[]
   /** The cell of the last attestation. A block has at most one per cell, in the order of the cells. */
@@ -22,6 +23,7 @@ export class Draft {
     this.operators = before.operators
     this.policy = before.policy
     this.motions = before.motions
+    this.resolutions = before.resolutions
     this.revoked = before.revoked
     this.out = before.out
   }

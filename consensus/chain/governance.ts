@@ -11,9 +11,10 @@ import {
   MAX_TOTAL_WEIGHT,
   MOVE_WINDOW,
 } from './limits.ts'
+import { withResolution } from './resolutions.ts'
 import { DOMAIN, type Signatures } from './signed-bytes.ts'
 import { countsSites, hasSummaries } from './sites.ts'
-import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy } from './types.ts'
+import type { Ballot, Change, MeshState, Motion, Move, Operator, Policy, Resolution } from './types.ts'
 import { inOrder, includesKey, isOneHonest, isQuorum, powerOf, totalPower } from './validators.ts'
 
 /** @returns an error code if the command is refused, so that the user learns this before it is sent */
@@ -45,6 +46,7 @@ function move(draft: Draft, { by, at, change, expires, effectiveAt }: Move, id: 
   if (typeof result === 'string') return result
   const motion = { id, change, by, opened: height, expires, effectiveAt, yes: [by], no: [], carried: undefined }
   draft.motions = [...motions, motion]
+  if (change.type === 'resolution') draft.resolutions ??= []
   return undefined
 }
 
@@ -86,10 +88,11 @@ function counted(motion: Motion, height: number, validators: readonly Validator[
   return { ...motion, yes, no, expires: isOneHonest(power(no), total) ? height : motion.expires }
 }
 
-/** A set made in this epoch decides two later, a policy holds in the next. */
+/** A set made in this epoch decides two later. A policy or a resolution holds in the next. */
 function isDue(motion: Motion, height: number): boolean {
   const from = holdsFrom(motion)
-  return from !== undefined && from - (motion.change.type === 'policy-set' ? 1 : 2) === height
+  const { type } = motion.change
+  return from !== undefined && from - (type === 'policy-set' || type === 'resolution' ? 1 : 2) === height
 }
 
 /** A change that was possible when it was moved may have become impossible: then nothing changes. */
@@ -98,6 +101,7 @@ function carryOut(draft: Draft, { change }: Motion, signatures: Signatures): voi
   if (typeof result === 'string') return
   draft.operators = result.operators
   draft.policy = result.policy
+  draft.resolutions = result.resolutions ?? draft.resolutions
 }
 
 /** Whether, after the epoch of this height, it is still voted on, or carried and not in effect yet. */
@@ -117,11 +121,18 @@ const SET_CODES = { last: 'E_GOVERNANCE_LAST', full: 'E_GOVERNANCE_FULL' }
 interface Changed {
   readonly operators: readonly Operator[]
   readonly policy: Policy
+  readonly resolutions?: readonly Resolution[]
 }
 
 /** @returns what a change makes of the set and the policy, or the code of why it cannot */
 function changed(draft: Draft, change: Change, signatures: Signatures): Changed | string {
   if (change.type === 'policy-set') return changedPolicy(draft, change.policy)
+  if (change.type === 'resolution') {
+    const resolutions = withResolution(draft.resolutions ?? [], change, draft.height + 1)
+    return typeof resolutions === 'string'
+      ? resolutions
+      : { operators: draft.operators, policy: draft.policy, resolutions }
+  }
   if (change.type === 'cell-generation') return changedGeneration(draft, change, signatures)
   const operators =
     change.type === 'operator-set' ? setOperator(draft, change, signatures) : removeOperator(draft, change.cell)

@@ -43,6 +43,7 @@ export const MAX_OUT = 512
 export const MAX_COMMAND_BYTES = 4096
 export const MAX_COMMANDS = 64
 export const MAX_MOTIONS = 32
+export const MAX_RESOLUTIONS = 64
 /** Retained motions of one operator, so that it cannot keep the others from moving. */
 export const MAX_MOTIONS_OF_CELL = 4
 /** Members that a new operator is brought in with. */

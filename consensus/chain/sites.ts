@@ -33,6 +33,18 @@ export function knowsSummaries({ policy, motions }: Pick<MeshState, 'policy' | '
   )
 }
 
+/** The version of the chain that has resolutions. */
+export const RESOLUTIONS_VERSION = 3
+
+/** The version of the chain that a node must know to follow it from this state on. */
+export function versionToFollow({ policy = {}, resolutions }: ChainFeatures): number {
+  return Math.max(chainVersionOf(policy), resolutions === undefined ? 1 : RESOLUTIONS_VERSION)
+}
+
+export interface ChainFeatures extends Pick<MeshState, 'resolutions'> {
+  readonly policy?: Pick<Policy, 'arithmetic' | 'summaries'>
+}
+
 /** The version of the chain that a node must know to follow this policy (protocols/admission/spec.md). */
 export function chainVersionOf(policy: Pick<Policy, 'arithmetic' | 'summaries'>): number {
   if (hasSummaries(policy)) return 3

@@ -34,6 +34,7 @@ import {
   MAX_TOTAL_WEIGHT,
   MAX_VALIDATORS,
 } from './limits.ts'
+import { readResolutions } from './resolutions.ts'
 import { readSet, writeSet } from './set-codec.ts'
 import type { Attested, MeshState, Motion, Operator, RecoveryRecord, Reporter, Revocation } from './types.ts'
 
@@ -80,7 +81,7 @@ const recovery = record<RecoveryRecord>({
   abandoned: listOf(cidBytes, MAX_VALIDATORS * MAX_PRECOMMITTED),
 })
 
-const readRequired = record<Omit<MeshState, 'recovery' | 'summarised'>>({
+const readRequired = record<Omit<MeshState, 'recovery' | 'summarised' | 'resolutions'>>({
   mesh: cidBytes,
   height: whole(),
   time: whole(),
@@ -96,7 +97,11 @@ const readRequired = record<Omit<MeshState, 'recovery' | 'summarised'>>({
   out: listOf(key, MAX_OUT),
 })
 
-const read = withOptional('recovery', recovery, withOptional('summarised', onlyTrue, readRequired))
+const read = withOptional(
+  'recovery',
+  recovery,
+  withOptional('summarised', onlyTrue, withOptional('resolutions', readResolutions, readRequired)),
+)
 
 function write(state: MeshState): unknown {
   return {

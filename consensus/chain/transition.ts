@@ -50,6 +50,7 @@ export function settled(draft: Draft, header: { time: number; value: Uint8Array 
     ...(hasSummaries(before.policy) && { summarised: true }),
     policy: draft.policy,
     motions: draft.motions,
+    ...(draft.resolutions && { resolutions: draft.resolutions }),
     revoked: draft.revoked,
     out: draft.out,
   }

@@ -73,6 +73,17 @@ export type Change =
       readonly members: readonly Uint8Array[]
     }
   | { readonly type: 'policy-set'; readonly policy: Partial<Policy> }
+  /** Adopts a document under a name, or repeals the resolution of that name if the document is null. */
+  | { readonly type: 'resolution'; readonly name: string; readonly document: string | null }
+
+/** A document that the operators have adopted. The chain gives it no meaning. */
+export interface Resolution {
+  readonly name: string
+  /** The CID of the document. */
+  readonly document: string
+  /** The first epoch in which it holds. */
+  readonly height: number
+}
 
 /** A change that is being voted on. Its id is the sha-256 of the proposing command, 32 bytes. */
 export interface Motion {
@@ -130,6 +141,8 @@ export interface MeshState {
   readonly out: readonly Uint8Array[]
   /** The last recovery. It is absent in a chain that has had none. */
   readonly recovery?: RecoveryRecord
+  /** The resolutions that hold, by name. It is absent until the first one is moved, which earlier releases cannot read. */
+  readonly resolutions?: readonly Resolution[]
 }
 
 /** Where a recovery broke the chain (adr/0002-recovery-of-a-halted-chain.md). The heights between the two are empty. */

@@ -5,7 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from './routes.ts'
 import type { EpochRow } from './schemas.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
-import { epochsText, epochText } from './text.ts'
+import { epochsText, epochText, resolutionPairs } from './text.ts'
 import { readInput } from '../../base/cli/input.ts'
 import { STDOUT, writeOutput } from '../../base/cli/output.ts'
 import { usualCid } from '../../../protocols/shared/content-path.ts'
@@ -201,6 +201,7 @@ function verifiedText(verified: VerifiedEpoch, width: number | undefined): strin
           : 'no: the file does not hold the state before the epoch, so the word of its signers stands for T_global',
       ],
       ...reportPairs(verified),
+      ...resolutionPairs(verified.resolutions),
     ],
     width,
   )

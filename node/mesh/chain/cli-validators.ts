@@ -66,7 +66,7 @@ function motionArgument(text: string): string {
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
 
-interface When {
+export interface When {
   effectiveAt?: number
   /** A number counts epochs. */
   expiresIn?: number | { seconds: number }
@@ -83,7 +83,7 @@ interface OperatorFlags extends When {
 function registerMove(validators: Command, io: Io): void {
   const move = validators
     .command('move')
-    .description('propose a change to the operators or the policy, and vote for it')
+    .description('propose a change to the operators or the policy, or a resolution, and vote for it')
   examples(move, 'kairos validator move remove-operator delta')
   registerOperator(move, io)
   registerRemove(move, io)
@@ -105,7 +105,7 @@ function registerOperator(move: Command, io: Io): void {
       )
       .option('--member <peers...>', 'peer ids of its first full nodes, or names where they are known'),
   ).action(({ name, cell, weight, member = [], ...when }: OperatorFlags) =>
-    send(io, { type: 'operator-set', name, cell, weight, members: member }, when),
+    sendMotion(io, { type: 'operator-set', name, cell, weight, members: member }, when),
   )
   examples(command, `kairos validator move operator --name Delta --cell delta --weight 3 --member ${PEER}`)
 }
@@ -113,7 +113,7 @@ function registerOperator(move: Command, io: Io): void {
 function registerRemove(move: Command, io: Io): void {
   const command = whenFlags(
     move.command('remove-operator <cell>').description('remove an operator, with its vote and its weight'),
-  ).action((cell: string, when: When) => send(io, { type: 'operator-remove', cell }, when))
+  ).action((cell: string, when: When) => sendMotion(io, { type: 'operator-remove', cell }, when))
   examples(command, 'kairos validator move remove-operator delta --effective-at 90000')
 }
 
@@ -128,7 +128,7 @@ function registerGeneration(move: Command, io: Io): void {
       )
       .requiredOption('--member <peers...>', 'peer ids of its full nodes, or names where they are known'),
   ).action((cell: string, generation: number, { member, ...when }: When & { member: string[] }) =>
-    send(io, { type: 'cell-generation', cell, generation, members: member }, when),
+    sendMotion(io, { type: 'cell-generation', cell, generation, members: member }, when),
   )
   examples(command, `kairos validator move generation delta 1 --member ${PEER}`)
 }
@@ -139,7 +139,11 @@ function registerPolicy(move: Command, io: Io): void {
       .command('policy <key=value...>')
       .description(`change the policy: ${Object.keys(POLICY).join(', ')}; times are written like 500ms, 2s or 21d`),
   ).action((given: string[], when: When) =>
-    send(io, { type: 'policy-set', policy: Object.assign({}, ...given.map(policyArgument)) as Partial<Policy> }, when),
+    sendMotion(
+      io,
+      { type: 'policy-set', policy: Object.assign({}, ...given.map(policyArgument)) as Partial<Policy> },
+      when,
+    ),
   )
   examples(
     command,
@@ -151,7 +155,7 @@ function registerPolicy(move: Command, io: Io): void {
   )
 }
 
-function whenFlags(command: Command): Command {
+export function whenFlags(command: Command): Command {
   command
     .option(
       '--effective-at <height>',
@@ -165,7 +169,7 @@ function whenFlags(command: Command): Command {
   })
 }
 
-async function send(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {
+export async function sendMotion(io: Io, change: ChangeDocument, { effectiveAt, expiresIn }: When): Promise<void> {
   const client = createClient(io)
   if (typeof expiresIn === 'object') {
     const { policy } = await client.ask(showValidators, {})

@@ -169,6 +169,7 @@ export function validatorsDocument(state: MeshState, { named, isSelf, isConnecte
             },
     })),
     policy: state.policy,
+    ...(state.resolutions && { resolutions: [...state.resolutions] }),
     total: totalOf(state.validators),
     toleratedFaults: toleratedFaults(state),
     next: {
@@ -215,6 +216,10 @@ export function changeText(change: Change): string {
       return `the operator of cell ${change.cell} leaves the chain`
     case 'cell-generation':
       return `cell ${change.cell} continues as generation ${change.generation}, with ${change.members.map(peerIdOf).join(', ')}`
+    case 'resolution':
+      return change.document === null
+        ? `the resolution ${change.name} is repealed`
+        : `resolution ${change.name}: ${change.document}`
     case 'policy-set':
       return `policy: ${Object.entries(change.policy)
         .map(([key, value]) => `${key} ${value ?? 'auto'}`)

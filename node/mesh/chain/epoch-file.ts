@@ -3,6 +3,8 @@ import { genesisState } from '../../../consensus/chain/genesis-state.ts'
 import { certificateCodec } from '../../../consensus/chain/certificate-codec.ts'
 import { countSites } from '../../../consensus/chain/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summary.ts'
+import type { Resolution } from '../../../consensus/chain/types.ts'
+import { decodeExport } from '../../../consensus/light/file.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
 import {
   cidText,
@@ -39,6 +41,8 @@ export interface VerifiedEpoch {
   epoch: EpochDocument
   /** The report that the file proves to be in a summary of the epoch. */
   report?: EpochDocument['reportRows'][number]
+  /** The resolutions that held in this epoch. Only a file with the state before the epoch has them. */
+  resolutions?: Resolution[]
 }
 
 /**
@@ -69,8 +73,15 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
     recoveries: verified.recoveries.map(recoveryRow),
     recomputed: state !== undefined,
     epoch: epochDocument(final, readSet(content.validators).validators, namesIn(genesis), state),
+    ...(state?.resolutions && { resolutions: [...state.resolutions] }),
     ...(proved && { report: provedRow(proved, block, genesis, state) }),
   }
+}
+
+/** Reads the resolutions of an exported epoch without verifying it. @returns undefined if the file lacks the state */
+export function resolutionsInExport(bytes: Uint8Array): readonly Resolution[] | undefined {
+  const { state } = decodeExport(bytes)
+  return state === null ? undefined : (stateCodec.decode(state).resolutions ?? [])
 }
 
 /** Without the state before the epoch, a report of another rhythm is shown as counted. */

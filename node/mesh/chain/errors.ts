@@ -168,6 +168,8 @@ export const ERRORS: ErrorTable = {
   ),
   E_GOVERNANCE_LAST: refused('The motion would leave the chain without validators.'),
   E_GOVERNANCE_FULL: refused('The chain would exceed its limit of operators, members or validators.'),
+  E_GOVERNANCE_RESOLUTION: refused('No resolution of this name holds, so it cannot be repealed.'),
+  E_GOVERNANCE_RESOLUTIONS: refused('The chain already has 64 resolutions, so one must be repealed first.'),
   E_GOVERNANCE_POLICY: invalid(
     'The idle pace may not be faster than the pace, and a rhythm or summaries need the arithmetic `sites`.',
   ),

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { RESOLUTION_DOCUMENT, RESOLUTION_NAME } from '../../../consensus/chain/resolutions.ts'
 import { complex, count, errorDocument, isoTime, lineOfText, peer } from '../../base/http/shapes.ts'
 
 const magnitudeSquared = z.number().describe('|T|², 0 to 1')
@@ -159,6 +160,12 @@ export const validatorsDocument = z
       }),
     ),
     policy,
+    resolutions: z
+      .array(z.object({ name: z.string(), document: z.string(), height: count }))
+      .exactOptional()
+      .describe(
+        'The documents that the operators have adopted, each with its CID and the first epoch in which it holds',
+      ),
     total: power,
     toleratedFaults: count,
     next: z.object({ height: count, validators: z.array(z.object({ peerId: z.string(), power })) }),
@@ -205,6 +212,15 @@ export const changeDocument = z
       cell,
       generation: z.number().int().min(1).max(Number.MAX_SAFE_INTEGER),
       members: z.array(peer).min(1).max(32).readonly().describe('The members of the new generation'),
+    }),
+    z.strictObject({
+      type: z.literal('resolution'),
+      name: z.string().regex(RESOLUTION_NAME, 'a-z, 0-9, ".", "_" and "-"; at most 64'),
+      document: z
+        .string()
+        .regex(RESOLUTION_DOCUMENT, 'a CID of version 1 in base32')
+        .nullable()
+        .describe('The CID of the document; null repeals the resolution'),
     }),
     z.strictObject({
       type: z.literal('policy-set'),

@@ -5,6 +5,8 @@ import {
   hasSummaries,
   knowsSites,
   knowsSummaries,
+  RESOLUTIONS_VERSION,
+  versionToFollow,
 } from '../../../consensus/chain/sites.ts'
 import type { Change, MeshState } from '../../../consensus/chain/types.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
@@ -117,11 +119,15 @@ interface SwitchInit extends Pick<MeshServiceInit, 'libp2p' | 'membership'> {
 }
 
 /**
- * A node of an earlier release cannot read a motion that names the arithmetic or summaries, and stops following the chain there.
+ * A node of an earlier release cannot read a motion that names the arithmetic, summaries or a resolution, and stops
+ * following the chain there.
  *
  * @throws {CodedError} E_MOTION_REFUSED unless every validator and every connected node is known to read the motion
  */
-export function requireReadable(change: Change, { state, naming, libp2p, membership }: SwitchInit): void {
+export function requireReadable(change: Change, init: SwitchInit): void {
+  const { state } = init
+  if (change.type === 'resolution' && versionToFollow(state) < RESOLUTIONS_VERSION)
+    requireVersion(RESOLUTIONS_VERSION, false, init)
   if (change.type !== 'policy-set') return
   const key = (['rhythm', 'summaries'] as const).find((one) => change.policy[one] !== undefined)
   if (key !== undefined && !countsSites(state.policy) && !countsSites(change.policy))
@@ -129,6 +135,14 @@ export function requireReadable(change: Change, { state, naming, libp2p, members
   const version = chainVersionOf(change.policy)
   const isForSummaries = hasSummaries(change.policy)
   if (version === 1 || (isForSummaries ? knowsSummaries(state) : knowsSites(state))) return
+  requireVersion(version, isForSummaries, init)
+}
+
+function requireVersion(
+  version: number,
+  isForSummaries: boolean,
+  { state, naming, libp2p, membership }: SwitchInit,
+): void {
   const members = state.operators.flatMap((operator) => operator.members.map(peerIdOf))
   const outdated = [...new Set([...members, ...libp2p.getPeers().map(String)])]
     .filter((peerId) => membership.isOutdated(peerId, version))

@@ -172,12 +172,20 @@ export function validatorsText(document: ValidatorsDocument, width?: number): st
     ['next', `${counted(next.validators.length, 'validator')} from epoch ${next.height} on`],
     ...policyPairs(policy),
     ...sitePairs(document),
+    ...resolutionPairs(document.resolutions),
     ...out.map((key): [string, string] => ['out for good', key]),
     ...revoked.map((row): [string, string] => ['revoked', `${row.peerId}, by cell ${row.cell} in epoch ${row.height}`]),
   ]
   const rows = operators.flatMap((operator) => operator.members.map((_, i) => operatorColumns(operator, i, total)))
   const drop = ['ATTESTED', 'PEER', 'CELL', 'CONNECTED']
   return `${narrowTable(OPERATOR_HEADER, rows, width, { ids: ['PEER', 'NODE'], drop })}\n${list(facts, width)}`
+}
+
+export function resolutionPairs(resolutions: ValidatorsDocument['resolutions'] = []): Pair[] {
+  return resolutions.map(({ name, document, height }) => [
+    'resolution',
+    `${name} is ${document}, since epoch ${height}`,
+  ])
 }
 
 type Operator = ValidatorsDocument['operators'][number]
@@ -244,10 +252,15 @@ export function motionText(motion: MotionDocument): string {
   return list([
     ['motion', id],
     ['change', printable(text)],
+    ...documentPairs(motion.change),
     ['moved by', `${by} in epoch ${opened}`],
     ['state', state === 'carried' ? `carried, holds from epoch ${holdsFrom}` : `open until epoch ${expires}`],
     ['votes', `${share(yes, 1)} for, ${share(no, 1)} against; more than 66.7 % carries it`],
   ])
+}
+
+function documentPairs(change: MotionDocument['change']): Pair[] {
+  return change.type === 'resolution' && change.document !== null ? [['read it', `kairos get ${change.document}`]] : []
 }
 
 function motionColumns({ id, state, yes, no, expires, holdsFrom, text }: MotionDocument): string[] {

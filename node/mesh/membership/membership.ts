@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { TypedEventEmitter, type Ed25519PrivateKey, type PeerId } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
-import { chainVersionOf } from '../../../consensus/chain/sites.ts'
+import { versionToFollow, type ChainFeatures } from '../../../consensus/chain/sites.ts'
 import {
   ADMISSION_VERSION,
   brokenBy,
@@ -198,8 +198,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
-  noteRecord(record: MeshView & { readonly policy?: Parameters<typeof chainVersionOf>[0] }): void {
-    this.#neededVersion = chainVersionOf(record.policy ?? {})
+  noteRecord(record: MeshView & ChainFeatures): void {
+    this.#neededVersion = versionToFollow(record)
     this.#issuers.noteRecord(record)
     const { added, stored } = this.#revocations?.take(record) ?? { added: [], stored: Promise.resolve() }
     stored.catch(this.#fatal)

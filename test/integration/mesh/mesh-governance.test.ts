@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { writeFile } from 'node:fs/promises'
 import type { MotionDocument } from '../../../node/operations.ts'
 import { Operators } from '../../helpers/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
@@ -70,6 +71,40 @@ describe('governance of a running mesh', () => {
     expect(late).to.deep.equal({ ok: false, code: 'E_MOTION_UNKNOWN' })
     await mesh.reach(height + 3, FOUR)
     for (const name of FOUR) expect((await mesh.validators(name)).policy).to.deep.equal(before.policy)
+  })
+
+  it('the operators read and adopt a resolution, prove it offline, and repeal it', async () => {
+    const { stage } = mesh
+    const [terms, proof] = [stage.path('terms.md'), stage.path('terms.proof')]
+    await writeFile(terms, 'We keep three copies.\n')
+    const pass = async (...words: string[]) => {
+      const motion = await stage.json('delta', ['validators', 'move', ...words])
+      for (const by of ['alpha', 'gamma']) await voted(by, motion, true)
+      return motion.change.document
+    }
+    const document = await pass('resolution', terms, '--name', 'terms')
+    expect(await stage.did('beta', ['cat', document])).to.include('three copies')
+    expect(await stage.did('beta', ['add', '--only-hash', '-Q', terms])).to.include(document)
+
+    await stage.did('gamma', ['validators', 'prove', 'terms', '-o', proof])
+    const genesis = (await stage.json('gamma', ['epoch', 'verify', proof])).mesh.id
+    const verified = await stage.json('stranger', ['epoch', 'verify', proof, '--genesis', genesis])
+    expect(verified.resolutions).to.have.length(1)
+    expect(verified.resolutions[0]).to.include({ name: 'terms', document })
+
+    await mesh.reach(verified.epoch.height, FOUR)
+    await pass('repeal', 'terms')
+    const refused = await stage.kairos('gamma', ['validators', 'prove', 'terms', '-o', proof])
+    expect(refused.stderr).to.include('E_RESOLUTION_UNKNOWN')
+    await stage.did('gamma', [
+      'validators',
+      'prove',
+      'terms',
+      '--at',
+      `${verified.epoch.height}`,
+      '-o',
+      stage.path('earlier.proof'),
+    ])
   })
 
   it('it shrinks to one again, which goes on; all have the same epochs', async () => {

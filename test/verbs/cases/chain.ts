@@ -71,6 +71,18 @@ export const CASES: Cases = {
     says: /motion/i,
     has: 'change',
   },
+  'validator move resolution': {
+    async args(s) {
+      s.node = await s.lone()
+      await s.saved('epoch', 'export', 'latest')
+      return [await s.file('We keep three copies.'), '--name', 'terms']
+    },
+    says: /resolution terms: baf/,
+    has: 'change',
+  },
+  // test/integration/mesh/mesh-governance.test.ts proves and repeals a resolution that holds.
+  'validator move repeal': { args: ['absent'], says: /E_GOVERNANCE_RESOLUTION/, has: false, codes: [4] },
+  'validator prove': { args: ['absent', '-o', '-'], says: /E_RESOLUTION_UNKNOWN/, has: false, codes: [4] },
   'validator vote': {
     async args(s) {
       const other = await twoCells(s)

@@ -127,6 +127,11 @@ describe('epoch: codecs', () => {
       motions: Array.from({ length: MAX_MOTIONS }, () => motion),
       revoked: keys(MAX_REVOKED).map((subject) => ({ subject, cell, height: 2 ** 40 })),
       out: keys(MAX_OUT),
+      resolutions: Array.from({ length: 64 }, (_, at) => ({
+        name: 'r'.repeat(61) + (100 + at),
+        document: 'b'.repeat(128),
+        height: 2 ** 40,
+      })),
     }
     const bytes = stateCodec.encode(full)
     expect(bytes.byteLength).to.be.at.most(MAX_STATE_BYTES)

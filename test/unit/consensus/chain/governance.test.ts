@@ -45,6 +45,37 @@ describe('epoch: governance', () => {
     )
   })
 
+  it('adopts, replaces and repeals resolutions, each from the height at which its motion holds', () => {
+    const mesh = new TestMesh({ a: 1, b: 1, c: 1, d: 1 })
+    const terms = (document: string | null): Change => ({ type: 'resolution', name: 'terms', document })
+    expect(code(mesh, mesh.move(mesh.validators[0]!, terms(null)))).to.equal('E_GOVERNANCE_RESOLUTION')
+    expect(mesh.state).not.to.have.property('resolutions')
+    for (const document of ['bafkqaaa', 'bafkqaalb', null]) {
+      const before = mesh.state.resolutions ?? []
+      mesh.carry(terms(document))
+      expect(mesh.state.resolutions).to.deep.equal(before)
+      mesh.advance()
+      const height = motion(mesh).carried! + 2
+      expect(mesh.state.resolutions).to.deep.equal(document === null ? [] : [{ name: 'terms', document, height }])
+    }
+  })
+
+  it('refuses a 65th resolution, but still replaces one of the 64', () => {
+    const mesh = new TestMesh({ a: 1 })
+    const resolutions = Array.from({ length: 64 }, (_, at) => ({
+      name: `r${100 + at}`,
+      document: 'bafkqaaa',
+      height: 1,
+    }))
+    const moved = (name: string) =>
+      checkGovernance(
+        { ...mesh.state, resolutions },
+        mesh.move(mesh.validators[0]!, { type: 'resolution', name, document: 'bafkqaalb' }),
+        mesh.ports,
+      )
+    expect([moved('other'), moved('r100')]).to.deep.equal(['E_GOVERNANCE_RESOLUTIONS', undefined])
+  })
+
   it('makes a carried set decide two epochs later, or at the height that the motion states', () => {
     const mesh = new TestMesh({ a: 1 })
     const nodes = mesh.newCell('b', 1)
