@@ -1,6 +1,7 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import { CID } from 'multiformats/cid'
 import { existsSync, statSync } from 'node:fs'
+import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RESOLUTION_NAME } from '../../../consensus/chain/resolutions.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
@@ -68,7 +69,7 @@ function registerProve(validators: Command, io: Io): void {
     .action(async (name: string, { at, from, output = STDOUT }: { at?: number; from?: number; output?: string }) => {
       const client = createClient(io)
       if (at === undefined) await untilInEffect(client, name, io.signal)
-      const file = Buffer.concat(await Array.fromAsync(client.bytes(exportEpoch, { height: at ?? 'latest', from })))
+      const file = await buffer(client.bytes(exportEpoch, { height: at ?? 'latest', from }))
       const resolution = provedIn(file, name, at)
       if (await writeOutput(io, output, whole(file)))
         await io.document({ ...resolution, output }, () => `saved to ${output}: ${name} is ${resolution.document}`)
