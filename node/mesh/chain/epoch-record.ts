@@ -15,6 +15,7 @@ import {
   type MeshState,
   type Recovery,
 } from '../../../consensus/chain/index.ts'
+import { hasSummaries } from '../../../consensus/chain/sites.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import type { Validator } from '../../../consensus/bft/index.ts'
 import type { Genesis } from '../../../protocols/admission/index.ts'
@@ -140,11 +141,8 @@ export class EpochRecord {
     return carried !== undefined && equalBytes(carried.value, value) ? carried.bytes : this.chain.proposal(value)
   }
 
-  async close(): Promise<void> {
-    // Earlier releases look for an undecided block only among the epochs. The write fails if the disk has failed.
-    const carried = this.wal?.blockAfter(this.state.head)
-    if (carried !== undefined) await this.chain.persist(carried.value, carried.bytes).catch(() => undefined)
-    await this.#stores.close()
+  close(): Promise<void> {
+    return this.#stores.close()
   }
 
   #applicationAt(at: Place): EpochApplication {
@@ -157,7 +155,9 @@ export class EpochRecord {
     const { chain, wal } = this.#stores
     return {
       persist: async (value, bytes) => {
-        if (wal?.carry(this.state.head, { value, bytes }) !== true) await chain.persist(value, bytes)
+        // Earlier releases look for an undecided block only among the epochs, and they can run a chain without summaries.
+        const isCarried = hasSummaries(this.state.policy) && wal?.carry(this.state.head, { value, bytes }) === true
+        if (!isCarried) await chain.persist(value, bytes)
       },
       proposal: (value) => this.proposal(value),
       commit: async (epochs) => {

@@ -53,7 +53,7 @@ describe('the record of a validator', () => {
   })
 
   describe('with proposed blocks', () => {
-    const mesh = new TestMesh({ a: 1 })
+    const mesh = new TestMesh({ a: 1 }, {}, 3)
     mesh.advanceTo(2)
     const [first, other] = mesh.finals.map(({ bytes, block }) => ({ value: block.value, bytes }))
     const text = (bytes?: Uint8Array) => bytes && Buffer.from(bytes).toString('hex')
@@ -89,13 +89,11 @@ describe('the record of a validator', () => {
       await record.close()
     })
 
-    it('leaves an undecided block where earlier releases look for it', async () => {
-      const record = await open(mesh)
+    it('writes a block at once where earlier releases look for it, if the chain has no summaries', async () => {
+      const record = await open(new TestMesh({ a: 1 }))
       await record.application.persist(first!)
+      expect(text(await record.chain.proposal(first!.value))).to.equal(text(first!.bytes))
       await record.close()
-      const again = await open(mesh)
-      expect(text(await again.chain.proposal(first!.value))).to.equal(text(first!.bytes))
-      await again.close()
     })
   })
 })
