@@ -79,8 +79,8 @@ function signalsIn(data: Uint8Array): string[] {
 
 /** By the part of a topic's name that comes before the mesh id. */
 const TOPIC_RULES = new Map<string, TopicRule>([
-  // A node that misses heartbeats must be able to ask for an epoch.
-  ['/kairos/pace/1/', { hear: EVERYBODY, publish: EVERYBODY }],
+  // Only a site may ask for epochs. It could start them by changing its signal anyway.
+  ['/kairos/pace/1/', { hear: EVERYBODY, publish: SIGNAL_WRITERS }],
   // Every member finds the reports and summaries in the chain anyway.
   ['/kairos/phase/1/', { hear: EVERYBODY, publish: SIGNAL_WRITERS }],
   ['/kairos/summary/1/', { hear: EVERYBODY, publish: NOBODY }],

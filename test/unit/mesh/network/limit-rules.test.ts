@@ -94,6 +94,12 @@ describe('the gossip of a limited neighbour', () => {
     expect(passed(['signal.write'], { messages }).rpc.messages).to.deep.equal([])
   })
 
+  it('asks a quiet chain for epochs only if it may write signals', () => {
+    const messages = [neighbour, member].map((author) => ({ ...message(author), topic: `/kairos/pace/1/${MESH}` }))
+    expect(passed(['signal.write'], { messages }).rpc.messages).to.deep.equal(messages)
+    expect(passed(['kv.read', 'chain.read'], { messages }).rpc.messages).to.deep.equal([messages[1]])
+  })
+
   it('cannot subscribe to, join or request the messages of a topic that it may not hear', () => {
     const subscriptions = [TOPIC, REGISTERS].map((topic) => ({ topic, subscribe: true }))
     const messageIDs = [Uint8Array.of(0), Uint8Array.of(1)]
