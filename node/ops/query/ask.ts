@@ -13,7 +13,7 @@ interface Question {
   signal: AbortSignal
 }
 
-type Node = Pick<Parts, 'network' | 'membership'>
+type Node = Pick<Parts, 'network' | 'membership' | 'pool'>
 
 /** Rows of this node, of one peer, or of all; a peer that does not answer is a row with its error. */
 export async function* askMesh(operations: Operations, node: Node, question: Question): AsyncGenerator<QueryRow> {
@@ -23,11 +23,14 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
   if ('local' in target) return yield* own()
   const { cell, page } = 'all' in target ? target : {}
   const hasSelf = 'all' in target && (cell === undefined || cell === membership.self.cell)
-  const reach = network.isLarge ? declaredTable('queries')[what]?.inLargeMesh : undefined
+  const inLargeMesh = declaredTable('queries')[what]?.inLargeMesh
+  const reach = network.isLarge ? inLargeMesh : undefined
   const known = await network.peers(cell === undefined ? {} : { cell })
   requireKnownCell(known, membership.self.cell, cell)
   const rows = known.filter(({ connected }) => connected || reach !== 'connected')
-  const isWhole = network.isLarge && reach === undefined
+  // One large cell does not make the mesh large for the others, but only its full nodes know its sites.
+  const hasUnknownSites = network.isLarge || node.pool.summaries.fresh().some(({ names }) => names.length === 0)
+  const isWhole = hasUnknownSites && inLargeMesh === undefined
   if ('all' in target && (isWhole || page !== undefined || (!network.isLarge && rows.length > MAX_LISTED_PEERS))) {
     const self = { ...membership.self, addresses: [] }
     const others = rows.map((row) => ({ ...row, role: row.role ?? '', cell: row.cell ?? '' }))
@@ -36,7 +39,7 @@ export async function* askMesh(operations: Operations, node: Node, question: Que
       if (peers.length < members.length) yield* own()
       const request = { what, params }
       const asked = peers.map(({ peerId, name }) => ({ peer: peerIdOf(peerId), name }))
-      yield* network.isLarge
+      yield* hasUnknownSites
         ? visit(network.libp2p, peers, request, signal)
         : queryAll(network.libp2p, asked, request, { signal })
       signal.throwIfAborted()

@@ -68,8 +68,7 @@ export class ReportPool {
 
   constructor(init: ReportPoolInit) {
     this.#init = init
-    const nameOf = (peerId: string): string => init.member(peerId)?.name ?? peerId
-    this.summaries = new SummaryView({ ...init, chain: () => init.chain?.(), nameOf })
+    this.summaries = new SummaryView({ ...init, chain: () => init.chain?.() })
   }
 
   get isSummarised(): boolean {
@@ -184,7 +183,7 @@ export class ReportPool {
 
   /** Seconds since the author's last report, or since the last summary that named it; null when there was none. */
   ageSeconds(peerId: string): number | null {
-    const ages = [this.#entries.get(peerId), this.summaries.named.get(peerId)].flatMap((one) =>
+    const ages = [this.#entries.get(peerId), this.summaries.site(peerId)].flatMap((one) =>
       one ? this.#ageMs(one) : [],
     )
     return ages.length === 0 ? null : Math.min(...ages) / 1000

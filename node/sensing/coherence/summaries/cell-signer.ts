@@ -30,12 +30,14 @@ export class CellSigner {
   #operators: MeshState['operators'] | undefined
   #refreshing: NodeJS.Timeout | undefined
   #isListing = false
+  #listed: ReadonlySet<string>
 
   constructor(init: CellSignerInit) {
     const { node, cell, isOfCell, tell, publish } = init
     const { mesh, membership, privateKey, network } = node
     const now = (): number => performance.now()
     this.#init = init
+    this.#listed = new Set(listedSites(cell.tree))
     const members = () => mesh.state.operators.find((one) => one.cell === membership.self.cell)?.members ?? []
     this.#roster = new CellRoster({
       listed: () => listedSites(cell.tree),
@@ -105,9 +107,23 @@ export class CellSigner {
     this.#refreshing ??= setTimeout(() => {
       this.#refreshing = undefined
       this.#roster.refresh()
+      this.#logRemovals()
       this.summariser.look()
       this.#list()
     }, this.sites >> 3)
+  }
+
+  /** One member can shorten the list, which moves weight to the other sites. It cannot keep that out of the others' logs. */
+  #logRemovals(): void {
+    const { node, cell } = this.#init
+    const listed = new Set(listedSites(cell.tree))
+    const removed = [...this.#listed].filter((peerId) => !listed.has(peerId))
+    this.#listed = listed
+    if (removed.length === 0) return
+    const sites = removed.map((peerId) => node.membership.member(peerId)?.name ?? peerId).join(' ')
+    node.log
+      .forComponent('kairos:summary')
+      .info('signal sites were removed from the cell', { sites, left: listed.size })
   }
 
   /** Full nodes put themselves on the list. After a failure, the next epoch tries again. */

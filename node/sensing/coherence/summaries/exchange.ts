@@ -21,13 +21,11 @@ import { PEERS_OF_SITE, type AuthorLookup, type GossipMessage, type TopicSpec } 
 import { reportBudget } from '../report-publisher.ts'
 import type { ReportPool } from '../reports.ts'
 import { CellSigner } from './cell-signer.ts'
-import { ThinCount } from './thin-count.ts'
+import { MeshSize } from './mesh-size.ts'
 import { SummarySender } from './sender.ts'
 
 /** A site keeps connections to this many members of its cell, so that no single member can silence it. */
 const MEMBERS_OF_SITE = 3
-/** A mesh with more reports or full nodes is large. In a smaller one, a node dials all sites to learn their names. */
-const MAX_SMALL_MESH = 32
 /** For each report of its own, a member may propose, sign the proposals of the others, and exchange missing reports. */
 const SIGNING_FACTOR = 8
 const MAX_SENDERS = 1024
@@ -54,7 +52,7 @@ export class SummaryExchange {
   readonly #node: EarlyContext
   readonly #sender: SummarySender
   readonly #senders = new TokenBuckets(MAX_SENDERS)
-  readonly #thin: ThinCount
+  readonly #size: MeshSize
   #isStopped = false
   #signer: CellSigner | undefined
   #countPublished = (): void => undefined
@@ -68,12 +66,14 @@ export class SummaryExchange {
     this.#init = init
     this.#node = init.node
     this.names = summaryTopics(membership.meshId, membership.self.cell)
-    const count = async (height: number): Promise<number> =>
-      summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports).reduce(
-        (sum, { size }) => sum + size,
-        0,
-      )
-    this.#thin = new ThinCount({ count, now: () => performance.now() })
+    this.#size = new MeshSize({
+      cell: membership.self.cell,
+      operators: () => mesh.state.operators,
+      summaries: () => init.pool.summaries.fresh(),
+      fetch: async (height) => summariesIn(mesh.state.mesh, (await mesh.wholeEpoch(height)).block.reports),
+      met: () => membership.members(),
+      now: () => performance.now(),
+    })
     const paceMs = (): number => mesh.state.policy.epochMs
     const deliver = ({ data }: Pick<GossipMessage, 'data'>): void =>
       void (this.#delivery?.data === data && this.#delivery.run())
@@ -177,14 +177,14 @@ export class SummaryExchange {
     this.#noteSize(state)
     if (!knowsSummaries(state)) return
     const isThin = block.reports.length === 0 && block.header.decision.reportingWeight > 0
-    if (isThin && !this.#node.network.isLarge) this.#countThin(state.height).catch(this.#node.fatal)
+    if (isThin) this.#countThin(state.height).catch(this.#node.fatal)
+    else this.#size.wholeEpoch()
     this.#joining ??= this.#join().catch(this.#node.fatal)
     if (!hasSummaries(state.policy) || !mesh.isCurrent) return
     if (this.#signer === undefined && this.#hearsGossip) return
     const summaries = summariesIn(state.mesh, block.reports)
     if (this.#signer === undefined) {
       pool.summaries.putFinal(block.header, summaries, this.#node.config.power === 'low' ? LOW_POWER_TICK_MS : 0)
-      this.#noteSize(state)
       return this.#meet(summaries)
     }
     const own = summaries.find(({ cell }) => cell === membership.self.cell)
@@ -193,16 +193,12 @@ export class SummaryExchange {
   }
 
   async #countThin(height: number): Promise<void> {
-    if ((await this.#thin.update(height)) && !this.#isStopped) this.#noteSize(this.#node.mesh.state)
+    if ((await this.#size.thinEpoch(height)) && !this.#isStopped) this.#noteSize(this.#node.mesh.state)
   }
 
-  /** A mesh stays large until the node restarts, so that an outage does not make every site dial a dozen peers. */
   #noteSize({ operators, policy }: MeshState): void {
     const { network, membership } = this.#node
-    const fullNodes = operators.reduce((sum, { members }) => sum + members.length, 0)
-    const size = Math.max(fullNodes, this.#init.pool.summaries.reports, this.#thin.reports)
-    const isLarge = network.isLarge || size > MAX_SMALL_MESH
-    if (!isLarge || !hasSummaries(policy)) return network.setLarge(undefined)
+    if (!hasSummaries(policy) || !this.#size.isLarge()) return network.setLarge(undefined)
     const { members = [], validators = [] } = operators.find(({ cell }) => cell === membership.self.cell) ?? {}
     network.setLarge({ members: members.map(peerIdOf), validators: validators.map(peerIdOf) })
   }
@@ -231,11 +227,14 @@ export class SummaryExchange {
 
   #meet(summaries: readonly SignedSummary[]): void {
     const { membership, network, config } = this.#node
-    if (network.isLarge || this.#init.pool.summaries.reports > MAX_SMALL_MESH || config.power === 'low') return
-    for (const peer of summaries.flatMap(({ names }) => names.map(({ author }) => peerOf(author)))) {
-      if (membership.member(peer) === undefined) this.#init.authors.ask(peer.toString())
-      else if (!peer.equals(network.libp2p.peerId)) network.spoke(peer)
-    }
+    if (!network.isLarge) this.#noteSize(this.#node.mesh.state)
+    if (network.isLarge || config.power === 'low') return
+    for (const { cell, names } of summaries)
+      for (const peer of names.map(({ author }) => peerOf(author))) {
+        const member = membership.member(peer)
+        if (member === undefined) this.#init.authors.ask(peer.toString())
+        else if (member.cell === cell && !peer.equals(network.libp2p.peerId)) network.spoke(peer)
+      }
   }
 
   /** Only a cell's own members may send its summary, or anybody could keep a dead cell alive by repeating it. */

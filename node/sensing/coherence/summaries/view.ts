@@ -13,7 +13,8 @@ const MAX_NAMED = 4096
 
 export interface SummaryViewInit {
   chain: () => Pick<MeshState, 'operators' | 'policy'> | undefined
-  nameOf: (peerId: string) => string
+  /** What the peer's certificate says; undefined until this node has verified it. */
+  member: (peerId: string) => { name: string; cell: string } | undefined
   /** A summary older than this many of its periods is stale. */
   stalePeriods: number
   /** Monotonic clock, ms. */
@@ -27,6 +28,7 @@ interface Timed {
 
 /** A site as the last summary that named it showed it. */
 export interface NamedSite extends Timed, SiteName {
+  readonly peerId: string
   readonly summary: SignedSummary
   readonly t: ComplexQ30
   readonly omega: number
@@ -43,7 +45,10 @@ interface Weighed {
 export class SummaryView {
   readonly #init: SummaryViewInit
   readonly #cells = new Map<string, Timed & { summary: SignedSummary }>()
+  /** By cell and peer id, so that no cell can replace what another has said. */
   readonly #named = new Map<string, NamedSite>()
+  /** The result of `#claimants`, until the next summary. */
+  #claims: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** The last final header, on a node that reads the chain instead of gossip. */
   #final: (Timed & { header: EpochHeader }) | undefined
   /** Weighing costs time for each site, so the result is kept until one of its inputs changes. */
@@ -55,11 +60,40 @@ export class SummaryView {
 
   /** The number of reports in the fresh summaries. */
   get reports(): number {
-    return this.#fresh().reduce((sum, { size }) => sum + size, 0)
+    return this.fresh().reduce((sum, { size }) => sum + size, 0)
   }
 
+  /** The named sites by peer id, without those that a cell has named falsely. */
   get named(): ReadonlyMap<string, NamedSite> {
-    return this.#named
+    const sites = [...this.#named.values()].filter(({ peerId, summary }) => this.#belongs(peerId, summary.cell))
+    return new Map(sites.map((site) => [site.peerId, site]))
+  }
+
+  /** @returns the site as its own cell last named it; undefined if this node has not verified its certificate */
+  site(peerId: string): NamedSite | undefined {
+    return this.#named.get(`${this.#init.member(peerId)?.cell}/${peerId}`)
+  }
+
+  /**
+   * A cell can write any key into its summary. The site's certificate decides. Without one, the chain's list of members
+   * does, and a site that two cells claim belongs to neither.
+   */
+  #belongs(peerId: string, cell: string): boolean {
+    const member = this.#init.member(peerId)
+    if (member !== undefined) return member.cell === cell
+    const claimants = this.#claimants().get(peerId)
+    return claimants === undefined || (claimants.size === 1 && claimants.has(cell))
+  }
+
+  /** The cells that claim each node, on the chain or in a fresh summary. */
+  #claimants(): ReadonlyMap<string, ReadonlySet<string>> {
+    if (this.#claims !== undefined) return this.#claims
+    const claims = new Map<string, Set<string>>()
+    const claim = (peerId: string, cell: string) => claims.set(peerId, (claims.get(peerId) ?? new Set()).add(cell))
+    for (const { cell, members } of this.#init.chain()?.operators ?? [])
+      for (const key of members) claim(peerIdOf(key), cell)
+    for (const site of this.#named.values()) if (this.isFresh(site)) claim(site.peerId, site.summary.cell)
+    return (this.#claims = claims)
   }
 
   /** Takes a summary that a majority of its cell has signed. */
@@ -69,10 +103,12 @@ export class SummaryView {
     if (last !== undefined && last.summary.epoch > summary.epoch && last.staleAt >= receivedAt) return
     const timed = { receivedAt, staleAt: receivedAt + freshMs }
     this.#cells.set(summary.cell, { summary, ...timed })
+    this.#claims = undefined
     for (const { name, t, omega } of summary.names.length === 0 ? [] : sitesIn(summary)) {
       const peerId = peerIdOf(name!.author)
-      this.#named.delete(peerId)
-      this.#named.set(peerId, { ...name!, ...timed, summary, t, omega })
+      const key = `${summary.cell}/${peerId}`
+      this.#named.delete(key)
+      this.#named.set(key, { ...name!, ...timed, peerId, summary, t, omega })
       if (this.#named.size > MAX_NAMED) this.#named.delete(this.#named.keys().next().value!)
     }
   }
@@ -98,7 +134,7 @@ export class SummaryView {
   }
 
   forget(before: number): void {
-    for (const [peerId, { staleAt }] of this.#named) if (staleAt < before) this.#named.delete(peerId)
+    for (const [key, { staleAt }] of this.#named) if (staleAt < before) this.#named.delete(key)
     for (const [cell, { staleAt }] of this.#cells) if (staleAt < before) this.#cells.delete(cell)
   }
 
@@ -122,31 +158,40 @@ export class SummaryView {
 
   /** The weight of one report with this ω in the cell's summary; 0 if that summary is stale or names its sites. */
   unnamedWeight(cell: string, omega: number | undefined): number {
-    const summary = this.#fresh().find((one) => one.cell === cell && one.names.length === 0)
+    const summary = this.fresh().find((one) => one.cell === cell && one.names.length === 0)
     if (summary === undefined || omega !== this.#weigh().global.rhythm) return 0
     return (this.#init.chain()?.operators.find((operator) => operator.cell === cell)?.weight ?? 0) / summary.sites
   }
 
-  #fresh(): SignedSummary[] {
+  /** The summaries that are not stale, one for each cell. */
+  fresh(): SignedSummary[] {
     const now = this.#init.now()
     return [...this.#cells.values()].flatMap(({ summary, staleAt }) => (staleAt >= now ? summary : []))
   }
 
   #weigh(): Weighed {
     const chain = this.#init.chain()!
-    const summaries = this.#fresh().sort((a, b) => (a.cell < b.cell ? -1 : 1))
+    const summaries = this.fresh().sort((a, b) => (a.cell < b.cell ? -1 : 1))
     const inputs = [chain.operators, chain.policy, ...summaries]
     const last = this.#weighed
     if (last?.inputs.length === inputs.length && inputs.every((one, at) => one === last.inputs[at])) return last.result
-    this.#weighed = { inputs, result: weigh(chain, summaries, this.#init.nameOf) }
+    const identify: Identify = ({ name, summary }) => {
+      const peerId = name && peerIdOf(name.author)
+      if (peerId === undefined || !this.#belongs(peerId, summary.cell)) return undefined
+      return { peerId, name: this.#init.member(peerId)?.name ?? peerId }
+    }
+    this.#weighed = { inputs, result: weigh(chain, summaries, identify) }
     return this.#weighed.result
   }
 }
 
+/** @returns undefined for a report that its summary does not name, or names falsely */
+type Identify = (site: WeightedSite) => { peerId: string; name: string } | undefined
+
 function weigh(
   chain: Pick<MeshState, 'operators' | 'policy'>,
   summaries: readonly SignedSummary[],
-  nameOf: SummaryViewInit['nameOf'],
+  identify: Identify,
 ): Weighed {
   const { all, counted, rhythm, parts, totalWeight } = countSites(chain, summaries)
   const threshold = dequantise(chain.policy.collapseThreshold)
@@ -163,7 +208,10 @@ function weigh(
   const windows = counted.map(({ weight, name, summary }) => ({ weight, nEff: (name ?? summary).nEffMilli / 1000 }))
   const apart = all.filter(({ omega }) => omega !== rhythm)
   const byCell = Map.groupBy(counted, ({ summary }) => summary.cell)
-  const named = counted.filter(({ name }) => name !== undefined)
+  const named = counted.flatMap((site) => {
+    const peerId = identify(site)?.peerId
+    return peerId === undefined ? [] : [[peerId, { weight: site.weight / parts, dissents: outside.has(site) }] as const]
+  })
   return {
     global: {
       ...pointOf([re, im]),
@@ -172,8 +220,8 @@ function weigh(
       weightReporting: reporting / totalWeight,
       weightAgreeing: agreeingWeight / totalWeight,
       falseAlarm: globalFalseAlarm(windows, threshold),
-      dissenters: namesOf([...outside], nameOf),
-      ...(rhythm !== undefined && { rhythm, otherRhythm: namesOf(apart, nameOf) }),
+      dissenters: namesOf([...outside], identify),
+      ...(rhythm !== undefined && { rhythm, otherRhythm: namesOf(apart, identify) }),
     },
     cells: summaries.map(({ cell, sites, size }) => {
       const own = byCell.get(cell) ?? []
@@ -181,21 +229,18 @@ function weigh(
       const dissenting = own.filter((site) => outside.has(site)).length
       return { cell, sites, reports: size, dissenting, ...pointOf([mean(0), mean(1)]) }
     }),
-    sites: new Map(
-      named.map((site) => [peerIdOf(site.name!.author), { weight: site.weight / parts, dissents: outside.has(site) }]),
-    ),
+    sites: new Map(named),
   }
 }
 
-/** The sites of a large cell are counted, because its summary does not name them. */
-function namesOf(sites: readonly WeightedSite[], nameOf: SummaryViewInit['nameOf']): string[] {
-  const byCell = [...Map.groupBy(sites, ({ summary }) => summary)]
+/** The sites without a name are counted by cell. */
+function namesOf(sites: readonly WeightedSite[], identify: Identify): string[] {
+  const byCell = [...Map.groupBy(sites, ({ summary }) => summary.cell)]
   return byCell
-    .flatMap(([{ cell, names }, some]) =>
-      names.length === 0
-        ? `${some.length} of the cell ${cell}`
-        : some.map(({ name }) => nameOf(peerIdOf(name!.author))),
-    )
+    .flatMap(([cell, some]) => {
+      const names = some.flatMap((site) => identify(site)?.name ?? [])
+      return names.length === some.length ? names : [...names, `${some.length - names.length} of the cell ${cell}`]
+    })
     .sort()
 }
 

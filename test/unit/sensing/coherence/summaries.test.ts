@@ -75,7 +75,7 @@ describe('the live value from summaries', () => {
 
   beforeEach(() => {
     now = 0
-    view = new SummaryView({ chain: () => mesh.state, nameOf: () => 'lone', stalePeriods: 3, now: () => now })
+    view = new SummaryView({ chain: () => mesh.state, member: () => undefined, stalePeriods: 3, now: () => now })
   })
 
   it('is that of the chain, and counts the dissenters of a cell that is too large to name them', () => {
@@ -89,6 +89,20 @@ describe('the live value from summaries', () => {
     now = 60_000
     expect(view.global()).to.include({ weightReporting: 0, collapsed: false })
   })
+
+  for (const isMet of [true, false])
+    it(`takes no name of another cell's ${isMet ? 'certified site' : 'member on the chain'} from a summary`, () => {
+      const member = (peerId: string) => (isMet && peerId === lone.peerId ? { name: 'lone', cell: 'b' } : undefined)
+      view = new SummaryView({ chain: () => mesh.state, member, stalePeriods: 3, now: () => now })
+      const [own] = sites as [TestNode]
+      const claimed = [mesh.report(own, LOCKED, 1, 1, 5), mesh.report(lone, OPPOSED, 1, 1, 5)]
+      const lie = mesh.summary('a', [own, lone], claimed)
+      for (const summary of summariesIn(mesh.mesh, [envelopes[1]!, lie])) view.put(summary)
+      expect(view.global().dissenters).to.deep.equal(['1 of the cell a'])
+      expect(view.named.get(lone.peerId)?.summary.cell).to.equal(isMet ? 'b' : undefined)
+      expect(view.sites.get(lone.peerId)?.dissents).to.equal(isMet ? false : undefined)
+      expect(view.named.has(own.peerId)).to.equal(true)
+    })
 
   it('comes from the header of a thin epoch until the next epoch is overdue', () => {
     view.putFinal(header, [])

@@ -24,13 +24,13 @@ describe('a light site in a mesh with summaries', () => {
     const node = {
       mesh,
       network,
-      membership: { meshId: 'mesh', self: { role: 'light', cell: 'hall' } },
+      membership: { meshId: 'mesh', self: { role: 'light', cell: 'hall' }, members: () => [] },
       config: { phase: { light_site: true } },
       privateKey: { publicKey: { raw: author } },
     }
     const exchange = new SummaryExchange({
       node,
-      pool: { summaries: { reports: 0 } },
+      pool: { summaries: { fresh: () => [] } },
     } as unknown as SummaryExchangeInit)
     await exchange.start()
     function thinEpoch(): void {
