@@ -8,6 +8,7 @@ import {
   MAX_FOUNDERS_PER_OPERATOR,
   MAX_GENESIS_BYTES,
   MAX_HELLO_BYTES,
+  MAX_LABEL_BYTES,
   MAX_OPERATORS,
   MAX_TICKET_ADDRESSES,
   MAX_TICKET_BYTES,
@@ -18,7 +19,7 @@ import {
 } from './constants.ts'
 import { SIGNATURE_BYTES } from '../shared/signature.ts'
 import { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
-import type { Certificate, ForwardRequest, Founder, Genesis, Hello, Ticket } from './types.ts'
+import type { Certificate, ForwardRequest, Founder, Genesis, Hello, Label, Ticket } from './types.ts'
 
 const exactly = (length: number) =>
   z.instanceof(Uint8Array).refine((bytes) => bytes.byteLength === length, `must be ${length} bytes`)
@@ -63,6 +64,18 @@ const ticketSchema = z.strictObject({
   chain: chainSchema,
   signature: exactly(SIGNATURE_BYTES),
 }) satisfies z.ZodType<Ticket>
+
+const labelSchema = z.strictObject({
+  inviter: nameSchema,
+  mesh: nameSchema,
+  folder: z
+    .strictObject({
+      id: z.string().regex(/^[0-9a-f]{64}$/),
+      name: nameSchema,
+      as: z.enum(['owner', 'writer', 'reader']),
+    })
+    .exactOptional(),
+}) satisfies z.ZodType<Label>
 
 /** An entry comes from a user's file, so unknown keys are ignored. */
 export const foundersSchema = z.array(
@@ -129,6 +142,11 @@ export const certificateCodec = defineCodec<Certificate>('certificate', MAX_CERT
 /** A member's own certificate with those above it, as it is kept on disk. */
 export const chainCodec = defineCodec<Certificate[]>('certificate chain', MAX_HELLO_BYTES, chainSchema)
 export const ticketCodec = defineCodec<Ticket>('ticket', MAX_TICKET_BYTES, ticketSchema)
+export const labelCodec = defineCodec<{ label: Label; signature: Uint8Array }>(
+  'link label',
+  MAX_LABEL_BYTES,
+  z.strictObject({ label: labelSchema, signature: exactly(SIGNATURE_BYTES) }),
+)
 export const genesisCodec = defineCodec<Genesis>('genesis', MAX_GENESIS_BYTES, genesisSchema)
 export const messageCodec = defineCodec<AdmissionMessage>('admission message', MAX_HELLO_BYTES, messageSchema)
 /** The same messages with a larger limit, for the answer to this node's ticket. */
@@ -139,6 +157,7 @@ export const admissionCodecs: readonly Codec<never>[] = [
   certificateCodec,
   chainCodec,
   ticketCodec,
+  labelCodec,
   genesisCodec,
   messageCodec,
   welcomeCodec,

@@ -51,6 +51,8 @@ export const MAX_TICKET_USES = 256
 export const MAX_TICKET_SECONDS = 30 * 86_400
 export const TICKET_NONCE_BYTES = 16
 export const TICKET_PREFIX = 'kairos1'
+export const LINK_PREFIX = 'kairos://join/'
+export const MAX_LABEL_BYTES = 1024
 
 export const MAX_GENESIS_BYTES = 32_768
 export const MAX_GENESIS_TEXT_CHARS = 131_072
@@ -62,6 +64,7 @@ export const MAX_TOTAL_WEIGHT = 2 ** 33
 /** Signature domains: a signature for one purpose is worth nothing for another. */
 export const CERTIFICATE_DOMAIN = 'kairos/certificate/1'
 export const TICKET_DOMAIN = 'kairos/ticket/1'
+export const LABEL_DOMAIN = 'kairos/link-label/1'
 export const PASS_DOMAIN = 'kairos/pass/1'
 
 export const DEFAULT_OMEGA = 2 * Math.PI

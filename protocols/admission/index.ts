@@ -15,6 +15,7 @@ export { brokenBy, granteeIn, optionalLimit, type Grant } from './grant.ts'
 export { checkVersion, joinHost, optionalExpiry, type Joined, type JoinHostInit } from './join-host.ts'
 export { cellSchema, nameSchema, rightSchema, roleSchema } from './names.ts'
 export { peerIdFromKey, strictKeyFrom, strictKeyOf } from './keys.ts'
+export { formatLink, parseLabel } from './link.ts'
 export { isPassSigned, issuePass } from './pass.ts'
 export { refusalError, refusalFrom, REFUSALS, refuse, type Refusal, type RefusalCode } from './refusals.ts'
 export { decodeTicket, formatTicket, issueTicket, parseTicket } from './ticket.ts'
@@ -28,6 +29,7 @@ export type {
   Genesis,
   GenesisOperator,
   Hello,
+  Label,
   Member,
   Pass,
   RefusalInfo,

@@ -88,6 +88,13 @@ export interface Ticket {
   signature: Uint8Array
 }
 
+/** The names that a link shows to a person before the person joins. */
+export interface Label {
+  inviter: string
+  mesh: string
+  folder?: { id: string; name: string; as: 'owner' | 'writer' | 'reader' }
+}
+
 /** Asks relays to forward its holder to the cell of `issuer`. It admits nobody. */
 export interface Pass {
   mesh: string

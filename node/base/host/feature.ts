@@ -67,7 +67,7 @@ export interface Feature<Provided = unknown> {
     request: { folder: string; as: 'owner' | 'writer' | 'reader' },
     issue: (rights: string[]) => Promise<number>,
     signal: AbortSignal,
-  ): Promise<void>
+  ): Promise<{ id: string; name: string }>
   /** Postpones loading `routes` and `service` until the feature is used. */
   onDemand?: OnDemand
   /** A protocol besides HTTP/1.1 whose connections to the API go to the running feature's `accept`. It needs `onDemand`. */

@@ -1,5 +1,6 @@
 import { Option } from 'commander'
 import { inviteMember } from './routes.ts'
+import { LINK_PREFIX } from '../../../protocols/admission/constants.ts'
 import type { Right, Role } from '../../../protocols/admission/types.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
@@ -13,6 +14,7 @@ interface Flags {
   rights?: Right[]
   allow?: string[]
   folder?: string
+  link?: true
   as?: 'owner' | 'writer' | 'reader'
   expires?: number
   uses?: number
@@ -36,15 +38,22 @@ export const register: Register = (program, io) => {
     .addOption(
       new Option('--as <role>', 'its role in the folder; writer by default').choices(['owner', 'writer', 'reader']),
     )
+    .addOption(
+      new Option('--link', 'print a link that the desktop application opens; it invites a light node').implies({
+        role: 'light',
+      }),
+    )
     .option('--expires <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .option('--uses <n>', 'how many nodes may use the ticket; 1 by default', countArgument(1))
-    .action(async ({ expires, ...flags }: Flags) => {
+    .action(async ({ expires, link, ...flags }: Flags) => {
+      // A person's computer keeps its one key, so it must be able to sync the folders that are shared with it later.
+      if (link && flags.folder !== undefined) flags.allow = ['folder.sync', ...(flags.allow ?? [])]
       const request = { ...flags, ...(expires === undefined ? {} : { expiresInSeconds: Math.ceil(expires) }) }
       const document = await createClient(io).ask(inviteMember, request)
       const { ticket, role, cell, uses, allow } = document
       const limit = allow === undefined ? '' : `, limited to ${printable(allow.join(' '))}`
       io.note(`${role} of cell ${cell}${limit}, ${uses === 1 ? 'one use' : `${uses} uses`}, until ${document.expires}`)
-      await io.document(document, () => ticket)
+      await io.document(document, () => (link ? (document.link ?? LINK_PREFIX + ticket) : ticket))
       if (document.warning !== undefined) advise(io, `${document.warning.message}\n${document.warning.remedy}`)
     })
   lifetimeFlag(command, '--expires', { parameter: 'expiresInSeconds' })
@@ -53,6 +62,7 @@ export const register: Register = (program, io) => {
     'kairos invite --role light',
     'kairos invite --role light --allow signal.write kv.read:config/',
     'kairos invite --folder photos --as reader',
+    'kairos invite --link',
     'kairos invite --role full --for 2h --uses 3',
     'kairos invite --cell beta --rights issue found',
   )

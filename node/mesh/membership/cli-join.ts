@@ -6,12 +6,13 @@ import { list } from '../../base/cli/text.ts'
 interface Flags extends ProfileFlags {
   name?: string
   at?: string[]
+  dryRun?: true
 }
 
 export const register: Register = (program, io) => {
   const command = program
     .command('join <ticket...>')
-    .description('join a mesh with a ticket; a node that the ticket names must be running')
+    .description('join a mesh with a ticket or link; a node that the ticket names must be running')
     .option('--name <name>', 'name of this node; by default the host name')
     .option(
       '--listen <address...>',
@@ -22,9 +23,17 @@ export const register: Register = (program, io) => {
       'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
     )
     .addOption(profileOption())
+    .option('--dry-run', 'only show who invites, and to what')
     // There are several parts if a ticket was pasted with line breaks and without quotes.
-    .action((parts: string[], flags: Flags) => join(io, parts.join(' '), flags))
+    .action((parts: string[], flags: Flags) => (flags.dryRun ? preview : join)(io, parts.join(' '), flags))
   examples(command, 'kairos join kairos1…', 'kairos join kairos1… --at /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…')
+}
+
+async function preview(io: Io, pasted: string): Promise<void> {
+  const { previewOf, previewText } = await import('./preview.ts')
+  const { resolvePaths } = await import('../../base/config/paths.ts')
+  const document = await previewOf(pasted, resolvePaths({ path: io.flags.path, env: io.env }), Date.now())
+  await io.document(document, () => previewText(document))
 }
 
 async function join(io: Io, pasted: string, flags: Flags): Promise<void> {

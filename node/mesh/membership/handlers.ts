@@ -1,3 +1,4 @@
+import { formatLink, type Label } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -21,18 +22,29 @@ export function create(node: NodeContext): RunningFeature {
     },
     stop: async () => guests?.stop(),
     answers: { issuers: () => answerIssuers(node) },
-    handlers: [serve(inviteMember, ({ params, signal }) => inviteWithFolder(node, params, signal))],
+    handlers: [serve(inviteMember, ({ params, signal }) => inviteWithLink(node, params, signal))],
     checks: async () => [await checkAddresses(node)],
   }
+}
+
+async function inviteWithLink(
+  node: NodeContext,
+  params: ParamsOf<typeof inviteMember>,
+  signal: AbortSignal,
+): Promise<InviteDocument> {
+  const { document, folder } = await inviteWithFolder(node, params, signal)
+  const { self, genesis } = node.membership
+  const label = { inviter: self.name, mesh: genesis.name, ...(folder && { folder }) }
+  return { ...document, link: await formatLink(node.privateKey, document.ticket, label) }
 }
 
 async function inviteWithFolder(
   node: NodeContext,
   { folder, as, ...request }: ParamsOf<typeof inviteMember>,
   signal: AbortSignal,
-): Promise<InviteDocument> {
+): Promise<{ document: InviteDocument } & Pick<Label, 'folder'>> {
   if (folder === undefined) {
-    if (as === undefined) return node.operations.invite(request)
+    if (as === undefined) return { document: await node.operations.invite(request) }
     throw new CodedError('E_INVALID_INPUT', '--as gives a role in a folder', { hint: 'add --folder FOLDER' })
   }
   const { self } = node.membership
@@ -48,6 +60,7 @@ async function inviteWithFolder(
     document = await node.operations.invite({ ...request, allow: [...rights, ...(request.allow ?? [])] })
     return Date.parse(document.expires)
   }
-  await feature.inviteToFolder!(node, { folder, as: as ?? 'writer' }, issue, signal)
-  return document!
+  const role = as ?? 'writer'
+  const named = await feature.inviteToFolder!(node, { folder, as: role }, issue, signal)
+  return { document: document!, folder: { ...named, as: role } }
 }

@@ -1,10 +1,20 @@
 import { parseTicket } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** Extracts the ticket from pasted text. An email may have wrapped it, quoted it or put it in quotation marks. */
-export function ticketIn(pasted: string): string {
+/** An email may have wrapped the text, quoted it or put it in quotation marks. */
+function partsOf(pasted: string): RegExpExecArray | null {
   const joined = pasted.replace(/[\s"'`“”„‘’«»<>|*=\u00ad\u200b]+/g, '')
-  return /kairos1[a-z2-7]+/i.exec(joined)?.[0].toLowerCase() ?? pasted
+  return /(kairos1[a-z2-7]+)(?:\/([a-z2-7]+))?/.exec(joined.toLowerCase())
+}
+
+/** Extracts the ticket from a pasted ticket or link. */
+export function ticketIn(pasted: string): string {
+  return partsOf(pasted)?.[1] ?? pasted
+}
+
+/** Extracts the label from a pasted link, if it has one. */
+export function labelIn(pasted: string): string | undefined {
+  return partsOf(pasted)?.[2]
 }
 
 /** @throws {CodedError} E_INVALID_INPUT */

@@ -56,7 +56,8 @@ export function parseLimit(role: Role, texts: readonly string[]): string[] {
     if (prefix !== '' && known.takesPrefix !== true)
       throw invalid(`other nodes cannot enforce a prefix for ${action}`, `write ${action} alone to allow it everywhere`)
   }
-  const allow = rights.map(rightText)
+  // A right for one folder stays beside the right for all, because it tells the cell which folder the node was invited to.
+  const allow = [...new Set([...rights.map(rightText), ...texts.filter((text) => text.startsWith('folder.sync:'))])]
   if (allow.some((text) => /\p{Cc}/u.test(text))) throw invalid('a prefix has a control character', 'remove it')
   if (allow.reduce((sum, text) => sum + Buffer.byteLength(text) + 2, 0) > MAX_ALLOW_BYTES)
     throw invalid(

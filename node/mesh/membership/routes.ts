@@ -21,6 +21,7 @@ export type InviteRequest = z.output<typeof inviteRequest>
 const inviteDocument = z
   .object({
     ticket: z.string(),
+    link: z.string().exactOptional().describe('The ticket as a link that the desktop application opens'),
     meshId: z.string(),
     cell: z.string(),
     role: roleSchema,

@@ -45,6 +45,23 @@ describe('a folder that is shared beyond its owner', function () {
     assert.match(await refusal('alpha', 'invite', '--folder', 'photos', '--uses', '2'), /admits one light node/)
   })
 
+  it('gives a second folder to a node that joins again with a second link', async () => {
+    const linked = async (folder: string) => {
+      const link = (await did('alpha', 'invite', '--link', '--folder', folder, '-q')).trim()
+      assert.match(await did('laptop', 'join', link, '--dry-run'), RegExp(`from: +alpha 12D3.*folder: +${folder}`, 's'))
+      await did('laptop', 'join', link, '--name', 'laptop', '--profile', 'test')
+      const running = await mesh.stage.run('laptop')
+      await succeeds('laptop', 'folder', 'join', folder, path(`laptop-${folder}`))
+      return running
+    }
+    await mkdir(path('Notes'))
+    await did('alpha', 'folder', 'add', path('Notes'))
+    await (await linked('photos')).stop()
+    await linked('notes')
+    for (const folder of ['photos', 'notes']) await writeFile(path(`laptop-${folder}`, 'both'), folder)
+    await Promise.all([arrives('Photos', 'both'), arrives('Notes', 'both')])
+  })
+
   it('reaches a reader in another cell', async () => {
     await did('alpha', 'folder', 'share', 'photos', await peerIdOf('beta'), '--as', 'reader')
     await succeeds('beta', 'folder', 'join', 'photos', path('Beta'))

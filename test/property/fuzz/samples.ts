@@ -13,6 +13,7 @@ import {
   certificateCodec,
   chainCodec,
   genesisCodec,
+  labelCodec,
   messageCodec,
   ticketCodec,
   welcomeCodec,
@@ -102,6 +103,10 @@ export const SAMPLES: Readonly<Record<string, Uint8Array>> = {
   certificate: certificateCodec.encode(certificate),
   'certificate chain': chainCodec.encode([certificate]),
   ticket: ticketCodec.encode(TICKET),
+  'link label': labelCodec.encode({
+    label: { inviter: 'alpha-1', mesh: 'home', folder: { id: 'ab'.repeat(32), name: 'photos', as: 'writer' } },
+    signature: TICKET.signature,
+  }),
   genesis: genesisCodec.encode(genesis),
   'admission message': messageCodec.encode({ hello }),
   'admission welcome': welcomeCodec.encode({ hello: { ...hello, welcome: { certificate: [certificate], genesis } } }),

@@ -46,7 +46,7 @@ export class Invitations {
     { folder, as }: Parameters<InviteToFolder>[1],
     issue: Parameters<InviteToFolder>[2],
     signal: AbortSignal,
-  ): Promise<void> {
+  ): ReturnType<InviteToFolder> {
     const { api, membership } = this.#node
     // The dry run refuses a device that does not own the folder.
     const self = membership.self.peerId
@@ -61,6 +61,7 @@ export class Invitations {
     await this.#node.store(STORE).put(mark, codec.encode({ id: document.id, as, until }))
     this.#open.set(mark, { id: document.id, as, until })
     this.#schedule()
+    return { id: document.id, name: document.name }
   }
 
   #schedule(): void {
