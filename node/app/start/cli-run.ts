@@ -1,7 +1,7 @@
 import type { RunningNode } from '../../node.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import { collectGarbage, tuneHeap } from '../../base/host/heap.ts'
+import { shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 
@@ -52,7 +52,7 @@ function endLoading(): void {
   saveCode()
   // The flags change only now, because V8 ignores a compile cache that was made under other flags.
   tuneHeap()
-  collectGarbage('major')
+  shrinkHeap()
 }
 
 async function announce(io: Io, { operations, api }: RunningNode): Promise<void> {

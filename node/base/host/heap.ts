@@ -16,10 +16,14 @@ export function tuneHeap(): void {
   if (!isGiven('allocation-site-pretenuring')) v8.setFlagsFromString('--no-allocation-site-pretenuring')
 }
 
-/** @param type - `minor` collects only the young generation */
-export function collectGarbage(type: 'major' | 'minor'): void {
+function collect(options: NodeJS.GCOptions): void {
   gc ??= globalThis.gc ?? exposeGc()
-  gc({ type })
+  gc(options)
+}
+
+/** Collects the whole heap and returns its empty pages, also those of the young generation, to the system. */
+export function shrinkHeap(): void {
+  collect({ type: 'major', flavor: 'last-resort' })
 }
 
 /**
@@ -32,7 +36,7 @@ export function countBuffers(bytes: number): void {
   bufferBytes += bytes
   if (bufferBytes < SCAVENGE_AFTER_BYTES) return
   bufferBytes = 0
-  collectGarbage('minor')
+  collect({ type: 'minor' })
 }
 
 function exposeGc(): NodeJS.GCFunction {
