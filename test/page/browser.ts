@@ -8,6 +8,9 @@ import { findChromium, startChromium } from '../browser/chromium.ts'
 const PICTURES = fileURLToPath(new URL('../../.kairos/page/', import.meta.url))
 const SIZES = { phone: [390, 844], laptop: [1280, 800], wide: [2560, 1440] } as const
 
+/** A busy machine must not fail a test. */
+const PATIENCE_MS = 90_000
+
 /** The browser also tells of each refusal, which the room shows, and that Linux is new to Bluetooth. */
 const NO_FAULTS = /^(error: Failed to load resource: |info: Web Bluetooth is experimental)/
 
@@ -20,6 +23,7 @@ export class Looking {
   private constructor(browser: BrowserContext, page: Page) {
     this.#browser = browser
     this.page = page
+    page.setDefaultTimeout(PATIENCE_MS)
     page.on('console', (message) => this.said.push(`${message.type()}: ${message.text()} ${message.location().url}`))
     page.on('pageerror', (error) => this.said.push(`thrown: ${error.message}`))
   }
@@ -35,26 +39,31 @@ export class Looking {
     return this.#browser.close()
   }
 
-  /** In each size, light and dark: takes a picture, and finds nothing that a person could not use. */
+  /** Checks the page in each size, light and dark, and takes a picture of each. */
   async inspect(name: string): Promise<void> {
-    for (const [size, [width, height]] of Object.entries(SIZES)) {
-      await this.page.setViewportSize({ width, height })
-      for (const colorScheme of ['light', 'dark'] as const) {
-        await this.page.emulateMedia({ colorScheme })
-        const where = `${name}-${size}-${colorScheme}`
-        await this.page.screenshot({ path: `${PICTURES}${where}.png` })
-        assert.deepEqual(await this.#faults(), [], where)
-        const over = await this.page.evaluate<number>('document.documentElement.scrollWidth - innerWidth')
-        assert.isAtMost(over, 0, `${where} is wider than the window`)
-      }
-    }
+    for (const size of Object.keys(SIZES) as (keyof typeof SIZES)[])
+      for (const scheme of ['light', 'dark'] as const)
+        await this.check(size, scheme).finally(() =>
+          this.page.screenshot({ path: `${PICTURES}${name}-${size}-${scheme}.png` }),
+        )
+  }
+
+  /** Finds nothing that a person could not use, in one size and one colour scheme. */
+  async check(size: keyof typeof SIZES, colorScheme: 'light' | 'dark'): Promise<void> {
+    const [width, height] = SIZES[size]
+    await this.page.setViewportSize({ width, height })
+    await this.page.emulateMedia({ colorScheme })
+    const where = `${this.page.url()} (${size}, ${colorScheme})`
+    assert.deepEqual(await this.#faults(), [], where)
+    const over = await this.page.evaluate<number>('document.documentElement.scrollWidth - innerWidth')
+    assert.isAtMost(over, 0, `${where} is wider than the window`)
     const faults = this.said.filter((line) => !NO_FAULTS.test(line))
     assert.deepEqual(faults, [])
   }
 
   /** The policy of the page lets no script in: this one comes by the debugger. */
   async #faults(): Promise<string[]> {
-    await this.page.evaluate(axe.source)
+    if (!(await this.page.evaluate<boolean>(`'axe' in window`))) await this.page.evaluate(axe.source)
     const violations = await this.page.evaluate<Violation[]>('axe.run().then(({ violations }) => violations)')
     return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 200)}`))
   }

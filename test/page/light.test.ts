@@ -69,12 +69,11 @@ describe('the page as a light node', function () {
     await mesh.stage.did('beta', ['add', '--pin', '--name', 'file.txt', '-q', mesh.stage.path('file')])
     const { page } = looking
     await page.getByRole('link', { name: 'Content', exact: true }).click()
-    await page.getByRole('button', { name: 'file.txt', exact: true }).click()
+    await page.getByRole('link', { name: 'file.txt', exact: true }).click()
     const [saved] = await Promise.all([page.waitForEvent('download'), press('Download through this browser')])
     assert.equal(saved.suggestedFilename(), 'file.txt')
     assert.isTrue(FILE.equals(await readFile(await saved.path())))
     await looking.inspect('light-pin')
-    await page.keyboard.press('Escape')
     await page.getByRole('link', { name: 'Mesh', exact: true }).click()
   })
 

@@ -46,8 +46,8 @@ describe('the page without its node', function () {
 
   it('keeps a session and a file for the node, and refuses what could be wrong by then', async () => {
     const { page } = looking
-    await press('Invite a node')
-    await press('Make a ticket')
+    await press('Invite a machine')
+    await press('Make a link')
     await sees(/cannot be queued/)
     await page.keyboard.press('Escape')
     await enter('Practice')
@@ -67,7 +67,7 @@ describe('the page without its node', function () {
     await sees(/^The node does not answer/)
     await page.evaluate(`document.querySelector('meta[name=build]').content = 'an older one'`)
     await stage.run('one', { KAIROS_API_PORT: port })
-    await page.getByRole('button', { name: 'notes.txt' }).waitFor()
+    await page.getByRole('link', { name: 'notes.txt', exact: true }).waitFor()
     await isGone(/^Waiting to be sent/)
     await press('Open it')
     await isGone('A newer version of this page is available.')

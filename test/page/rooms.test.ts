@@ -96,31 +96,32 @@ describe('the page, on a mesh of two nodes', function () {
   it('invites a node with the keyboard alone', async () => {
     const { page } = looking
     await enter('Mesh')
-    await page.getByRole('button', { name: 'Invite a node' }).waitFor()
-    for (let k = 0; k < 20 && !(await looking.hasFocus('Invite a node')); k++) await page.keyboard.press('Tab')
+    await page.getByRole('button', { name: 'Invite a machine' }).waitFor()
+    for (let k = 0; k < 40 && !(await looking.hasFocus('Invite a machine')); k++) await page.keyboard.press('Tab')
     await page.keyboard.press('Enter')
-    await page.getByRole('dialog', { name: 'Invite a node' }).waitFor()
+    await page.getByRole('dialog', { name: 'Invite a machine' }).waitFor()
     await page.getByRole('spinbutton').focus()
     await page.keyboard.press('Enter')
-    await sees(/^kairos join /)
+    await sees(/^kairos:\/\/join\/kairos1/)
     await looking.inspect('invite')
     await page.keyboard.press('Escape')
-    assert.isTrue(await looking.hasFocus('Invite a node'))
+    assert.isTrue(await looking.hasFocus('Invite a machine'))
   })
 
   it('keeps what is dropped in, tells how far each copy is, and shows it', async () => {
     const { page } = looking
     await enter('Content')
-    await sees('Nothing is pinned yet.')
+    await sees('No files are pinned yet.')
     await looking.inspect('content-empty')
     const file = { name: MARKUP, mimeType: 'text/html', buffer: Buffer.from(`text: ${MARKUP}`) }
     await page.getByLabel('Add files').setInputFiles(file)
     await sees('Held by all')
     await sees('two has it')
-    await page.getByRole('button', { name: MARKUP }).click()
+    await page.getByRole('link', { name: MARKUP, exact: true }).click()
     await page.locator('content-view').getByText(`text: ${MARKUP}`).waitFor()
     await looking.inspect('pin')
-    await page.keyboard.press('Escape')
+    await page.goBack()
+    await page.locator('file-list').waitFor()
     await looking.inspect('content')
   })
 
@@ -140,7 +141,7 @@ describe('the page, on a mesh of two nodes', function () {
   it('says why a copy is missing', async () => {
     const lost = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5a'
     await stage.did('one', ['pin', 'add', lost, '--name', 'lost'])
-    await looking.page.getByRole('button', { name: 'lost', exact: true }).click()
+    await looking.page.getByRole('button', { name: 'copies of lost' }).click()
     await sees('two is fetching it')
     const why = looking.page.locator('pin-dialog .copies .quiet').first()
     assert.match(await why.innerText(), /^[A-Z].*\.$/)

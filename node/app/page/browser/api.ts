@@ -43,9 +43,13 @@ export async function get<R extends Route>(path: R['path'], params: GivenParams<
   return (await response.json()) as DocumentOf<R>
 }
 
-export async function post<R extends Route>(path: R['path'], params: GivenParams<R>): Promise<DocumentOf<R>> {
+export async function post<R extends Route>(
+  path: R['path'],
+  params: GivenParams<R>,
+  method: R['method'] = 'POST',
+): Promise<DocumentOf<R>> {
   const headers = { 'content-type': 'application/json' }
-  const response = await send(path, { method: 'POST', headers, body: JSON.stringify(params) }).catch((error) => {
+  const response = await send(path, { method, headers, body: JSON.stringify(params) }).catch((error) => {
     if (!isAway(error)) throw error
     throw new ApiError(
       UNREACHABLE,

@@ -1,10 +1,16 @@
 import { html, LitElement, type TemplateResult } from 'lit'
+import { ApiError } from './api.ts'
 import { t } from './words.ts'
 
 /** A form or question above the room. Escape closes it, and the focus returns to where it was. */
 export abstract class Dialog extends LitElement {
   abstract heading(): string
   abstract content(): TemplateResult
+
+  /** Whether closing the dialog now would lose something. */
+  get mustStay(): boolean {
+    return false
+  }
 
   override createRenderRoot(): this {
     return this
@@ -22,13 +28,42 @@ export abstract class Dialog extends LitElement {
   override render(): TemplateResult {
     return html`<dialog
       aria-labelledby="heading-${this.localName}"
-      @close=${() => this.dispatchEvent(new Event('closed'))}
+      @close=${() => (this.mustStay ? this.querySelector('dialog')!.showModal() : this.dispatchEvent(new Event('closed')))}
     >
       <header>
         <h2 id="heading-${this.localName}">${this.heading()}</h2>
-        <button class="link" @click=${this.close}>${t('Close')}</button>
+        <button class="link" ?hidden=${this.mustStay} @click=${this.close}>${t('Close')}</button>
       </header>
       ${this.content()}
     </dialog>`
   }
+}
+
+/** Opens a dialog that is on the page only until it is closed. */
+export async function present(dialog: Dialog, closed?: () => void): Promise<void> {
+  dialog.addEventListener('closed', () => {
+    dialog.remove()
+    closed?.()
+  })
+  document.body.append(dialog)
+  await dialog.open()
+}
+
+/** Loads the module of a dialog when the dialog is first wanted, and opens it. */
+export async function showDialog(
+  load: () => Promise<{ default: new () => Dialog }>,
+  closed?: () => void,
+): Promise<void> {
+  const { default: Loaded } = await load().catch(() => {
+    throw new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Reload the page'))
+  })
+  await present(new Loaded(), closed)
+}
+
+/** A radio button with a title and an explanation. */
+export function choice(name: string, value: string, title: string, more: string, isChecked = false): TemplateResult {
+  return html`<label class="choice">
+    <input type="radio" name=${name} value=${value} ?checked=${isChecked} />
+    <span><b>${title}</b> <span class="quiet">${more}</span></span>
+  </label>`
 }

@@ -11,7 +11,7 @@ import { ROOMS } from './rooms.ts'
 import { locale, t } from './words.ts'
 
 const AGAIN_MS = 2000
-/** The start of the fragment in an address that signs a browser in. */
+/** The start of the fragment in an address that signs a browser in. The address of a room may follow the code. */
 const CODE = '#code='
 
 /** The frame around the rooms. It shows who is signed in, the current room, and whether the node answers. */
@@ -21,6 +21,8 @@ class KairosPage extends LitElement {
   declare error: ApiError | undefined
   declare room: Room | undefined
   #path = ''
+  /** It differs from `#path` while the next room loads. */
+  #shownPath = ''
   #isAsking = false
 
   override createRenderRoot(): this {
@@ -69,6 +71,8 @@ class KairosPage extends LitElement {
   #leave(error: unknown): void {
     this.error = error instanceof ApiError ? error : new ApiError('E_INTERNAL', String(error))
     if (this.error.code === 'E_UNAUTHORIZED') forgetAll()
+    for (const dialog of document.querySelectorAll('body > :has(> dialog)'))
+      if (this.error.code === 'E_UNAUTHORIZED') dialog.remove()
     this.session = undefined
     this.room = undefined
     this.#path = ''
@@ -76,7 +80,8 @@ class KairosPage extends LitElement {
 
   async #enter(): Promise<void> {
     const entry = here()
-    if (entry.path === this.#path || this.session === undefined) return
+    if (this.session === undefined) return
+    if (entry.path === this.#path) return this.#move()
     this.#path = entry.path
     events.show(undefined)
     this.requestUpdate()
@@ -88,15 +93,29 @@ class KairosPage extends LitElement {
       const isFirst = this.room === undefined
       this.error = undefined
       this.room = new Room()
+      this.#shownPath = entry.path
       this.room.canChange = this.session.right === 'admin'
+      this.room.subpath = partsOfAddress().subpath
       await this.updateComplete
-      this.querySelector('nav [aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' })
-      if (!isFirst) this.querySelector('main')?.focus()
+      if (!isFirst) this.#arrive()
     } catch {
       this.#path = ''
       this.room = undefined
       this.error = new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Reload the page'))
     }
+  }
+
+  /** Follows the address within a room. */
+  #move(): void {
+    const { subpath } = partsOfAddress()
+    if (this.room === undefined || this.#shownPath !== this.#path || this.room.subpath === subpath) return
+    this.room.subpath = subpath
+    this.#arrive()
+  }
+
+  #arrive(): void {
+    this.querySelector('main')?.focus({ preventScroll: true })
+    scrollTo(0, 0)
   }
 
   override render(): TemplateResult {
@@ -152,9 +171,14 @@ class KairosPage extends LitElement {
   }
 }
 
+function partsOfAddress(): { path: string; subpath: string } {
+  const [, path = '', subpath = ''] = /^#\/([^/?]*)(.*)$/.exec(location.hash) ?? []
+  return { path, subpath }
+}
+
 /** The room that the address names. */
 function here(): (typeof ROOMS)[number] {
-  const [, path] = location.hash.split('/')
+  const { path } = partsOfAddress()
   return ROOMS.find((room) => room.path === path) ?? ROOMS[0]!
 }
 
@@ -168,10 +192,10 @@ let hadCode = false
 
 /** @returns the session that the code in the address grants; undefined if there is no code or it has expired */
 async function signedIn(): Promise<PageSession | undefined> {
-  const [, code] = /^#code=([\w-]+)$/.exec(location.hash) ?? []
+  const [, code, room] = /^#code=([\w-]+)(\/.*)?$/.exec(location.hash) ?? []
   if (code === undefined) return undefined
   hadCode = true
-  history.replaceState(null, '', addressOf('/'))
+  history.replaceState(null, '', addressOf(room === undefined ? '/' : `/#${room}`))
   const path: (typeof signIn)['path'] = '/api/v1/page/session'
   const headers = { authorization: `Bearer ${code}`, 'content-type': 'application/json' }
   try {
@@ -199,5 +223,7 @@ interface Policies {
 
 customElements.define('kairos-page', KairosPage)
 document.documentElement.lang = locale
+// The charts' library formats numbers in this language. WebKitGTK may call it "C", which `Intl` refuses.
+Object.defineProperty(navigator, 'language', { value: locale })
 startKeeping()
 keepPage()

@@ -1,12 +1,14 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { html, LitElement, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
 import { isAway, type ApiError } from './api.ts'
 import { t } from './words.ts'
 
 /** One view of the page. Its element exists only while it is shown. */
 export abstract class Room extends LitElement {
-  static override properties = { canChange: { attribute: false } }
+  static override properties: PropertyDeclarations = { canChange: { attribute: false }, subpath: { attribute: false } }
   /** Whether the signed-in user may change things. */
   declare canChange: boolean
+  /** What follows the room's path in the address, such as `/pin/CID` or `?q=words`. */
+  declare subpath: string
 
   /** One style sheet serves the whole page. */
   override createRenderRoot(): this {

@@ -29,7 +29,6 @@ export const deChain = {
   'Vote against it': 'Dagegen stimmen',
   'Proposed by {0}.': 'Antrag von {0}.',
   '{0} for it, {1} against it. {2}.': '{0} dafür, {1} dagegen. {2}.',
-  'The chain tolerates no faulty operator.': 'Keiner von ihnen darf lügen.',
   'The chain tolerates faults in {0} of them.': '{0} von ihnen dürfen lügen, und die Kette hält doch.',
   Weight: 'Gewicht',
   Validators: 'Validatoren',
@@ -41,6 +40,11 @@ export const deChain = {
     'Epochen sind ab {0} geprüft, die der Knoten am {1} so genannt hat',
   'The genesis is too old to prove this epoch, so it was compared with the node’s own copy.':
     'Die Genesis ist als Beweis zu alt: es zählt, dass der Knoten dieselbe Epoche hat.',
-  'Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the voting power.':
-    'Epoche {0} des Mesh {1}, {2}: die Signale waren {3}, |T|² {4}. Mit {5} der Stimmen unterschrieben.',
+  'The operators sign a shared record of the mesh, one epoch at a time. Anybody can verify it.':
+    'Die Betreiber unterschreiben eine gemeinsame Aufzeichnung des Mesh, Epoche für Epoche. Jeder kann sie prüfen.',
+  'With fewer than four operators, the chain relies on each of them.':
+    'Mit weniger als vier Betreibern ist die Kette auf jeden von ihnen angewiesen.',
+  'Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.':
+    'Epoche {0} des Mesh {1}, {2}. Unterschrieben von {3} der Stimmen.',
+  'The signals were {0}, |T|² {1}.': 'Die Signale waren {0}, |T|² {1}.',
 } as const

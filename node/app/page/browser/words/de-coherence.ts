@@ -16,11 +16,8 @@ export const deCoherence = {
   'Custom range': 'Zwischen zwei Zeiten',
   from: 'von',
   to: 'bis',
-  'Nothing was recorded in this range. ': 'In dieser Zeit wurde nichts notiert. ',
   'Epochs are marked in shorter ranges.': 'Epochen sind in kürzeren Zeiträumen markiert.',
   'Each tick at the bottom is an epoch.': 'Ein Strich unten ist eine Epoche.',
-  '{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.':
-    '{0}|T|² ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Getönt: ein Knoten war stetig. {1} Über das Bild ziehen, um näher hinzusehen.',
   'Signal “{0}” by site': 'Signal „{0}“ nach Standort',
   '{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly in step and 0 is unrelated.':
     '{0} von {1} Standorten werden verglichen. Ihr Gleichtakt beträgt {2}; 1 ist vollkommen, 0 ist ohne Zusammenhang.',
@@ -36,4 +33,31 @@ export const deCoherence = {
   'has not sent enough yet': 'hat noch nicht genug gesendet',
   'has stalled': 'ist verstummt',
   'uses another rhythm or slot': 'nutzt einen anderen Rhythmus oder Zeitschlitz',
+  'Add a signal': 'Signal hinzufügen',
+  'Name, in lower case and the same at every site': 'Name, in Kleinbuchstaben und an jedem Standort gleich',
+  'What is measured': 'Was gemessen wird',
+  'A level': 'Ein Pegel',
+  'such as a temperature': 'etwa eine Temperatur',
+  'A rhythm': 'Ein Rhythmus',
+  'such as the mains voltage': 'etwa die Netzspannung',
+  'Frequency in Hz': 'Frequenz in Hz',
+  'Where the readings come from': 'Woher die Messwerte kommen',
+  'A program sends them': 'Ein Programm sendet sie',
+  'with curl or Telegraf, for example': 'zum Beispiel mit curl oder Telegraf',
+  'An MQTT broker': 'Ein MQTT-Broker',
+  'to which the node subscribes': 'den der Knoten abonniert',
+  'Broker and topic': 'Broker und Topic',
+  '`kairos signal add --help` shows further settings.': '`kairos signal add --help` zeigt weitere Einstellungen.',
+  'Add the signal': 'Das Signal hinzufügen',
+  'The signal {0} is added, and waits for its first readings.':
+    'Das Signal {0} ist angelegt und wartet auf seine ersten Messwerte.',
+  'This command sends one reading. Its secret is shown only now.':
+    'Dieser Befehl sendet einen Messwert. Sein Geheimnis wird nur jetzt gezeigt.',
+  'See the signal': 'Das Signal ansehen',
+  'This mesh has no signals yet': 'Dieses Mesh hat noch keine Signale',
+  'A signal is something that your sites measure, such as a temperature. This room then shows whether the sites move together.':
+    'Ein Signal ist etwas, das die Standorte messen, etwa eine Temperatur. Dieser Raum zeigt dann, ob sie sich gemeinsam bewegen.',
+  'Nothing was recorded in this range.': 'In diesem Zeitraum wurde nichts aufgezeichnet.',
+  '|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {0} Drag across the chart to zoom in.':
+    '|T|² ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann ein Knoten stetig war. {0} Ziehen im Diagramm vergrößert.',
 } as const

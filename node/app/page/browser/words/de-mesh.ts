@@ -28,8 +28,6 @@ export const deMesh = {
   'Search nodes': 'Knoten suchen',
   'Node or operator': 'Knoten oder Betreiber',
   None: 'Keine',
-  'No node reports a rhythm to the mesh. The configuration key signal.source sets one up.':
-    'Kein Knoten meldet dem Mesh einen Rhythmus. Der Konfigurationsschlüssel signal.source richtet einen ein.',
   '{0} % of the voting weight is steady and in the same phase; {1} % is needed.':
     '{0} % des Stimmgewichts sind stetig und in derselben Phase; {1} % sind nötig.',
   '{0} The mean of all signals, including those out of phase, has |T|² {1}. Chance that this is noise: {2}':
@@ -50,25 +48,17 @@ export const deMesh = {
   'out of phase': 'außer Phase',
   steady: 'stetig',
   'not steady': 'nicht stetig',
-  'votes, holds pins, reports coherence': 'stimmt ab, hält Pins, meldet Kohärenz',
-  'reports coherence, holds no pins for others': 'meldet Kohärenz, hält keine Pins für andere',
   'keeps all epochs and checks all journals': 'behält alle Epochen und prüft alle Journale',
   'relays connections for nodes without a public address': 'trägt Verbindungen von Knoten ohne Adresse',
-  'Invite a node': 'Einen Knoten einladen',
-  'Role of the new node': 'Was er werden soll',
   'Valid for': 'Gilt für',
-  'and for': 'und für',
   'an hour': 'eine Stunde',
   'a day': 'einen Tag',
   'a week': 'eine Woche',
-  'Make a ticket': 'Ticket ausstellen',
   'for one node': 'für einen Knoten',
   'for {0} nodes': 'für {0} Knoten',
   Copied: 'Kopiert',
   Copy: 'Kopieren',
   'On the machine that is to join as {0}:': 'Auf dem Rechner, der als {0} beitreten soll:',
-  'Valid {0} until {1}. Anyone who has the ticket can join.': 'Gilt {0} bis {1}. Wer es hat, kann beitreten.',
-  'The ticket as a QR code': 'Das Ticket als QR-Code',
   'not known': 'nicht bekannt',
   Connection: 'Verbindung',
   'Signal |T|²': 'Signal |T|²',
@@ -107,4 +97,38 @@ export const deMesh = {
   'This node is not directly reachable and has no relay': 'Dieser Knoten ist verborgen und hat kein Relay',
   'This node is not directly reachable; it is reached through {0}':
     'Dieser Knoten ist verborgen und wird über {0} erreicht',
+  'A laptop or a desktop': 'Ein Laptop oder Desktop',
+  'may be switched off at any time (a light node)': 'darf jederzeit aus sein (ein leichter Knoten)',
+  'A server': 'Ein Server',
+  'must always be on, because it votes and holds pins (a full node)':
+    'muss immer laufen, denn er stimmt ab und hält Pins (ein voller Knoten)',
+  'A witness': 'Ein Zeuge',
+  'A relay': 'Ein Relay',
+  'Invite a machine': 'Einen Rechner einladen',
+  'What joins': 'Was beitritt',
+  'Number of machines': 'Zahl der Rechner',
+  'Make a link': 'Link erstellen',
+  'Folder to share': 'Ordner, der geteilt wird',
+  'The machine may': 'Der Rechner darf',
+  'read and change it': 'ihn lesen und ändern',
+  'only read it': 'ihn nur lesen',
+  'also share it': 'ihn auch teilen',
+  'The machine gets only the folders that are shared with it. This node must be running when it joins.':
+    'Der Rechner bekommt nur die Ordner, die mit ihm geteilt sind. Dieser Knoten muss laufen, wenn er beitritt.',
+  'Open this link on the other machine, where the Kairos application is installed.':
+    'Diesen Link auf dem anderen Rechner öffnen, auf dem die Kairos-Anwendung installiert ist.',
+  'Without the application': 'Ohne die Anwendung',
+  'Valid {0} until {1}. Anyone who has the link can join.': 'Gilt {0} bis {1}. Wer den Link hat, kann beitreten.',
+  'The link as a QR code': 'Der Link als QR-Code',
+  connected: 'verbunden',
+  'First steps': 'Erste Schritte',
+  'Hide these steps': 'Diese Schritte ausblenden',
+  'Keep your files encrypted, with their earlier versions.':
+    'Dateien verschlüsselt aufbewahren, mit ihren früheren Versionen.',
+  'Send a link to a laptop or a server, and share a folder with it.':
+    'Einem Laptop oder Server einen Link schicken und einen Ordner mit ihm teilen.',
+  'Connect a sensor, and see whether your sites move together.':
+    'Einen Sensor anschließen und sehen, ob sich die Standorte gemeinsam bewegen.',
+  Practise: 'Üben',
+  'Breathe with a guide for a few minutes.': 'Ein paar Minuten mit Anleitung atmen.',
 } as const

@@ -38,7 +38,12 @@ class EpochDialog extends Dialog {
       .map(({ cell, reports, sites }) => ({ name: `${cell} (${count(reports)}/${count(sites)})` }))
     const facts: [string, unknown][] = [
       [t('Final'), date(time)],
-      [t('Signals'), `${collapsed ? t('in phase') : t('not in phase')}, |T|² ${decimal(magnitudeSquared, 3)}`],
+      [
+        t('Signals'),
+        magnitudeSquared === 0
+          ? t('none')
+          : `${phaseOf({ collapsed, magnitudeSquared })}, |T|² ${decimal(magnitudeSquared, 3)}`,
+      ],
       [
         t('Signed by'),
         t('{0}: {1} of the voting power', names(certificate.signers), percent(certificate.power / certificate.total)),
@@ -90,6 +95,11 @@ function part(title: string, lines: readonly string[]): TemplateResult {
 }
 
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
+
+/** |T|² is exactly zero if no node has reported a signal. */
+export function phaseOf({ collapsed, magnitudeSquared }: { collapsed: boolean; magnitudeSquared: number }): string {
+  return magnitudeSquared === 0 ? t('none') : collapsed ? t('in phase') : t('not in phase')
+}
 
 customElements.define('epoch-dialog', EpochDialog)
 export type { EpochDialog }

@@ -7,13 +7,14 @@ import { clock, count, date, decimal } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, sentence } from '../../room.ts'
 import type { CheckedFile } from '../../verified.ts'
-import { percent, type EpochDialog } from './epoch.ts'
+import { percent, phaseOf, type EpochDialog } from './epoch.ts'
 import { t } from '../../words.ts'
 
 type Motion = DocumentOf<typeof listMotions>['motions'][number]
 
 const PAGE = 20
 const MOST = 1000
+const DAY_MS = 86_400_000
 
 /** Shows the chain: its operators, their motions, and each epoch with its proof. */
 export default class ChainRoom extends Room {
@@ -39,6 +40,9 @@ export default class ChainRoom extends Room {
   override render(): TemplateResult {
     const [epochs, validators, motions] = [this.#epochs.value, this.#validators.value, this.#motions.value?.motions]
     return html`<h1>${t('Chain')}</h1>
+      <p class="quiet">
+        ${t('The operators sign a shared record of the mesh, one epoch at a time. Anybody can verify it.')}
+      </p>
       <section>
         <h2>${t('Operators')}</h2>
         ${validators === undefined ? missing(this.#validators.error) : operatorsOf(validators)}
@@ -65,6 +69,7 @@ export default class ChainRoom extends Room {
 
   #table(epochs: readonly EpochRow[]): TemplateResult {
     if (epochs.length === 0) return html`<p class="quiet">${t('No epoch is final yet.')}</p>`
+    const hasSignals = epochs.some(({ magnitudeSquared }) => magnitudeSquared > 0)
     const more = () => {
       this.#limit = Math.min(MOST, this.#limit * 3)
       this.#epochs.refresh()
@@ -74,10 +79,14 @@ export default class ChainRoom extends Room {
           <tr>
             <th>${t('Epoch')}</th>
             <th>${t('Final')}</th>
-            <th>${t('Signals')}</th>
-            <th class="number">|T|²</th>
-            <th class="wide">${t('Proposed by')}</th>
-            <th class="number wide">${t('Reports')}</th>
+            <th class=${hasSignals ? 'wide' : ''}>${t('Proposed by')}</th>
+            ${
+              hasSignals
+                ? html`<th>${t('Signals')}</th>
+                    <th class="number">|T|²</th>
+                    <th class="number wide">${t('Reports')}</th>`
+                : nothing
+            }
           </tr>
         </thead>
         <tbody>
@@ -85,11 +94,15 @@ export default class ChainRoom extends Room {
             ({ height, time, collapsed, magnitudeSquared, proposerName, reports }) =>
               html`<tr>
                 <th scope="row"><button class="link" @click=${() => this.#open(height)}>${count(height)}</button></th>
-                <td>${clock(Date.parse(time))}</td>
-                <td>${collapsed ? t('in phase') : t('not in phase')}</td>
-                <td class="number">${decimal(magnitudeSquared, 2)}</td>
-                <td class="wide">${proposerName}</td>
-                <td class="number wide">${reports}</td>
+                <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
+                <td class=${hasSignals ? 'wide' : ''}>${proposerName}</td>
+                ${
+                  hasSignals
+                    ? html`<td>${phaseOf({ collapsed, magnitudeSquared })}</td>
+                        <td class="number">${magnitudeSquared === 0 ? '' : decimal(magnitudeSquared, 2)}</td>
+                        <td class="number wide">${reports}</td>`
+                    : nothing
+                }
               </tr>`,
           )}
         </tbody>
@@ -161,7 +174,7 @@ function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): Templa
       </tbody>
     </table>
     <p class="quiet">
-      ${toleratedFaults === 0 ? t('The chain tolerates no faulty operator.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
+      ${toleratedFaults === 0 ? t('With fewer than four operators, the chain relies on each of them.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
     </p>`
 }
 
@@ -181,7 +194,8 @@ function checked({
       : t('The epoch was compared with the node’s own copy.')
   return html`<p>
     <span class="good">${t('The file is genuine.')}</span>
-    ${t('Epoch {0} of the mesh {1}, {2}: the signals were {3}, |T|² {4}. Signed by {5} of the voting power.', count(height), mesh, date(time), collapsed ? t('in phase') : t('not in phase'), decimal(magnitudeSquared, 3), percent(signed))}
+    ${t('Epoch {0} of the mesh {1}, {2}. Signed by {3} of the voting power.', count(height), mesh, date(time), percent(signed))}
+    ${magnitudeSquared === 0 ? nothing : t('The signals were {0}, |T|² {1}.', phaseOf({ collapsed, magnitudeSquared }), decimal(magnitudeSquared, 3))}
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
     ${byNode ? reason : nothing}
   </p>`

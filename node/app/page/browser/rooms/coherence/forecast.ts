@@ -15,6 +15,9 @@ const scheme = matchMedia('(prefers-color-scheme: dark)')
 
 /** The recent means of any watched series, with its forecast as a band. */
 class ForecastChart extends LitElement {
+  static override properties = { isOptional: { attribute: false } }
+  /** Whether the element stays empty until there is a forecast to draw. */
+  declare isOptional: boolean
   #chosen: string | undefined
   #plot: uPlot | undefined
   readonly #redraw = (): void => this.updated()
@@ -50,7 +53,8 @@ class ForecastChart extends LitElement {
 
   override render(): TemplateResult | typeof nothing {
     const { names = [], name, forecast } = this.#shown.value ?? {}
-    if (name === undefined) return problemOfPart(this.#shown.error)
+    const isIdle = this.isOptional && forecast === undefined && this.#chosen === undefined
+    if (name === undefined || isIdle) return problemOfPart(this.#shown.error)
     return html`<section>
       <header class="head">
         <h2>${t('Forecast')}</h2>

@@ -1,11 +1,14 @@
-import { html, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { listSignals } from '../../../../../sensing/signals/routes.ts'
-import type { showId } from '../../../../../ops/status/routes.ts'
-import { get } from '../../api.ts'
+import type { showId, showStatus } from '../../../../../ops/status/routes.ts'
+import type { journalHistory } from '../../../../../sensing/journal/routes.ts'
+import { get, list } from '../../api.ts'
+import { showDialog } from '../../dialog.ts'
+import { icon } from '../../icons.ts'
 import { save } from '../../save.ts'
-import { Live } from '../../live.ts'
+import { Action, Live } from '../../live.ts'
 import { missing, problem, problemOfPart, Room } from '../../room.ts'
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
@@ -56,6 +59,18 @@ export default class CoherenceRoom extends Room {
     everyMs: 2000,
   })
 
+  /** Whether any node reports to the chain now, or this node has ever recorded a value. */
+  readonly #hasRhythm = new Live(
+    this,
+    async (signal) => {
+      const { global } = await get<typeof showStatus>('/api/v1/status', {}, signal)
+      if (global.weightReporting > 0) return true
+      return (await list<typeof journalHistory>('/api/v1/journal/history', { from: 0, points: 1 }, signal)).length > 0
+    },
+    { kept: 'has rhythm', everyMs: 15_000 },
+  )
+  readonly #adding = new Action(this)
+
   async #load(signal: AbortSignal): Promise<Shown> {
     if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
     const now = Date.now()
@@ -78,16 +93,32 @@ export default class CoherenceRoom extends Room {
     const shown = this.#shown.value
     const error = this.#names.error ?? this.#shown.error
     if (this.#nodes.length === 0) this.#nodes = shown?.pasts.map(({ name }) => name) ?? []
+    const signals = this.#signals.value?.signals
+    const hasRows = shown?.pasts.some(({ rows }) => rows.length > 0) === true
+    const hasRhythm = hasRows || this.#hasRhythm.value === true || this.#hasRhythm.error !== undefined
+    const add = () => this.#adding.run(() => showDialog(() => import('./add-signal.ts')))
     return html`<header class="head">
         <h1>${t('Coherence')}</h1>
-        <div class="line">
-          <button ?disabled=${shown === undefined} @click=${this.#saveTable}>${t('Save as CSV')}</button>
-          <button ?disabled=${shown === undefined} @click=${this.#savePicture}>${t('Save the picture')}</button>
+        <div class="actions">
+          ${this.canChange ? html`<button class=${signals?.length === 0 && !hasRhythm ? 'main' : ''} @click=${add}>${t('Add a signal')}</button>` : nothing}
+          ${hasRows ? html`<button @click=${this.#saveTable}>${t('Save as CSV')}</button> <button @click=${this.#savePicture}>${t('Save the picture')}</button>` : nothing}
         </div>
       </header>
-      ${this.#choices()} ${shown === undefined ? missing(error) : html`${problem(error)} ${this.#chart(shown)}`}
-      ${problemOfPart(this.#signals.error)} ${this.#signals.value?.signals.map(signalView)}
-      <forecast-chart></forecast-chart>`
+      ${problem(this.#adding.error)} ${hasRhythm ? this.#choices() : nothing}
+      ${shown === undefined ? missing(error) : html`${problem(error)} ${hasRhythm ? this.#chart(shown) : this.#withoutRhythm()}`}
+      ${problemOfPart(this.#signals.error)} ${signals?.map(signalView)}
+      <forecast-chart .isOptional=${!hasRhythm && !signals?.length}></forecast-chart>`
+  }
+
+  #withoutRhythm(): TemplateResult | typeof nothing {
+    if (this.#hasRhythm.value === undefined || this.#signals.value?.signals.length !== 0) return nothing
+    return html`<div class="empty">
+      ${icon('signal')}
+      <h2>${t('This mesh has no signals yet')}</h2>
+      <p>
+        ${t('A signal is something that your sites measure, such as a temperature. This room then shows whether the sites move together.')}
+      </p>
+    </div>`
   }
 
   #choices(): TemplateResult {
@@ -125,7 +156,8 @@ export default class CoherenceRoom extends Room {
   }
 
   #chart({ range, pasts, epochs }: Shown): TemplateResult {
-    const isEmpty = pasts.every(({ rows }) => rows.length === 0)
+    if (pasts.every(({ rows, error }) => rows.length === 0 && error === undefined))
+      return html`<p class="empty">${t('Nothing was recorded in this range.')}</p>`
     const isOwnUpToNow = this.#span !== undefined && pasts[0]?.name === this.#names.value?.[0]
     const forecast: Forecast | undefined = isOwnUpToNow ? this.#forecast.value : undefined
     return html`<div class="chart">
@@ -138,7 +170,7 @@ export default class CoherenceRoom extends Room {
         ></coherence-chart>
       </div>
       <p class="quiet">
-        ${t('{0}|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {1} Drag across the chart to zoom in.', isEmpty ? t('Nothing was recorded in this range. ') : '', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
+        ${t('|T|² is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when a node was steady. {0} Drag across the chart to zoom in.', epochs === undefined ? t('Epochs are marked in shorter ranges.') : t('Each tick at the bottom is an epoch.'))}
         ${forecast === undefined ? '' : coverageText(forecast)}
       </p>`
   }

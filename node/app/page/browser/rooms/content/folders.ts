@@ -1,17 +1,24 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
+import { repeat } from 'lit/directives/repeat.js'
 import type {
   folderHistory,
   FolderRow,
   FolderStatus,
+  listFolderOffers,
   listFolders,
   showFolder,
 } from '../../../../../files/folders/device/routes.ts'
 import { get, post } from '../../api.ts'
-import { bytes, count, date, shortCid } from '../../format.ts'
+import { revealButton } from '../../desktop.ts'
+import { present, showDialog } from '../../dialog.ts'
+import { bytes, count, date, list, shortCid } from '../../format.ts'
+import { icon } from '../../icons.ts'
 import { Action, Live } from '../../live.ts'
 import { problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
+import { ConflictDialog, conflictIn } from './conflict.ts'
+import { hrefOf } from './places.ts'
 
 const MOST_SHOWN = 20
 
@@ -29,9 +36,11 @@ const COPIES: Record<string, [tone: string, text: string]> = {
   unreachable: ['watch', t('cannot be reached')],
 }
 
+const isPausedByHand = ({ reason }: FolderRow): boolean => reason === 'it was paused by hand'
+
 function listOf(title: string, items: readonly unknown[]): TemplateResult | typeof nothing {
   if (items.length === 0) return nothing
-  return html`<h4>${title}</h4>
+  return html`<h3>${title}</h3>
     <ul>
       ${items.slice(0, MOST_SHOWN).map((item) => html`<li>${item}</li>`)}
       ${items.length > MOST_SHOWN ? html`<li>${t('{0} more', count(items.length - MOST_SHOWN))}</li>` : nothing}
@@ -68,7 +77,6 @@ class FolderDetails extends Room {
     const versions = this.#history.value?.versions ?? []
     const restore = `kairos folder restore ${this.folder.name} --at VERSION --to DIRECTORY`
     return html`${problem(this.#status.error ?? this.#history.error)}
-    ${listOf(t('Conflict copies'), status?.conflicts.map((path) => html`<code>${path}</code>`) ?? [])}
     ${listOf(t('Skipped files'), status?.skipped.map(({ path, reason }) => html`<code>${path}</code>: ${reason}`) ?? [])}
     ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))}
     ${listOf(
@@ -79,61 +87,141 @@ class FolderDetails extends Room {
   }
 }
 
-/** The folders that this device syncs. It shows nothing on a node that has none. */
+/** The conflicts of one folder. It is on the page only while there are some. */
+class FolderConflicts extends Room {
+  name!: string
+  readonly #status = new Live(
+    this,
+    (signal) =>
+      get<typeof showFolder>(`/api/v1/folders/${encodeURIComponent(this.name)}` as never, {} as never, signal),
+    { everyMs: 15_000 },
+  )
+
+  override render(): TemplateResult {
+    const item = (path: string) => {
+      const { original, device } = conflictIn(path)
+      const settle = () => present(new ConflictDialog(this.name, path), () => this.#status.refresh())
+      return html`<bdi>${original}</bdi>
+        <span class="quiet">${t('was also changed on {0}.', device)}</span>
+        ${this.canChange ? html`<button class="link" aria-label=${t('Settle the conflict of {0}', original)} @click=${settle}>${t('Settle…')}</button>` : nothing}`
+    }
+    return html`${problem(this.#status.error)} ${listOf(t('Conflicts'), this.#status.value?.conflicts.map(item) ?? [])}`
+  }
+}
+
+/** The folders that this device syncs, and those that its cell offers to it. */
 class SyncedFolders extends Room {
+  /** If this is set, the element shows only the state of the folder with this name. */
+  only: string | undefined
   readonly #folders = new Live(this, (signal) => get<typeof listFolders>('/api/v1/folders', {}, signal), {
     everyMs: 2000,
   })
+  readonly #offers = new Live(
+    this,
+    async (signal) => {
+      if (!this.canChange || this.only !== undefined) return []
+      return (await get<typeof listFolderOffers>('/api/v1/folder-offers', {}, signal)).offers.map(({ name }) => name)
+    },
+    { everyMs: 30_000 },
+  )
   readonly #action = new Action(this)
   readonly #opened = new Set<string>()
 
   override render(): TemplateResult | typeof nothing {
-    const folders = this.#folders.value?.folders ?? []
-    if (folders.length === 0) return problemOfPart(this.#folders.error)
-    return html`<h2>${t('Private folders')}</h2>
-      <p class="quiet">
-        ${withCommands(t('`kairos folder add` makes another. Files that you add on this page are not encrypted.'))}
-      </p>
-      ${problemOfPart(this.#folders.error)} ${problem(this.#action.error)}
-      <ul class="findings">
-        ${folders.map((folder) => this.#item(folder))}
-      </ul>
-      <h2>${t('Pinned content')}</h2>`
+    const { value, error } = this.#folders
+    if (value === undefined || (value.folders.length === 0 && !this.canChange)) return problemOfPart(error)
+    const folders = value.folders.filter(({ name }) => this.only === undefined || name === this.only)
+    const problems = html`${problemOfPart(error)} ${problem(this.#action.error)}`
+    const cards = html`<ul class="cards">
+      ${repeat(
+        folders,
+        ({ id }) => id,
+        (folder) => this.#item(folder),
+      )}
+    </ul>`
+    if (this.only !== undefined) return html`${problems} ${cards}`
+    const offers = this.#offers.value ?? []
+    return html`<section>
+      <header class="head">
+        <h2>${t('Private folders')}</h2>
+        ${this.canChange ? this.#adding(offers.length > 0) : nothing}
+      </header>
+      <p class="quiet">${t('A private folder is encrypted, and syncs between your devices.')}</p>
+      ${
+        offers.length === 0
+          ? nothing
+          : html`<p>
+              ${t('Shared with this node:')} <bdi><b>${list(offers)}</b></bdi>
+            </p>`
+      }
+      ${problems} ${folders.length === 0 ? nothing : cards}
+    </section>`
+  }
+
+  #adding(isOffered: boolean): TemplateResult {
+    const show = (load: Parameters<typeof showDialog>[0]) => () => this.#action.run(() => showDialog(load))
+    return html`<div class="actions">
+      <button @click=${show(() => import('./add-folder.ts'))}>${t('Add a folder')}</button>
+      <button class=${isOffered ? 'main' : ''} @click=${show(() => import('./accept-folder.ts'))}>
+        ${t('Accept a folder')}
+      </button>
+    </div>`
   }
 
   #item(folder: FolderRow): TemplateResult {
-    const { id, name, directory, state, reason, version, pending } = folder
+    const { id, name, directory, state, reason, version, pending, conflictCopies } = folder
     const [tone, text] = STATES[state]
     const left = t('Still to sync: {0} ({1})', count(pending.files), bytes(pending.bytes))
     const done = Math.max(0, folder.bytes - pending.bytes)
     const details = keyed(`${version} ${state === 'paused'}`, html`<folder-details .folder=${folder}></folder-details>`)
+    const conflicts = html`<folder-conflicts .name=${name} .canChange=${this.canChange}></folder-conflicts>`
+    const files = t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))
     return html`<li>
-      <h3>${name} <span class=${tone}>${text}</span></h3>
-      <p class="quiet">
-        <code>${directory}</code> · ${t('Files: {0} ({1})', count(folder.files), bytes(folder.bytes))}
-      </p>
+      <div class="head">
+        ${
+          this.only === undefined
+            ? html`<div class="named">
+                ${icon('private')}
+                <div>
+                  <h3>
+                    <a href=${hrefOf({ source: 'folder', root: name, path: [] })}>${name}</a>
+                    <span class=${tone}>${text}</span>
+                  </h3>
+                  <p class="quiet"><code>${directory}</code> · ${files}</p>
+                </div>
+              </div>`
+            : html`<h2 class=${tone}>${sentence(text).slice(0, -1)}</h2>`
+        }
+        <div class="actions">
+          ${this.only === undefined ? revealButton(directory, this.#action) : nothing}
+          ${this.canChange ? this.#changes(folder) : nothing}
+        </div>
+      </div>
       ${
         pending.files === 0
           ? nothing
           : html`<p><progress aria-label=${left} max=${done + pending.bytes || 1} value=${done}></progress> ${left}</p>`
       }
-      ${reason === null ? nothing : html`<p>${withCommands(sentence(reason))}</p>`}
+      ${reason === null || isPausedByHand(folder) ? nothing : html`<p>${withCommands(sentence(reason))}</p>`}
+      ${conflictCopies === 0 ? nothing : keyed(conflictCopies, conflicts)}
       <details @toggle=${(event: ToggleEvent) => this.#toggled(id, event.newState === 'open')}>
-        <summary>${t('Conflicts, copies and history')}</summary>
+        <summary>${t('Copies and history')}</summary>
         ${this.#opened.has(id) ? details : nothing}
       </details>
-      ${this.canChange ? this.#switch(folder) : nothing}
     </li>`
   }
 
-  #switch({ name, state }: FolderRow): TemplateResult {
-    const [verb, label] =
-      state === 'paused' ? ['resume', t('Accept the changes and resume')] : ['pause', t('Pause syncing')]
+  #changes(folder: FolderRow): TemplateResult {
+    const { name, state } = folder
+    const resume = isPausedByHand(folder) ? t('Resume syncing') : t('Accept the changes and resume')
+    const [verb, label] = state === 'paused' ? ['resume', resume] : ['pause', t('Pause syncing')]
     const run = async (): Promise<void> => {
       await this.#action.run(() => post(`/api/v1/folders/${encodeURIComponent(name)}/${verb}`, {}))
       this.#folders.refresh()
     }
-    return html`<p><button ?disabled=${this.#action.isBusy} @click=${run}>${label}</button></p>`
+    const invite = () => this.#action.run(async () => present(new (await import('../mesh/invite.ts')).default(name)))
+    return html`<button @click=${invite}>${t('Share…')}</button>
+      <button ?disabled=${this.#action.isBusy} @click=${run}>${label}</button>`
   }
 
   #toggled(id: string, isOpen: boolean): void {
@@ -143,5 +231,6 @@ class SyncedFolders extends Room {
   }
 }
 
+customElements.define('folder-conflicts', FolderConflicts)
 customElements.define('folder-details', FolderDetails)
 customElements.define('synced-folders', SyncedFolders)

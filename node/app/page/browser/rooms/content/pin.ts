@@ -1,42 +1,45 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { addPin, recoverPins, removePin } from '../../../../../files/pins/routes.ts'
+import type { addPin, recoverPins, removePin, showPinStatus } from '../../../../../files/pins/routes.ts'
 import type { PinCopy, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import { post } from '../../api.ts'
+import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { bytes, date } from '../../format.ts'
-import { Action } from '../../live.ts'
-import { problem, sentence } from '../../room.ts'
-import '../../light/fetch-button.ts'
-import './view.ts'
+import { bytes, date, shortCid } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, sentence } from '../../room.ts'
+import { TOP } from './places.ts'
 import { t } from '../../words.ts'
 
-/** Shows one pin: its content, its holders, and why a copy is missing. */
-class PinDialog extends Dialog {
-  static override properties = { pin: { attribute: false }, canChange: { attribute: false } }
-  declare pin: PinStatusDocument | undefined
-  declare canChange: boolean
+/** Shows one pin's holders and why a copy is missing, and changes or removes the pin. */
+export class PinDialog extends Dialog {
+  readonly #cid: string
+  readonly #canChange: boolean
+  readonly #status = new Live(
+    this,
+    (signal) => get<typeof showPinStatus>('/api/v1/pins/status', { path: this.#cid }, signal),
+    { on: ['pin'], restMs: 1000, everyMs: 5000 },
+  )
   readonly #doing = new Action(this)
   #isRemoving = false
 
-  heading = (): string => this.pin?.name || t('Without a name')
-
-  override async open(): Promise<void> {
-    this.#isRemoving = false
-    this.#doing.error = undefined
-    await super.open()
+  constructor(cid: string, canChange: boolean) {
+    super()
+    this.#cid = cid
+    this.#canChange = canChange
   }
 
+  heading = (): string => this.#status.value?.name || shortCid(this.#cid)
+
   content(): TemplateResult {
-    const { pin } = this
-    if (pin === undefined) return html`<p>${t('This content is no longer pinned.')}</p>`
+    const { value: pin, error } = this.#status
+    if (pin === undefined) return html`${missing(error)}`
+    const hosts = pin.hosts?.flatMap(({ host, state }) => (state === 'held' ? host : [])) ?? []
     return html`<p><code>${pin.cid}</code></p>
-      <content-view .cid=${pin.cid}></content-view>
-      <light-fetch .path=${pin.cid} .name=${pin.name}></light-fetch>
+      ${problem(error)}
       <h3>${t('Copies')}</h3>
       <ul class="copies">
-        ${copiesOf(pin)}
+        ${copiesOf(pin)} ${hosts.map((host) => html`<li class="good">${host} ${t('has it')}</li>`)}
       </ul>
-      ${this.canChange ? this.#changes(pin) : nothing} ${problem(this.#doing.error)}`
+      ${this.#canChange ? this.#changes(pin) : nothing} ${problem(this.#doing.error)}`
   }
 
   #changes({ cid, name, replicationMin, replicationMax, copies }: PinStatusDocument): TemplateResult {
@@ -46,6 +49,7 @@ class PinDialog extends Dialog {
       this.#do(async () => {
         await post<typeof removePin>('/api/v1/pins/rm', { path: cid })
         this.close()
+        if (location.hash.includes(cid)) location.hash = TOP
       })
     const ask = () => {
       this.#isRemoving = true
@@ -77,12 +81,12 @@ class PinDialog extends Dialog {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
     const [replicationMin, replicationMax] = [Number(form.get('min')), Number(form.get('max'))]
-    const options = { path: this.pin!.cid, name: String(form.get('name')), replicationMin, replicationMax }
+    const options = { path: this.#cid, name: String(form.get('name')), replicationMin, replicationMax }
     this.#do(() => post<typeof addPin>('/api/v1/pins/add', options))
   }
 
   #do(work: () => Promise<unknown>): void {
-    void this.#doing.run(work).then(() => this.dispatchEvent(new Event('changed')))
+    void this.#doing.run(work).then(() => this.#status.refresh())
   }
 }
 
@@ -112,4 +116,3 @@ function copyOf({ name, status, reason, progress, proven }: PinCopy, named: (tex
 }
 
 customElements.define('pin-dialog', PinDialog)
-export type { PinDialog }

@@ -1,82 +1,60 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import { keyed } from 'lit/directives/keyed.js'
 import type { listPublic } from '../../../../../files/gateway/routes.ts'
-import type { listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
-import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import { get, list } from '../../api.ts'
+import { list } from '../../api.ts'
+import { present } from '../../dialog.ts'
 import { count, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import { filterFor } from './files.ts'
 import './folders.ts'
+import { listTop } from './listing.ts'
 import './models.ts'
-import './pin.ts'
+import { PinDialog } from './pin.ts'
+import './place.ts'
+import { ALL_PINS, placeOf, TOP } from './places.ts'
 import './plans.ts'
-import type { PinDialog } from './pin.ts'
 import { chosenIn, droppedIn, type Dropped } from './upload.ts'
 import './uploads.ts'
 import type { ContentUploads } from './uploads.ts'
 import { t } from '../../words.ts'
 
-const PAGE = 50
+const PAGE = 200
 const MOST = 1000
+const MAX_SITES = 50
 
-interface Found {
-  pins: readonly PinStatusDocument[]
-  isAll: boolean
-}
-
-/** Shows the cell's pins and their holders. Files that are dropped here are added and pinned. */
-export default class ContentRoom extends Room {
-  #search = ''
+/** The top of the file browser: this device's private folders, and the cell's pins. */
+class ContentTop extends Room {
+  withManaged = false
+  #name = ''
   #limit = PAGE
-  #chosen: string | undefined
-  #isOver = false
-  readonly #found = new Live(this, (signal) => find(this.#search, this.#limit, signal), {
-    kept: () => (this.#search === '' ? 'pins' : undefined),
-    on: ['pin'],
-    restMs: 1000,
-  })
+  readonly #found: Live<Awaited<ReturnType<typeof listTop>>> = new Live(
+    this,
+    async (signal) => {
+      const found = await listTop({ name: this.#name, limit: this.#limit, withManaged: this.withManaged }, signal)
+      if (!found.isMeasured) this.#found.refresh()
+      return found
+    },
+    { kept: () => (this.#name === '' ? `files ${this.withManaged}` : undefined), on: ['pin'], restMs: 1000 },
+  )
   readonly #sites = new Live(this, (signal) => list<typeof listPublic>('/api/v1/gateway/pins', {}, signal), {
     on: ['pin'],
     restMs: 1000,
     everyMs: 15_000,
   })
 
+  refresh(): void {
+    this.#found.refresh()
+  }
+
   override render(): TemplateResult {
-    const found = this.#found.value
-    return html`<div
-      class="drop ${this.#isOver ? 'over' : ''}"
-      @dragover=${this.#over}
-      @dragleave=${this.#leave}
-      @drop=${this.#drop}
-    >
-      <header class="head">
-        <h1>${t('Content')}</h1>
-        ${this.canChange ? this.#adding() : nothing}
-      </header>
-      <content-uploads></content-uploads>
-      <synced-folders .canChange=${this.canChange}></synced-folders>
-      ${this.#links()}
-      <input
-        type="search"
-        class="search"
-        aria-label=${t('Search pins')}
-        placeholder=${t('Search by name or CID')}
-        @input=${this.#searched}
-      />
-      ${found === undefined ? missing(this.#found.error) : html`${problem(this.#found.error)} ${this.#pins(found)}`}
-      <kairos-models .canChange=${this.canChange}></kairos-models>
-      <learning-plans></learning-plans>
-      <pin-dialog
-        .pin=${found?.pins.find(({ cid }) => cid === this.#chosen)}
-        .canChange=${this.canChange}
-        @changed=${() => this.#found.refresh()}
-        @closed=${() => this.#choosePin(undefined)}
-      ></pin-dialog>
-    </div>`
+    const { value, error } = this.#found
+    return html`<p class="quiet">${t('Pinned files are not encrypted, so the members of the mesh can read them.')}</p>
+      ${this.#links()} ${value === undefined ? missing(error) : html`${problem(error)} ${this.#pins(value)}`}`
   }
 
   #links(): TemplateResult | typeof nothing {
-    const sites = this.#sites.value?.slice(0, PAGE) ?? []
+    const sites = this.#sites.value?.slice(0, MAX_SITES) ?? []
     if (sites.length === 0) return problemOfPart(this.#sites.error)
     return html`<p class="line sites">
       ${t('Public on the gateway:')}
@@ -84,75 +62,79 @@ export default class ContentRoom extends Room {
     </p>`
   }
 
-  #adding(): TemplateResult {
-    return html`<div class="line">
-      <label class="button">${t('Add files')} <input type="file" multiple @change=${this.#choose} /></label>
-      <label class="button">${t('Add a folder')} <input type="file" webkitdirectory @change=${this.#choose} /></label>
+  #pins({ entries, isAll, managed }: Awaited<ReturnType<typeof listTop>>): TemplateResult {
+    const change = (name: string, limit: number) => {
+      this.#name = name
+      this.#limit = Math.min(MOST, limit)
+      this.refresh()
+    }
+    const hasMore = !isAll && this.#limit < MOST
+    const none = this.#name === '' ? t('No files are pinned yet.') : t('No pin has a name that begins like this.')
+    return html`${filterFor(isAll ? entries.length : Infinity, this.#name, (name) => change(name, PAGE))}
+    ${
+      entries.length === 0 && !hasMore
+        ? html`<p class="empty">${none} ${this.canChange ? t('Drop files or folders here to pin them.') : nothing}</p>`
+        : html`<file-list
+            .entries=${entries}
+            .hasMore=${hasMore}
+            @more=${() => change(this.#name, this.#limit * 2)}
+          ></file-list>`
+    }
+    ${isAll || hasMore ? nothing : html`<p class="quiet">${t('These are the first {0}. Search to see others.', count(entries.length))}</p>`}
+    ${managed === 0 ? nothing : html`<p class="quiet"><a href=${ALL_PINS}>${t('Also show the pins that Kairos manages, such as glyphs ({0})', count(managed))}</a></p>`}
+    ${this.withManaged ? html`<p class="quiet"><a href=${TOP}>${t('Show only files')}</a></p>` : nothing}`
+  }
+}
+
+/** A file browser for pins and private folders. Files that are dropped on its top are added and pinned. */
+export default class ContentRoom extends Room {
+  #isOver = false
+
+  override render(): TemplateResult {
+    const place = placeOf(this.subpath)
+    const inside = html`<content-place .place=${place} .canChange=${this.canChange}></content-place>`
+    // The top stays on the page, because it holds the uploads that are under way.
+    return html`<div @copies=${this.#showCopies}>
+      ${place === undefined ? nothing : keyed(this.subpath, inside)} ${this.#top(place === undefined)}
     </div>`
   }
 
-  #pins({ pins, isAll }: Found): TemplateResult {
-    if (pins.length === 0) {
-      const what = this.#search === '' ? t('Nothing is pinned yet.') : t('No pin has this name.')
-      return html`<p class="empty">
-        ${what} ${this.canChange ? t('Drop files or folders here to pin them.') : nothing}
-      </p>`
-    }
-    return html`<table>
-        <thead>
-          <tr>
-            <th>${t('Name')}</th>
-            <th>${t('Copies')}</th>
-            <th class="wide">${t('Held by')}</th>
-            <th class="wide">CID</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${pins.map((pin) => this.#row(pin))}
-        </tbody>
-      </table>
-      ${isAll ? nothing : this.#more()}`
+  #top(isShown: boolean): TemplateResult {
+    const withManaged = TOP + this.subpath === ALL_PINS
+    const { canChange } = this
+    const pins = html`<content-top .withManaged=${withManaged} .canChange=${canChange}></content-top>`
+    return html`<div
+      class="drop ${this.#isOver ? 'over' : ''}"
+      ?hidden=${!isShown}
+      @dragover=${this.#over}
+      @dragleave=${this.#leave}
+      @drop=${this.#drop}
+    >
+      <h1>${t('Content')}</h1>
+      ${isShown ? html`<synced-folders .canChange=${canChange}></synced-folders>` : nothing}
+      <section>
+        <header class="head">
+          <h2>${t('Pinned files')}</h2>
+          ${canChange ? this.#adding() : nothing}
+        </header>
+        <content-uploads></content-uploads>
+        ${isShown ? keyed(withManaged, pins) : nothing}
+      </section>
+      ${isShown ? html`<kairos-models .canChange=${canChange}></kairos-models> <learning-plans></learning-plans>` : nothing}
+    </div>`
   }
 
-  #row(pin: PinStatusDocument): TemplateResult {
-    const { cid, name, copies } = pin
-    const holders = copies.filter(({ status }) => status === 'pinned').map(({ name }) => name)
-    const hosts = pin.hosts?.flatMap(({ host, state }) => (state === 'held' ? host : [])) ?? []
-    const lacking = copies.find(({ status }) => status !== 'pinned')
-    const tone = holders.length === copies.length ? 'good' : lacking?.status.endsWith('_error') ? 'bad' : 'watch'
-    return html`<tr>
-      <th scope="row"><button class="link" @click=${() => this.#open(cid)}>${name || t('without a name')}</button></th>
-      <td><span class=${tone}>${t('{0} of {1}', holders.length, copies.length)}</span></td>
-      <td class="wide">${[...holders, ...hosts].join(', ')}</td>
-      <td class="wide"><code title=${cid}>${shortCid(cid)}</code></td>
-    </tr>`
+  #adding(): TemplateResult {
+    return html`<div class="actions">
+      <label class="button">${t('Add files')} <input type="file" multiple @change=${this.#choose} /></label>
+      <label class="button"
+        >${t('Upload a folder')} <input type="file" webkitdirectory @change=${this.#choose}
+      /></label>
+    </div>`
   }
 
-  #more(): TemplateResult {
-    if (this.#limit >= MOST)
-      return html`<p class="quiet">${t('These are the first {0}. Search to see others.', count(MOST))}</p>`
-    const more = () => {
-      this.#limit = Math.min(MOST, this.#limit * 2)
-      this.#found.refresh()
-    }
-    return html`<p><button @click=${more}>${t('Show more')}</button></p>`
-  }
-
-  #open(cid: string): void {
-    this.#choosePin(cid)
-    void this.updateComplete.then(() => this.querySelector<PinDialog>('pin-dialog')!.open())
-  }
-
-  /** A video stops playing when it is no longer shown. */
-  #choosePin(cid: string | undefined): void {
-    this.#chosen = cid
-    this.requestUpdate()
-  }
-
-  #searched(event: InputEvent): void {
-    this.#search = (event.target as HTMLInputElement).value.trim()
-    this.#limit = PAGE
-    this.#found.refresh()
+  #showCopies({ detail }: CustomEvent<string>): void {
+    void present(new PinDialog(detail, this.canChange), () => this.querySelector<ContentTop>('content-top')?.refresh())
   }
 
   #over(event: DragEvent): void {
@@ -184,14 +166,5 @@ export default class ContentRoom extends Room {
   }
 }
 
-async function find(text: string, limit: number, signal: AbortSignal): Promise<Found> {
-  if (/^(baf[a-z2-7]{20,}|Qm\w{44})$/.test(text)) {
-    const pin = await get<typeof showPinStatus>('/api/v1/pins/status', { path: text }, signal)
-    return { pins: [pin], isAll: true }
-  }
-  const params = { limit, order: 'name' as const, ...(text === '' ? {} : { name: text }) }
-  const { statuses, next } = await get<typeof listPinStatuses>('/api/v1/pins/statuses', params, signal)
-  return { pins: statuses, isAll: next === null }
-}
-
+customElements.define('content-top', ContentTop)
 customElements.define('content-room', ContentRoom)

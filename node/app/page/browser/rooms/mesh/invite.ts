@@ -1,105 +1,151 @@
 import { html, nothing, svg, type TemplateResult } from 'lit'
 import { encode } from 'uqr'
+import { MAX_TICKET_USES } from '../../../../../../protocols/admission/constants.ts'
+import type { listFolders } from '../../../../../files/folders/device/routes.ts'
 import type { InviteDocument, inviteMember } from '../../../../../mesh/membership/routes.ts'
-import { post } from '../../api.ts'
-import { Dialog } from '../../dialog.ts'
+import { get, post } from '../../api.ts'
+import { choice, Dialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
-import { Action } from '../../live.ts'
-import { problem, withCommands } from '../../room.ts'
+import { Action, Live } from '../../live.ts'
+import { problem, sentence, withCommands } from '../../room.ts'
 import '../../ticket.ts'
 import { t } from '../../words.ts'
 
 /** The largest QR code holds this many bytes. */
 const MAX_QR_CHARS = 2953
 
+/** A laptop comes first, because a second voter that sleeps would stop the cell. */
 const ROLES = [
-  ['full', t('votes, holds pins, reports coherence')],
-  ['light', t('reports coherence, holds no pins for others')],
-  ['witness', t('keeps all epochs and checks all journals')],
-  ['relay', t('relays connections for nodes without a public address')],
+  ['light', t('A laptop or a desktop'), t('may be switched off at any time (a light node)')],
+  ['full', t('A server'), t('must always be on, because it votes and holds pins (a full node)')],
+  ['witness', t('A witness'), t('keeps all epochs and checks all journals')],
+  ['relay', t('A relay'), t('relays connections for nodes without a public address')],
 ] as const
 
-/** A ticket lets another node join: as text for a terminal, as a picture for a camera. */
-class InviteDialog extends Dialog {
+/** Makes an invitation, and shows it as a link and as a QR code. */
+export default class InviteDialog extends Dialog {
   readonly #asking = new Action(this)
+  /** A node without folders invites all the same, so an error is not shown. */
+  readonly #folders = new Live(this, (signal) => get<typeof listFolders>('/api/v1/folders', {}, signal))
   #ticket: InviteDocument | undefined
+  #role = 'light'
+  #folder: string
 
-  heading = (): string => t('Invite a node')
-
-  override async open(): Promise<void> {
-    this.#ticket = undefined
-    this.requestUpdate()
-    await super.open()
+  /** @param folder - the name of the folder that is offered at first */
+  constructor(folder = '') {
+    super()
+    this.#folder = folder
   }
+
+  heading = (): string => t('Invite a machine')
 
   content(): TemplateResult {
     return this.#ticket === undefined ? this.#form() : this.#shown(this.#ticket)
   }
 
+  get #hasFolder(): boolean {
+    return this.#role === 'light' && this.#folder !== ''
+  }
+
   #form(): TemplateResult {
-    return html`<form @submit=${this.#ask}>
+    return html`<form @submit=${this.#ask} @change=${this.#changed}>
       <fieldset>
-        <legend>${t('Role of the new node')}</legend>
-        ${ROLES.map(
-          ([role, does]) =>
-            html`<label class="choice">
-              <input type="radio" name="role" value=${role} ?checked=${role === 'full'} />
-              <span><b>${role}</b> <span class="quiet">${does}</span></span>
-            </label>`,
-        )}
+        <legend>${t('What joins')}</legend>
+        ${ROLES.map(([role, title, does]) => choice('role', role, title, does, role === 'light'))}
       </fieldset>
-      <label
-        >${t('Valid for')}
-        <input name="uses" type="number" min="1" max="1000" value="1" required /> ${t('nodes')}</label
-      >
-      <label>
-        ${t('and for')}
-        <select name="expires">
-          <option value="3600">${t('an hour')}</option>
-          <option value="86400" selected>${t('a day')}</option>
-          <option value="604800">${t('a week')}</option>
-        </select>
-      </label>
+      ${this.#role === 'light' ? this.#sharing() : nothing}
+      <div class="line">
+        ${this.#hasFolder ? nothing : html`<label class="field">${t('Number of machines')} <input name="uses" type="number" min="1" max=${MAX_TICKET_USES} value="1" required /></label>`}
+        <label class="field">
+          ${t('Valid for')}
+          <select name="expires">
+            <option value="3600">${t('an hour')}</option>
+            <option value="86400" selected>${t('a day')}</option>
+            <option value="604800">${t('a week')}</option>
+          </select>
+        </label>
+      </div>
       ${problem(this.#asking.error)}
-      <button class="main" ?disabled=${this.#asking.isBusy}>${t('Make a ticket')}</button>
+      <button class="main" ?disabled=${this.#asking.isBusy}>${t('Make a link')}</button>
     </form>`
   }
 
-  #shown({ ticket, role, expires, uses, warning }: InviteDocument): TemplateResult {
+  #sharing(): TemplateResult | typeof nothing {
+    const names = this.#folders.value?.folders.map(({ name }) => name) ?? (this.#hasFolder ? [this.#folder] : [])
+    if (names.length === 0) return nothing
+    return html`<div class="line">
+        <label class="field">
+          ${t('Folder to share')}
+          <select name="folder">
+            <option value="">${t('none')}</option>
+            ${names.map((name) => html`<option .selected=${name === this.#folder}>${name}</option>`)}
+          </select>
+        </label>
+        <label class="field" ?hidden=${!this.#hasFolder}>
+          ${t('The machine may')}
+          <select name="as">
+            <option value="writer">${t('read and change it')}</option>
+            <option value="reader">${t('only read it')}</option>
+            <option value="owner">${t('also share it')}</option>
+          </select>
+        </label>
+      </div>
+      ${this.#hasFolder ? html`<p class="quiet">${t('The machine gets only the folders that are shared with it. This node must be running when it joins.')}</p>` : nothing}`
+  }
+
+  #shown({ ticket, link = `kairos://join/${ticket}`, role, expires, uses, warning }: InviteDocument): TemplateResult {
     const good = uses === 1 ? t('for one node') : t('for {0} nodes', uses)
+    const command = html`<ticket-text .text=${`kairos join ${link}`}></ticket-text>`
     return html`${
         warning === undefined
           ? nothing
           : html`<div class="problem">
-              <p>${warning.message}</p>
-              <p class="quiet">${withCommands(warning.remedy)}</p>
+              <p>${sentence(warning.message)}</p>
+              <p class="quiet">${withCommands(sentence(warning.remedy))}</p>
             </div>`
       }
-      <p>${t('On the machine that is to join as {0}:', role)}</p>
-      <ticket-text .text=${`kairos join ${ticket}`}></ticket-text>
-      ${code(ticket)}
-      <p class="quiet">${t('Valid {0} until {1}. Anyone who has the ticket can join.', good, date(expires))}</p>`
+      ${
+        role === 'light'
+          ? html`<p>${t('Open this link on the other machine, where the Kairos application is installed.')}</p>
+              <ticket-text .text=${link}></ticket-text>
+              <details>
+                <summary>${t('Without the application')}</summary>
+                ${command}
+              </details>`
+          : html`<p>${t('On the machine that is to join as {0}:', role)}</p>
+              ${command}`
+      }
+      ${code(link)}
+      <p class="quiet">${t('Valid {0} until {1}. Anyone who has the link can join.', good, date(expires))}</p>`
+  }
+
+  #changed({ currentTarget }: Event): void {
+    const form = new FormData(currentTarget as HTMLFormElement)
+    this.#role = String(form.get('role'))
+    this.#folder = String(form.get('folder') ?? this.#folder)
+    this.requestUpdate()
   }
 
   #ask(event: SubmitEvent): void {
     event.preventDefault()
     const form = new FormData(event.target as HTMLFormElement)
-    const role = String(form.get('role')) as InviteDocument['role']
-    const [uses, expiresInSeconds] = [Number(form.get('uses')), Number(form.get('expires'))]
-    void this.#asking.run(async () => {
-      this.#ticket = await post<typeof inviteMember>('/api/v1/invite', { role, uses, expiresInSeconds })
-    })
+    const role = this.#role as InviteDocument['role']
+    // The right folder.sync lets the machine also sync the folders that are shared with it later.
+    const offer = this.#hasFolder
+      ? { folder: this.#folder, as: form.get('as') as 'writer', allow: ['folder.sync'] }
+      : { uses: Number(form.get('uses')) }
+    const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer }
+    void this.#asking.run(async () => (this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)))
   }
 }
 
-function code(ticket: string): TemplateResult | typeof nothing {
-  if (ticket.length > MAX_QR_CHARS) return nothing
-  const { data, size } = encode(ticket, { ecc: 'L', border: 3 })
+function code(link: string): TemplateResult | typeof nothing {
+  if (link.length > MAX_QR_CHARS) return nothing
+  const { data, size } = encode(link, { ecc: 'L', border: 3 })
   const path = data.flatMap((row, y) => row.flatMap((dark, x) => (dark ? [`M${x} ${y}h1v1h-1z`] : []))).join('')
-  return html`<svg class="code" viewBox="0 0 ${size} ${size}" role="img" aria-label=${t('The ticket as a QR code')}>
+  return html`<svg class="code" viewBox="0 0 ${size} ${size}" role="img" aria-label=${t('The link as a QR code')}>
     ${svg`<rect width=${size} height=${size} fill="#fff" /><path d=${path} fill="#000" shape-rendering="crispEdges" />`}
   </svg>`
 }
 
 customElements.define('invite-dialog', InviteDialog)
-export type { InviteDialog }

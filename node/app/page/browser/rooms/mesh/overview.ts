@@ -123,7 +123,10 @@ function problemsOf({ status: { ready, reasons, chain, cells, warnings } }: Know
   const wrong = new Set([...told, ...problems.filter((problem) => !told.some((reason) => reason.includes(problem)))])
   return [
     ...[...wrong].map((text): Note => ({ tone: 'bad', text })),
-    ...warnings.map((text): Note => ({ tone: 'quiet', text })),
+    // Every small mesh has this warning, and the Chain room says the same in plain words.
+    ...warnings
+      .filter((text) => !text.includes('no Byzantine operator'))
+      .map((text): Note => ({ tone: 'quiet', text })),
   ]
 }
 

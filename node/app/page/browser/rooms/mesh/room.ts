@@ -8,17 +8,17 @@ import type { listPinStatuses } from '../../../../../files/pins/routes.ts'
 import type { PinStatus } from '../../../../../files/pins/schemas.ts'
 import type { showStatus } from '../../../../../ops/status/routes.ts'
 import { get, type ApiError } from '../../api.ts'
+import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
-import { Live } from '../../live.ts'
-import { missing, problemOfPart, Room, sentence } from '../../room.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, problemOfPart, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
-import './invite.ts'
 import './node.ts'
 import './picture.ts'
-import type { InviteDialog } from './invite.ts'
 import type { NodeDialog } from './node.ts'
 import { nodesOf, overviewOf, type Known, type MeshNode, type Overview } from './overview.ts'
+import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
 
@@ -80,6 +80,7 @@ export default class MeshRoom extends Room {
     restMs: 2000,
     everyMs: 60_000,
   })
+  readonly #inviting = new Action(this)
   #chosen: string | undefined
   #search = ''
 
@@ -109,7 +110,8 @@ export default class MeshRoom extends Room {
       ${problemOfPart(this.#alerts.error)}
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
-        <mesh-picture .nodes=${nodes} .cells=${this.#peers.value?.cells}></mesh-picture>
+        ${this.#steps(known, nodes)}
+        ${nodes.length === 1 && nodes[0]!.t === null ? nothing : html`<mesh-picture .nodes=${nodes} .cells=${this.#peers.value?.cells}></mesh-picture>`}
         <dl class="figures">
           ${phase(known)} ${held(known, this.#lacking.error)} ${this.#newest(status.chain.height)}
         </dl>
@@ -117,18 +119,22 @@ export default class MeshRoom extends Room {
       <section>
         <header class="head">
           <h2>${t('Nodes')}</h2>
-          ${this.canChange ? html`<button @click=${this.#invite}>${t('Invite a node')}</button>` : nothing}
+          ${this.canChange ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
         </header>
-        ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
+        ${problem(this.#inviting.error)} ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
       </section>
       <light-panel .canChange=${this.canChange}></light-panel>
-      <invite-dialog></invite-dialog>
       <node-dialog
         .node=${chosen}
         .member=${this.#members.value?.find(({ peerId }) => peerId === this.#chosen)}
         .canChange=${this.canChange}
         @changed=${() => this.#members.refresh()}
       ></node-dialog>`
+  }
+
+  #steps({ status, peers }: Known, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
+    if (!this.canChange || peers === undefined || !isNewcomer(status, nodes.length)) return nothing
+    return html`<first-steps .nodes=${nodes.length} .hasRhythm=${status.global.weightReporting > 0}></first-steps>`
   }
 
   #newest(height: number): TemplateResult {
@@ -149,6 +155,7 @@ export default class MeshRoom extends Room {
   #table(nodes: readonly MeshNode[], unlisted: number): TemplateResult {
     const found = nodes.filter(({ name, cell }) => `${name} ${cell}`.includes(this.#search))
     const shown = found.slice(0, MAX_ROWS)
+    const hasSignals = nodes.some((node) => node.t !== null)
     return html`${nodes.length > MAX_ROWS || this.#search !== '' ? this.#searching() : nothing}
       ${
         found.length > shown.length
@@ -161,8 +168,12 @@ export default class MeshRoom extends Room {
             <th>${t('Node')}</th>
             <th>${t('Operator')}</th>
             <th>${t('Role')}</th>
-            <th>${t('Signal')}</th>
-            <th class="number">|T|²</th>
+            ${
+              hasSignals
+                ? html`<th>${t('Signal')}</th>
+                    <th class="number">|T|²</th>`
+                : html`<th>${t('Connection')}</th>`
+            }
             <th class="number wide">${t('Round trip')}</th>
             <th class="wide">${t('Version')}</th>
           </tr>
@@ -174,8 +185,8 @@ export default class MeshRoom extends Room {
                 <th scope="row"><button class="link" @click=${() => this.#choose(node)}>${node.name}</button></th>
                 <td>${node.cell}</td>
                 <td>${node.role}</td>
-                <td>${signalOf(node)}</td>
-                <td class="number">${node.t === null ? '' : decimal(node.magnitudeSquared, 2)}</td>
+                <td>${hasSignals ? signalOf(node) : connectionOf(node)}</td>
+                ${hasSignals ? html`<td class="number">${node.t === null ? '' : decimal(node.magnitudeSquared, 2)}</td>` : nothing}
                 <td class="number wide">${node.roundTripMs === null ? '' : milliseconds(node.roundTripMs)}</td>
                 <td class="wide">${node.version}</td>
               </tr>`,
@@ -200,7 +211,7 @@ export default class MeshRoom extends Room {
   }
 
   #invite(): void {
-    void this.querySelector<InviteDialog>('invite-dialog')!.open()
+    void this.#inviting.run(() => showDialog(() => import('./invite.ts')))
   }
 
   #choose({ peerId }: MeshNode): void {
@@ -233,14 +244,9 @@ function figure(name: string, value: unknown, more: unknown): TemplateResult {
   </div>`
 }
 
-function phase({ status: { global } }: Known): TemplateResult {
+function phase({ status: { global } }: Known): TemplateResult | typeof nothing {
   const { magnitudeSquared, collapsed, weightAgreeing, weightReporting, falseAlarm } = global
-  if (weightReporting === 0)
-    return figure(
-      t('Signals'),
-      t('None'),
-      t('No node reports a rhythm to the mesh. The configuration key signal.source sets one up.'),
-    )
+  if (weightReporting === 0) return nothing
   const agree = t(
     '{0} % of the voting weight is steady and in the same phase; {1} % is needed.',
     Math.round(weightAgreeing * 100),
@@ -269,6 +275,10 @@ function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError |
     t('{0} of {1}', held, count(pins.agreed)),
     t('These have all the copies that the cell {0} agreed on', cell),
   )
+}
+
+function connectionOf({ isConnected, isSelf }: MeshNode): string {
+  return isSelf ? t('this node') : isConnected ? t('connected') : t('not connected')
 }
 
 function signalOf({ isConnected, isSelf, t: heard, dissents, collapsed }: MeshNode): string {

@@ -1,0 +1,36 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import { t } from './words.ts'
+
+/** All that the desktop application lets the page do on the machine. */
+interface Desktop {
+  chooseFolder(): Promise<string | null>
+  reveal(path: string): Promise<void>
+}
+
+const desktop = (): Desktop | undefined => (globalThis as { kairosDesktop?: Desktop }).kairosDesktop
+
+/** Runs work and shows its error, as `Action` does. */
+interface Doing {
+  run(work: () => Promise<unknown>): Promise<void>
+}
+
+/** Only the desktop application has this button. */
+export function revealButton(path: string, doing: Doing): TemplateResult | typeof nothing {
+  if (desktop() === undefined) return nothing
+  return html`<button @click=${() => doing.run(() => desktop()!.reveal(path))}>
+    ${t('Show in the file manager')}
+  </button>`
+}
+
+/** The field `directory` of a form. A browser cannot learn a path, so only the desktop application offers a chooser. */
+export function directoryField(label: string, doing: Doing): TemplateResult {
+  const choose = ({ target }: Event) => {
+    const input = (target as HTMLElement).parentElement!.querySelector('input')!
+    return doing.run(async () => (input.value = (await desktop()!.chooseFolder()) ?? input.value))
+  }
+  return html`<div class="line">
+      <label class="field">${label} <input name="directory" required maxlength="4096" spellcheck="false" /></label>
+      ${desktop() === undefined ? nothing : html`<button type="button" @click=${choose}>${t('Choose…')}</button>`}
+    </div>
+    ${desktop() === undefined ? html`<p class="quiet">${t('Give the whole path on the machine that runs the node, such as /home/ada/Photos.')}</p>` : nothing}`
+}

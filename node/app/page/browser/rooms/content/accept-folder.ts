@@ -1,0 +1,63 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import type { joinFolder, listFolderOffers } from '../../../../../files/folders/device/routes.ts'
+import { get, post } from '../../api.ts'
+import { directoryField } from '../../desktop.ts'
+import { Dialog } from '../../dialog.ts'
+import { list } from '../../format.ts'
+import { Action, Live } from '../../live.ts'
+import { missing, problem, withCommands } from '../../room.ts'
+import { t } from '../../words.ts'
+import { hrefOf } from './places.ts'
+
+/** Lists the folders that any cell shares with this node, and syncs a directory with one of them. */
+export default class AcceptFolderDialog extends Dialog {
+  readonly #joining = new Action(this)
+  readonly #found = new Live(this, (signal) =>
+    get<typeof listFolderOffers>('/api/v1/folder-offers', { everywhere: true }, signal),
+  )
+
+  heading = (): string => t('Accept a shared folder')
+
+  content(): TemplateResult {
+    if (this.#found.value === undefined) return html`${missing(this.#found.error)}`
+    const { offers, silent } = this.#found.value
+    const unheard =
+      silent.length === 0 ? nothing : html`<p class="watch">${t('No answer came from {0}.', list(silent))}</p>`
+    if (offers.length === 0)
+      return html`<p>${t('No new folder is shared with this node.')}</p>
+        <p class="quiet">${withCommands(t('The owner of a folder shares it with `kairos folder share`.'))}</p>
+        ${unheard}`
+    return html`<form @submit=${this.#join}>
+      <fieldset>
+        <legend>${t('Folder')}</legend>
+        ${offers.map(
+          ({ name, cell }, at) =>
+            html`<label class="choice">
+              <input type="radio" name="offer" value=${at} required ?checked=${offers.length === 1} />
+              <span
+                ><bdi><b>${name}</b></bdi> <span class="quiet">${t('at the operator {0}', cell)}</span></span
+              >
+            </label>`,
+        )}
+      </fieldset>
+      ${unheard} ${directoryField(t('Where to keep it'), this.#joining)}
+      <p>${t('Files that are already in this directory are sent to everybody who has the folder.')}</p>
+      ${problem(this.#joining.error)}
+      <button class="main" ?disabled=${this.#joining.isBusy}>${t('Accept the folder')}</button>
+    </form>`
+  }
+
+  #join(event: SubmitEvent): void {
+    event.preventDefault()
+    const form = new FormData(event.target as HTMLFormElement)
+    const { id, cell } = this.#found.value!.offers[Number(form.get('offer'))]!
+    const params = { directory: String(form.get('directory')), cell }
+    void this.#joining.run(async () => {
+      const { name } = await post<typeof joinFolder>(`/api/v1/folders/${id}/join` as never, params as never)
+      this.close()
+      location.hash = hrefOf({ source: 'folder', root: name, path: [] })
+    })
+  }
+}
+
+customElements.define('accept-folder-dialog', AcceptFolderDialog)

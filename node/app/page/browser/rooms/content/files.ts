@@ -1,0 +1,144 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import { repeat } from 'lit/directives/repeat.js'
+import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import { bytes, date } from '../../format.ts'
+import { icon } from '../../icons.ts'
+import { Room } from '../../room.ts'
+import { locale, t } from '../../words.ts'
+import { KIND_WORDS } from './kind-words.ts'
+import { downloadOf, isDirectory, type Entry } from './listing.ts'
+import { hrefOf } from './places.ts'
+
+const PAGE = 100
+const names = new Intl.Collator(locale, { numeric: true })
+
+/** Sizes and dates begin with the largest and the newest. */
+const COLUMNS = {
+  name: [t('Name'), '', (a, b) => names.compare(a.name, b.name)],
+  kind: [t('Kind'), 'wide', (a, b) => names.compare(KIND_WORDS[a.kind], KIND_WORDS[b.kind])],
+  size: [t('Size'), 'wide number', (a, b) => (b.size ?? -1) - (a.size ?? -1)],
+  time: [t('Date'), 'wide', (a, b) => (b.time ?? '').localeCompare(a.time ?? '')],
+} satisfies Record<string, [title: string, classes: string, compare: (a: Entry, b: Entry) => number]>
+type Column = keyof typeof COLUMNS
+
+/** One line about an entry. */
+export function factsOf({ kind, size, time }: Pick<Entry, 'kind' | 'size' | 'time'>): string {
+  const facts = [KIND_WORDS[kind], size === null ? [] : bytes(size), time === null ? [] : date(time)].flat()
+  // A line may break only between two facts.
+  return facts.map((fact) => fact.replaceAll(' ', '\u00a0')).join(' · ')
+}
+
+/** A table of entries, with the directories first. It sends `copies` with a CID, and `more` at the end of the entries. */
+class FileList extends Room {
+  static override properties = { entries: { attribute: false }, hasMore: { attribute: false } }
+  declare entries: readonly Entry[]
+  /** Whether the event `more` brings further entries. */
+  declare hasMore: boolean
+  #by: Column = 'name'
+  #direction = 1
+  #shown = PAGE
+
+  override render(): TemplateResult {
+    const compare = COLUMNS[this.#by][2]
+    const sorted = this.entries.toSorted(
+      (a, b) => Number(isDirectory(b)) - Number(isDirectory(a)) || this.#direction * compare(a, b),
+    )
+    const hasCopies = sorted.some(({ status }) => status !== undefined)
+    return html`<table class="files">
+        <thead>
+          <tr>
+            ${(Object.keys(COLUMNS) as Column[]).map((column) => this.#title(column))}
+            ${hasCopies ? html`<th scope="col">${t('Copies')}</th>` : nothing}
+            <th scope="col"><span class="unseen">${t('Download')}</span></th>
+          </tr>
+        </thead>
+        <tbody>
+          ${repeat(
+            sorted.slice(0, this.#shown),
+            ({ place }) => hrefOf(place),
+            (entry) => this.#row(entry, hasCopies),
+          )}
+        </tbody>
+      </table>
+      ${sorted.length > this.#shown || this.hasMore ? html`<p><button @click=${this.#more}>${t('Show more')}</button></p>` : nothing}`
+  }
+
+  #title(column: Column): TemplateResult {
+    const [title, classes] = COLUMNS[column]
+    const isRising = (column === 'name' || column === 'kind') === this.#direction > 0
+    const sort = () => {
+      this.#direction = column === this.#by ? -this.#direction : 1
+      this.#by = column
+      this.requestUpdate()
+    }
+    const order = column === this.#by ? (isRising ? 'ascending' : 'descending') : nothing
+    return html`<th scope="col" class=${classes} aria-sort=${order}>
+      <button class="link" @click=${sort}>${title}</button>
+    </th>`
+  }
+
+  #row(entry: Entry, hasCopies: boolean): TemplateResult {
+    const { place, name, kind, size, time, status } = entry
+    const download = downloadOf(entry)
+    const label = t('Download {0}', name)
+    const isReadable = size !== null && kind !== 'link' && (place.source === 'pin' || this.canChange)
+    return html`<tr>
+      <th scope="row">
+        <div class="named">
+          ${icon(kind)}
+          <div>
+            <a href=${hrefOf(place)}><bdi>${name}</bdi></a>
+            <p class="quiet narrow">${factsOf(entry)}</p>
+          </div>
+        </div>
+      </th>
+      <td class="wide">${KIND_WORDS[kind]}</td>
+      <td class="wide number">${size === null ? '' : bytes(size)}</td>
+      <td class="wide">${time === null ? '' : date(time)}</td>
+      ${hasCopies ? html`<td>${status && this.#copies(status, name)}</td>` : nothing}
+      <td class="action">
+        ${isReadable ? html`<a href=${download.href} download=${download.name} aria-label=${label} title=${label}>${icon('download')}</a>` : nothing}
+      </td>
+    </tr>`
+  }
+
+  #copies({ cid, copies, hosts = [] }: PinStatusDocument, name: string): TemplateResult {
+    const holders = copies.filter(({ status }) => status === 'pinned').map((copy) => copy.name)
+    const hasFailed = copies.some(({ status }) => status.endsWith('_error'))
+    const tone = holders.length === copies.length ? 'good' : hasFailed ? 'bad' : 'watch'
+    const text = t('{0} of {1}', holders.length, copies.length)
+    return html`<button
+      class="link"
+      aria-label=${t('{0} copies of {1}', text, name)}
+      title=${[...holders, ...hosts.flatMap(({ host, state }) => (state === 'held' ? host : []))].join(', ')}
+      @click=${() => this.dispatchEvent(new CustomEvent('copies', { detail: cid, bubbles: true }))}
+    >
+      <span class=${tone}>${text}</span>
+    </button>`
+  }
+
+  #more(): void {
+    this.#shown *= 2
+    if (this.#shown > this.entries.length) this.dispatchEvent(new Event('more'))
+    this.requestUpdate()
+  }
+}
+
+/** Only a long list has a filter. */
+export function filterFor(
+  length: number,
+  text: string,
+  change: (text: string) => void,
+): TemplateResult | typeof nothing {
+  if (length <= PAGE && text === '') return nothing
+  return html`<input
+    type="search"
+    class="search"
+    maxlength="255"
+    aria-label=${t('Filter by name')}
+    placeholder=${t('Filter by name')}
+    @input=${({ target }: InputEvent) => change((target as HTMLInputElement).value.trim())}
+  />`
+}
+
+customElements.define('file-list', FileList)

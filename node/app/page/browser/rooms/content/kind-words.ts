@@ -1,0 +1,20 @@
+import { t } from '../../words.ts'
+import type { Kind } from './kinds.ts'
+
+export const KIND_WORDS: Record<Kind, string> = {
+  folder: t('Folder'),
+  private: t('Private folder'),
+  file: t('File'),
+  image: t('Picture'),
+  audio: t('Sound'),
+  video: t('Video'),
+  text: t('Text'),
+  document: t('Document'),
+  table: t('Table'),
+  archive: t('Archive'),
+  code: t('Code'),
+  link: t('Link'),
+  glyph: t('Glyph'),
+  event: t('Event'),
+  data: t('Data'),
+}

@@ -1,0 +1,227 @@
+/** Loads what the file browser shows. This module draws nothing, so any view of the content can use it. */
+import type { listDirectory, statContent } from '../../../../../files/content/routes.ts'
+import type { StatDocument } from '../../../../../files/content/schemas.ts'
+import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
+import type { getPin, listPins, listPinStatuses } from '../../../../../files/pins/routes.ts'
+import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import { addressOf } from '../../address.ts'
+import { ApiError, get, list, queryOf, send } from '../../api.ts'
+import { shortCid } from '../../format.ts'
+import { kindOf, kindOfFile, type Kind } from './kinds.ts'
+import { below, cidPathOf, type Place } from './places.ts'
+
+export interface Entry {
+  place: Place
+  name: string
+  kind: Kind
+  /** Bytes; null if they are not known. */
+  size: number | null
+  /** When the file was changed, or else when its pin was made. */
+  time: string | null
+  /** Only in a pin. */
+  cid?: string
+  /** Only at the top of a pin. */
+  status?: PinStatusDocument | undefined
+}
+
+export interface Listing {
+  entries: Entry[]
+  /** False if the node has more entries than these. */
+  isAll: boolean
+  /** False while some kinds and sizes are still being asked for. Loading again then gives more of them. */
+  isMeasured: boolean
+}
+
+/** A place, with the entries in it if it is a directory. */
+export interface Opened extends Listing {
+  self: Entry
+  /** The path on the node's machine, for a place in a private folder. */
+  location?: string
+}
+
+const PAGE = 200
+const MAX_PAGES = 25
+const MAX_TEXT_BYTES = 65_536
+/** A browser has six connections to a node, and content that no node holds keeps one of them until the timeout. */
+const [AT_ONCE, STAT_TIMEOUT_MS, PATIENCE_MS, RETRY_MS] = [2, 4000, 800, 30_000]
+const MAX_MEASURED = 10_000
+
+/** What a CID holds never changes. A number is the time at which the node could not say. */
+const measured = new Map<string, StatDocument | number>()
+let waiting: string[] = []
+const workers = new Set<Promise<void>>()
+
+const statOf = (path: string, signal: AbortSignal) =>
+  get<typeof statContent>('/api/v1/stat', { path, shallow: true }, signal)
+
+async function work(): Promise<void> {
+  for (let cid = waiting.shift(); cid !== undefined; cid = waiting.shift()) {
+    if (measured.size >= MAX_MEASURED) measured.delete(measured.keys().next().value!)
+    measured.set(cid, Date.now())
+    measured.set(cid, await statOf(cid, AbortSignal.timeout(STAT_TIMEOUT_MS)).catch(() => Date.now()))
+  }
+}
+
+/** Files and directories have CIDs of version 0, or the codec dag-pb or raw. */
+const isFileCid = (cid: string): boolean => /^(Qm|bafy[a-d]|bafk)/.test(cid)
+
+function isMeasurable({ cid, status }: Entry): boolean {
+  return isFileCid(cid!) && status?.copies.some((copy) => copy.status === 'pinned') !== false
+}
+
+/** Adds the kinds and sizes that the node gives within a moment, and keeps asking for the others. */
+async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
+  const open = entries.filter((entry) => entry.size === null && isMeasurable(entry))
+  const isDue = (known = 0 as StatDocument | number) => typeof known === 'number' && Date.now() - known > RETRY_MS
+  waiting = open.flatMap(({ cid }) => (isDue(measured.get(cid!)) ? cid! : [])).slice(0, MAX_MEASURED / 2)
+  while (workers.size < Math.min(AT_ONCE, waiting.length)) {
+    const worker: Promise<void> = work().then(() => void workers.delete(worker))
+    workers.add(worker)
+  }
+  await Promise.race([Promise.all(workers), new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))])
+  for (const entry of open) {
+    const stat = measured.get(entry.cid!)
+    if (typeof stat !== 'object') continue
+    entry.size = sizeOf(stat)
+    entry.kind = kindOf(stat.type, entry.name)
+  }
+  return { entries, isAll, isMeasured: workers.size === 0 }
+}
+
+const sizeOf = ({ type, size, dagSize }: StatDocument): number => (type === 'directory' ? dagSize : size)
+
+/** Glyphs, sessions and models have rooms of their own, and the versions of folders and guests are encrypted. */
+function isManaged({ metadata, claims }: PinDocument): boolean {
+  if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
+  return claims?.every(({ kind }) => kind === 'glyph' || kind === 'folder' || kind === 'host') === true
+}
+
+function entryOfPin({ cid, name, created, metadata }: PinDocument, status: PinStatusDocument | undefined): Entry {
+  const guess = kindOfFile(name)
+  const kind = metadata['type'] === 'glyph' ? 'glyph' : guess === 'file' ? 'data' : guess
+  const place: Place = { source: 'pin', root: cid, path: [] }
+  return { place, name: name || shortCid(cid), kind, size: null, time: created, cid, status }
+}
+
+export interface PinsWanted {
+  /** The beginning of the names. */
+  name: string
+  limit: number
+  withManaged: boolean
+}
+
+/** Lists the cell's pins by name. `managed` counts those that were left out. */
+export async function listTop({ name, limit, withManaged }: PinsWanted, signal: AbortSignal) {
+  const entries: Entry[] = []
+  let managed = 0
+  let after: string | null | undefined
+  for (let page = 0; after !== null && entries.length < limit && page < MAX_PAGES; page++) {
+    const params = { limit: PAGE, order: 'name' as const, after, ...(name === '' ? {} : { name }) }
+    const { pins, next }: { pins: PinDocument[]; next: string | null } = await get<typeof listPins>(
+      '/api/v1/pins',
+      params,
+      signal,
+    )
+    const shown = pins.filter((pin) => withManaged || !isManaged(pin))
+    const statuses =
+      shown.length === 0 ? [] : (await get<typeof listPinStatuses>('/api/v1/pins/statuses', params, signal)).statuses
+    const byCid = new Map(statuses.map((status) => [status.cid, status]))
+    entries.push(...shown.map((pin) => entryOfPin(pin, byCid.get(pin.cid))))
+    managed += pins.length - shown.length
+    after = next
+  }
+  return { ...(await measure(entries, after === null)), managed }
+}
+
+export function open(place: Place, signal: AbortSignal): Promise<Opened> {
+  return place.source === 'pin' ? openInPin(place, signal) : openInFolder(place, signal)
+}
+
+/** Content that is not pinned has no name and no date, but opens all the same. */
+export function pinAt({ root }: Place, signal: AbortSignal): Promise<PinDocument | undefined> {
+  return get<typeof getPin>('/api/v1/pins/get', { path: root, stale: true }, signal).catch(() => undefined)
+}
+
+async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
+  const path = cidPathOf(place)
+  const ifFile = statOf(path, signal).catch((error: unknown) => {
+    if (error instanceof ApiError && error.code === 'E_NOT_UNIXFS' && place.path.length === 0) return undefined
+    throw error
+  })
+  const [stat, pin] = await Promise.all([ifFile, pinAt(place, signal)])
+  const [name, time] = [place.path.at(-1) ?? (pin?.name || place.root), pin?.created ?? null]
+  if (stat === undefined) {
+    const kind = pin?.metadata['type'] === 'glyph' ? 'glyph' : 'data'
+    return {
+      self: { place, name, kind, size: null, time, cid: place.root },
+      entries: [],
+      isAll: true,
+      isMeasured: true,
+    }
+  }
+  const rows = stat.type === 'directory' ? await list<typeof listDirectory>('/api/v1/ls', { path }, signal) : []
+  const entries = rows.map(({ name, type, size, cid }): Entry => {
+    return {
+      place: below(place, name),
+      name,
+      kind: kindOf(type, name),
+      size: type === 'directory' ? null : size,
+      time,
+      cid,
+    }
+  })
+  const self = { place, name, kind: kindOf(stat.type, name), size: sizeOf(stat), time, cid: stat.cid }
+  return { ...(await measure(entries, true)), self }
+}
+
+const folderPath = ({ root }: Place, end: string): string => `/api/v1/folders/${encodeURIComponent(root)}/${end}`
+
+async function openInFolder(place: Place, signal: AbortSignal): Promise<Opened> {
+  const params = { path: place.path.join('/') } as never
+  const found = await get<typeof listFolderFiles>(folderPath(place, 'files') as never, params, signal)
+  const entryOf = (at: Place, { type, size, modified }: (typeof found.entries)[number]): Entry => {
+    const name = at.path.at(-1) ?? at.root
+    return { place: at, name, kind: at.path.length === 0 ? 'private' : kindOf(type, name), size, time: modified }
+  }
+  const entries = found.entries.map((entry) => entryOf(below(place, entry.name), entry))
+  const listing = { entries, isAll: entries.length === found.total, isMeasured: true }
+  return { ...listing, self: entryOf(place, found), location: found.location }
+}
+
+export const isDirectory = ({ kind }: Entry): boolean => kind === 'folder' || kind === 'private'
+
+export const isData = ({ kind }: Entry): boolean => kind === 'data' || kind === 'glyph'
+
+function bytesPath(place: Place): string {
+  return place.source === 'pin'
+    ? `/api/v1/page/preview${queryOf({ path: cidPathOf(place) })}`
+    : `${folderPath(place, 'content')}${queryOf({ path: place.path.join('/') })}`
+}
+
+/** The link that saves a file, a directory as a tar archive, or other content as a CAR archive. */
+export function downloadOf(entry: Entry): { href: string; name: string } {
+  const { place } = entry
+  // The name of a pin is free text.
+  const name = entry.name.replaceAll(/[/\\]|^\.+$/g, '_')
+  if (isData(entry))
+    return { href: addressOf(`/api/v1/get${queryOf({ path: place.root, car: true })}`), name: `${name}.car` }
+  if (!isDirectory(entry)) return { href: addressOf(bytesPath(place)), name }
+  const path = place.source === 'pin' ? `/api/v1/get${queryOf({ path: cidPathOf(place), name })}` : bytesPath(place)
+  return { href: addressOf(path), name: `${name}.tar` }
+}
+
+export type Preview =
+  | { kind: 'text'; text: string; isCut: boolean }
+  | { kind: 'image' | 'audio' | 'video'; url: string }
+  | { kind: 'other' }
+
+/** The node tells the kind from the first bytes, so the name of the file does not matter. */
+export async function previewOf({ place, size }: Entry, signal: AbortSignal): Promise<Preview> {
+  if (size === 0) return { kind: 'text', text: '', isCut: false }
+  const path = bytesPath(place)
+  const part = await send(path, { headers: { range: `bytes=0-${MAX_TEXT_BYTES - 1}` }, signal })
+  const [kind] = (part.headers.get('content-type') ?? '').split('/')
+  if (kind === 'text') return { kind, text: await part.text(), isCut: (size ?? 0) > MAX_TEXT_BYTES }
+  await part.body?.cancel()
+  return kind === 'image' || kind === 'audio' || kind === 'video' ? { kind, url: addressOf(path) } : { kind: 'other' }
+}
