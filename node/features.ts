@@ -40,6 +40,7 @@ import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
 import { registers } from './state/registers/feature.ts'
 import { resolutions } from './ops/resolutions/feature.ts'
+import { reminders } from './ops/reminders/feature.ts'
 import { risks } from './ops/status/risks/feature.ts'
 import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/autoscale/feature.ts'
@@ -99,6 +100,7 @@ export const FEATURES: readonly Feature[] = [
   signals,
   channels,
   alerts,
+  reminders,
   forecast,
   journal,
   witness,

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { findLlama } from '../../node/compute/models/engines/llama.ts'
+import { findProgram } from '../../node/compute/models/engines/llama.ts'
 import { gguf, type Tensor } from '../helpers/model-files.ts'
 import { eventually, LONG_WORK, type Stage } from '../helpers/processes.ts'
 import { installPackages } from '../interop/npm.ts'
@@ -22,7 +22,7 @@ export function similarities([a, b, c]: number[][]): number[] {
 }
 
 export function llamaServer(): string {
-  const program = findLlama('llama-server', undefined)
+  const program = findProgram('llama-server', undefined)
   if (program !== undefined) return program
   throw new Error(
     'llama-server is not on the PATH; install it with `conda install -c conda-forge llama.cpp` or Homebrew',

@@ -14,7 +14,7 @@ import { TAR_TYPE, type RowOf } from '../../base/http/route.ts'
 import { localModel } from './folder.ts'
 import { sizeOf } from './manifest.ts'
 import { addModel, pullModel, quantizeModel } from './routes.ts'
-import { nameFrom, type AddedModel, type PullProgress } from './schemas.ts'
+import { nameFrom, PULL_VOICE, type AddedModel, type PullProgress } from './schemas.ts'
 
 interface AddFlags {
   name?: string
@@ -39,6 +39,7 @@ export function registerWriting(model: Command, io: Io): void {
   examples(
     pull,
     'kairos model pull Xenova/all-MiniLM-L6-v2 --name minilm',
+    PULL_VOICE,
     'kairos model pull OWNER/MODEL-GGUF --file Q8_0 --keep 1',
   )
   const adding = addFlags(

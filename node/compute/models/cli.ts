@@ -24,7 +24,7 @@ interface RunFlags {
 export const register: Register = (program, io) => {
   const model = program
     .command('model')
-    .description('download, keep and run language and embedding models')
+    .description('download, keep and run language models, embedding models and voices')
     .helpGroup('Models')
   examples(
     model,

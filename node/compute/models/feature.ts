@@ -7,6 +7,7 @@ export const models = defineFeature<Models>({
   name: 'models',
   roles: ['full', 'light'],
   verbs: { model: () => import('./cli.ts') },
+  subcommands: { glyph: () => import('./cli-speak.ts') },
   errors: ERRORS,
   config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),

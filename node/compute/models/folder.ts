@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { createReadStream, existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -26,7 +26,10 @@ export async function localModel(
 ): Promise<{ files: LocalFile[]; others: string[] }> {
   if (!(await stat(source)).isDirectory()) {
     checkPath(basename(source))
-    return { files: [await localFile(source, basename(source), undefined)], others: [] }
+    // A Piper voice is useless without the settings beside it.
+    const settings = source.endsWith('.onnx') && existsSync(`${source}.json`) ? [`${source}.json`] : []
+    const files = [...settings, source].map((path) => localFile(path, basename(path), undefined))
+    return { files: await Promise.all(files), others: [] }
   }
   const root = await realpath(source)
   const paths = await pathsBelow(root, '')
@@ -39,13 +42,13 @@ export async function localModel(
   return { files, others: paths.filter((path) => !chosen.includes(path) && path !== MANIFEST) }
 }
 
-/** Repositories keep their weights at most two folders deep. */
+/** Repositories keep their weights at most four folders deep, as that of Piper's voices does. */
 async function pathsBelow(root: string, prefix: string): Promise<string[]> {
   const paths: string[] = []
   for (const entry of await readdir(join(root, prefix), { withFileTypes: true })) {
     if (entry.name.startsWith('.')) continue
     if (!entry.isDirectory()) paths.push(prefix + entry.name)
-    else if (prefix.split('/').length <= 2) paths.push(...(await pathsBelow(root, `${prefix}${entry.name}/`)))
+    else if (prefix.split('/').length <= 4) paths.push(...(await pathsBelow(root, `${prefix}${entry.name}/`)))
   }
   return paths
 }

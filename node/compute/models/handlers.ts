@@ -1,10 +1,14 @@
+import { Readable } from 'node:stream'
 import { z } from 'zod'
+import { bytes } from '../../base/http/answer.ts'
 import { mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { WAV_TYPE, wavOf } from './audio.ts'
 import { embed, type Inference } from './inference.ts'
 import { askOnce, checked } from './peers.ts'
 import * as route from './routes.ts'
+import { speak } from './speech.ts'
 
 const piece = z.string().nullish()
 const content = z.object({ content: piece, reasoning: piece, reasoning_content: piece }).optional()
@@ -50,6 +54,11 @@ export function inferenceHandlers(inference: Inference): Handler[] {
     serve(route.embedWithModel, async ({ params: { model, input }, signal }) => {
       const { origin, vectors, tokens } = await embed(inference, model, [input].flat(), signal)
       return { vectors: vectors.map((vector) => [...vector]), tokens, ...origin }
+    }),
+    serve(route.speakWithModel, async (call) => {
+      const { model, ...job } = call.params
+      const sound = await speak(inference, model, { type: 'speak', ...job }, call.signal)
+      return bytes(call, Readable.from([wavOf(sound)]), WAV_TYPE)
     }),
   ]
 }

@@ -1,10 +1,12 @@
+import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { errorBody, kindOf } from '../../base/host/errors.ts'
-import { eventStream, failure, json } from '../../base/http/answer.ts'
+import { bytes, eventStream, failure, json } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
 import { mayAccess, whileAllowed } from '../../base/http/rights.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
+import { PCM_RATE, PCM_TYPE, resampled, WAV_TYPE, wavOf } from './audio.ts'
 import type { Message } from './engines/engine.ts'
 import { checkFields } from './engines/fields.ts'
 import { embed, type Inference } from './inference.ts'
@@ -12,6 +14,7 @@ import { askOnce } from './peers.ts'
 import { noModel } from './registry.ts'
 import * as route from './routes.ts'
 import type { ModelRow, Origin } from './schemas.ts'
+import { speak } from './speech.ts'
 
 /** The codes on which OpenAI's clients branch. */
 const CODES: Record<string, string> = {
@@ -60,7 +63,19 @@ export function openAiHandlers(inference: Inference): Handler[] {
       if (request.stream === true) return from(origin, eventStream(call, events(call, request.model, messages)))
       return from(origin, json({ ...(await askOnce(messages, z.looseObject({}))), model: request.model }))
     }),
+    speechHandler(inference),
   ].map((handler) => ({ ...handler, formatError }))
+}
+
+function speechHandler(inference: Inference): Handler {
+  return serve(route.createSpeech, async (call) => {
+    const { model, input: text, voice, response_format: format, speed, ...others } = call.params
+    checkFields('a voice', others, ['stream_format'])
+    const job = { type: 'speak', text, speaker: voice ?? undefined, speed: speed ?? 1 } as const
+    const { origin, ...sound } = await speak(inference, model, job, call.signal)
+    const [body, type] = format === 'pcm' ? [resampled(sound, PCM_RATE), PCM_TYPE] : [wavOf(sound), WAV_TYPE]
+    return from(origin, await bytes(call, Readable.from([body]), type))
+  })
 }
 
 function modelOf({ name, cid, time }: ModelRow) {

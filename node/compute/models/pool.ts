@@ -6,7 +6,7 @@ import type { Copy } from './disk.ts'
 import type { Engine, Message } from './engines/engine.ts'
 import { CHAT_SLOTS } from './engines/llama.ts'
 import { sizeOf } from './manifest.ts'
-import type { Job, LoadedModel } from './schemas.ts'
+import { SPEECH_TASK, type Job, type LoadedModel } from './schemas.ts'
 import type { Model } from './types.ts'
 
 const MAX_CRASHES = 3
@@ -120,7 +120,9 @@ export class Pool {
         hint: 'it is tried again within a minute; check the free memory, and that the engine is recent enough for the model',
       })
     this.#makeRoom(model)
-    const queue = new Semaphore(model.manifest.task === 'embedding' ? 1 : CHAT_SLOTS)
+    const queue = new Semaphore(
+      model.manifest.task === 'embedding' || model.manifest.task === SPEECH_TASK ? 1 : CHAT_SLOTS,
+    )
     const entry = { model, queue, unloaded: new AbortController(), usedAt: performance.now() } as Entry
     this.#entries.set(model.cid, entry)
     entry.loading = this.#start(entry)

@@ -6,7 +6,7 @@ import type { CellState } from '../../mesh/cell/index.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Catalog } from './catalog.ts'
-import { describe, DESCRIPTIONS, type SeenFile } from './describe.ts'
+import { describe, isDescription, type SeenFile } from './describe.ts'
 import type { Disk } from './disk.ts'
 import { checkPath, MAX_FILES } from './formats/paths.ts'
 import { Importer, type Stored } from './importer.ts'
@@ -103,8 +103,8 @@ async function storeFiles(importer: Importer, files: NewModel['files']): Promise
     if (stored.length === MAX_FILES)
       throw new CodedError('E_INVALID_INPUT', `a model can have at most ${MAX_FILES} files`)
     // The importer reports a file that is longer than its stated size.
-    const isDescription = DESCRIPTIONS.includes(path) && size <= MAX_DESCRIPTION_BYTES
-    const bytes = isDescription ? await readUpTo(file.content, size) : undefined
+    const isRead = isDescription(path) && size <= MAX_DESCRIPTION_BYTES
+    const bytes = isRead ? await readUpTo(file.content, size) : undefined
     stored.push({ ...(await importer.file(bytes ? { ...file, content: [bytes] } : file)), path, bytes })
   }
   return stored

@@ -2,7 +2,7 @@ import { labelsOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { isOutdated, standing, type CellState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { checkRunnable } from './engines/installed.ts'
+import { checkRunnable, engineFormatOf } from './engines/installed.ts'
 import { isCalled } from './engines/servers.ts'
 import { begun, failOver, type Answer, type Inference } from './inference.ts'
 import { sizeOf, type Manifest } from './manifest.ts'
@@ -96,7 +96,7 @@ export class Router implements Inference {
     const model = await this.#registry.get(name, signal)
     const { installed } = this.#member
     checkRunnable(model, job.type)
-    if (!installed.formats().includes(model.manifest.format)) throw installed.missing(model)
+    if (!installed.formats().includes(engineFormatOf(model.manifest))) throw installed.missing(model)
     const messages = await begun(this.#member.run(name, model.cid, job, signal))
     return { origin: { node: this.nameOf(this.#self), cid: model.cid }, messages }
   }
@@ -137,7 +137,7 @@ export class Router implements Inference {
       isHolder: holders.includes(report.peerId),
       isInRegion: regionOf(report.peerId) === regionOf(this.#self),
     }))
-    return rank(candidates, { cid, format: manifest.format, bytes: sizeOf(manifest) })
+    return rank(candidates, { cid, format: engineFormatOf(manifest), bytes: sizeOf(manifest) })
   }
 
   #members(): string[] {

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineRoute, EVENTS_TYPE, TAR_TYPE } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
+import { PCM_TYPE, WAV_TYPE } from './audio.ts'
 import * as schema from './schemas.ts'
 
 const MAX_BODY_BYTES = 4_194_304
@@ -182,6 +183,20 @@ export const embedWithModel = defineRoute({
   answers: { document: schema.origin.extend({ vectors: z.array(z.array(z.number())), tokens: z.int() }) },
 })
 
+export const speakWithModel = defineRoute({
+  ...using,
+  path: '/api/v1/models/speak',
+  resources: byModel,
+  summary: 'Speaks a text with a Piper voice, and returns a WAV file.',
+  params: z.strictObject({
+    model: askedModel,
+    text: schema.speechText,
+    speaker: schema.speaker.exactOptional().describe('The speaker, for a voice that has several'),
+    speed: schema.speed.default(1),
+  }),
+  answers: { bytes: [WAV_TYPE] },
+})
+
 const openAiDocument = z.looseObject({ object: z.string() })
 
 export const listOpenAiModels = defineRoute({
@@ -225,4 +240,20 @@ export const createChatCompletion = defineRoute({
   summary: 'Continues a conversation, as in OpenAI’s API. With `stream`, the answer is server-sent events.',
   params: schema.chatRequest,
   answers: { document: openAiDocument, bytes: [EVENTS_TYPE] },
+})
+
+export const createSpeech = defineRoute({
+  ...using,
+  path: '/v1/audio/speech',
+  resources: byModel,
+  summary: 'Speaks a text with a Piper voice, as in OpenAI’s API.',
+  params: z.looseObject({
+    model: askedModel,
+    input: schema.speechText,
+    voice: schema.speaker.nullish().describe('The speaker, for a model that has several'),
+    response_format: z.enum(['wav', 'pcm'], 'must be wav or pcm, because the node has no encoder').nullish(),
+    speed: schema.speed.nullish(),
+    stream_format: z.literal('audio').nullish(),
+  }),
+  answers: { bytes: [WAV_TYPE, PCM_TYPE] },
 })

@@ -3,6 +3,9 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { manifestSchema } from './manifest.ts'
 
 export const MAX_INPUTS = 2048
+/** The task of a voice, as Hugging Face calls it. */
+export const SPEECH_TASK = 'text-to-speech'
+export const PULL_VOICE = 'kairos model pull rhasspy/piper-voices --file en_US-ljspeech-medium --name voice'
 export const EFFORTS = ['none', 'low', 'medium', 'high'] as const
 const count = z.int().min(0)
 
@@ -139,12 +142,20 @@ export const messages = z
 export const chatRequest = z.looseObject({ model: askedModel, messages, stream: z.boolean().nullish() })
 export type ChatRequest = z.output<typeof chatRequest>
 
+export const speechText = z.string().min(1).max(4096, 'must have at most 4096 characters; split a longer text')
+export const speaker = z.string().max(256)
+export const speed = z.number().min(0.25).max(4)
+
 /** What an engine is asked to do. */
 export const job = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('chat'), request: chatRequest }),
   z.strictObject({ type: z.literal('embed'), texts: z.array(z.string().min(1)).min(1).max(MAX_INPUTS) }),
+  z.strictObject({ type: z.literal('speak'), text: speechText, speaker: speaker.optional(), speed }),
 ])
 export type Job = z.output<typeof job>
 
 /** The one answer to an `embed` job. Each vector is little-endian float32 in base64. */
 export const embedded = z.object({ vectors: z.array(z.string()), tokens: count })
+
+/** One sentence of the answer to a `speak` job. The samples are little-endian int16 in base64. */
+export const spoken = z.object({ rate: z.int().min(8000).max(48_000), pcm: z.string() })

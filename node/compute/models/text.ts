@@ -3,7 +3,7 @@ import { humanSize, list, table } from '../../base/cli/text.ts'
 import { sizeOf } from './manifest.ts'
 import type { HistoryDocument, ModelDocument, ModelRow, PsDocument } from './schemas.ts'
 
-const ENGINES: Record<string, string> = { gguf: 'llama-server', onnx: 'ONNX Runtime' }
+const ENGINES: Record<string, string> = { gguf: 'llama-server', onnx: 'ONNX Runtime', piper: 'espeak-ng' }
 const sizeText = (size: number | null): string => (size === null ? '-' : humanSize(size))
 
 export function modelsText({ models }: { models: ModelRow[] }, width: number | undefined): string {

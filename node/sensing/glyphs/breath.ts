@@ -2,6 +2,11 @@ import type { Glyph } from './schema.ts'
 
 type Breath = NonNullable<Glyph['breath']>
 
+/** The rhythm for a glyph that names none: six breaths a minute. */
+const USUAL_BREATH: Breath = [5, 0, 5, 0]
+/** Glyphs are untrusted. Nobody breathes faster than this, and the page must not flicker. */
+const LEAST_CYCLE_S = 3
+
 const NUMBER = String.raw`\d+(?:\.\d+)?`
 /** Dashes are accepted because editors turn hyphens into them. */
 const RHYTHM = new RegExp(`^${NUMBER}(?: *[-–—:/] *${NUMBER}){1,3}$`)
@@ -18,4 +23,9 @@ export function parseBreath(text: string): number[] | undefined {
   const [inward = 0, ...others] = text.split(/[-–—:/]/).map(Number)
   const [held = 0, out = 0, rest = 0] = others.length === 1 ? [0, ...others] : others
   return [inward, held, out, rest]
+}
+
+/** Returns the rhythm by which a glyph is practised. */
+export function pacedBreath(breath: Breath = USUAL_BREATH): Breath {
+  return breath.reduce((sum, seconds) => sum + seconds) >= LEAST_CYCLE_S ? breath : USUAL_BREATH
 }

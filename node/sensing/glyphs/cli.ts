@@ -8,16 +8,15 @@ import { examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { printable } from '../../base/cli/text.ts'
 import { createWhole, writeNew } from '../../base/cli/output.ts'
-import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
-import { addContent, contentMeant } from '../../files/pins/index.ts'
+import { addContent } from '../../files/pins/index.ts'
 import { readContent } from '../../files/content/index.ts'
 import { BYTES_TYPE } from '../../base/http/route.ts'
 import { formatGlyph } from './front-matter.ts'
 import { glyphFiles, readGlyph } from './glyph-files.ts'
-import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
+import { fileNameOf, glyphMeant } from './meant.ts'
+import { addGlyph, addIncludedGlyphs, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
 import { GLYPH_FILE } from './schema.ts'
 import { glyphText, rowsText } from './text.ts'
-import { folded } from './words.ts'
 
 /** The number of glyphs that are added concurrently, because each waits for the cell to agree. */
 const AT_ONCE = 8
@@ -33,10 +32,22 @@ export const register: Register = (program, io) => {
 
 function registerAdd(glyph: Command, io: Io): void {
   const command = glyph
-    .command('add <path...>')
+    .command('add [path...]')
     .description('sign and pin glyph files, or folders of them, together with their media')
-    .action((paths: string[]) => addAll(io, paths))
-  examples(command, 'kairos glyph add bootstrap/glyphs', 'kairos glyph add bootstrap/glyphs/box.md')
+    .option('--included', 'add the glyphs that come with Kairos')
+    .action(async (paths: string[], { included }: { included?: true }) => {
+      if (included === undefined && paths.length === 0)
+        throw new CodedError('E_USAGE', 'the path is missing', { hint: 'name a file or a folder, or give --included' })
+      if (included) await addIncluded(io)
+      await addAll(io, paths)
+    })
+  examples(command, 'kairos glyph add --included', 'kairos glyph add bootstrap/glyphs/box.md')
+}
+
+async function addIncluded(io: Io): Promise<void> {
+  const { added } = await createClient(io).ask(addIncludedGlyphs)
+  for (const document of added) await io.row(document, () => addedText(io, document))
+  if (added.length === 0) io.note('the included glyphs are already there')
 }
 
 /** Adds several glyphs at a time and reports them in order. It continues after a refusal, and says why. */
@@ -111,21 +122,6 @@ function listText(io: Io, rows: readonly GlyphRow[]): string {
   return io.flags.quiet === undefined ? rowsText(sorted, widthOf(io)) : sorted.map(({ cid }) => `${cid}\n`).join('')
 }
 
-/** Accepts a glyph's name in any letter case, or any spelling of a CID. */
-async function glyphMeant(client: Client, text: string): Promise<string> {
-  if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
-  const cids: string[] = []
-  for await (const { name, cid } of client.rows(listGlyphs, { name: text.slice(0, 255) }))
-    if (folded(name) === folded(text)) cids.push(cid)
-  const [first, second] = cids
-  if (second !== undefined)
-    throw new CodedError('E_INVALID_INPUT', `${cids.length} glyphs are called ${text}`, {
-      hint: `give the CID: ${first} or ${second}`,
-    })
-  if (first !== undefined) return first
-  throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, { hint: '`kairos glyph ls` lists them' })
-}
-
 function registerShow(glyph: Command, io: Io): void {
   const command = staleFlag(glyph.command('show <glyph>'), io)
     .description('verify and show a glyph, by name or CID')
@@ -159,13 +155,9 @@ function registerExport(glyph: Command, io: Io): void {
     .option('-o, --output <path>', 'the output folder; by default the glyph’s name')
     .action(async (text: string, { output }: { output?: string }) => {
       const client = createClient(io)
-      const { cid, glyph } = await client.ask(getGlyph, { path: await glyphMeant(client, text) })
-      const target =
-        output ??
-        (folded(glyph.name)
-          .replace(/[^\p{L}\p{N}]+/gu, '-')
-          .replace(/^-|-$/g, '') ||
-          cid)
+      const document = await client.ask(getGlyph, { path: await glyphMeant(client, text) })
+      const { cid, glyph } = document
+      const target = output ?? fileNameOf(document)
       await createWhole(target, async (place) => {
         await mkdir(place)
         await writeNew(join(place, GLYPH_FILE), [Buffer.from(formatGlyph(glyph))])

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { stale, cidPath as path } from '../../base/http/shapes.ts'
+import { nothing, stale, cidPath as path } from '../../base/http/shapes.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { glyph, glyphDraft } from './schema.ts'
 
@@ -63,4 +63,15 @@ export const addGlyph = defineRoute({
     'the next version of that one, and is pinned in its place.',
   params: z.strictObject({ glyph: glyphDraft, replaces: path.exactOptional() }),
   answers: { document: glyphDocument },
+})
+
+export const addIncludedGlyphs = defineRoute({
+  method: 'POST',
+  path: '/api/v1/glyphs/add-included',
+  policy: 'admin',
+  action: 'glyph.write',
+  subject: [],
+  summary: 'Signs and pins the glyphs that come with Kairos, except where a glyph of the same name is pinned.',
+  params: nothing,
+  answers: { document: z.object({ added: z.array(glyphDocument) }) },
 })

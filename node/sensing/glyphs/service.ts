@@ -7,7 +7,7 @@ import { readsOf, type PinDocument } from '../../files/pins/index.ts'
 import { serve } from '../../base/http/serve.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
 import { breathText } from './breath.ts'
-import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
+import { addGlyph, addIncludedGlyphs, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
 import { unknownIn, type Glyph, type GlyphDraft } from './schema.ts'
 import { folded, harmonyKey, wordsOf } from './words.ts'
 
@@ -30,6 +30,9 @@ export function create(node: NodeContext): RunningFeature {
         const cid = await node.content.resolve(path, signal)
         return glyphs.document(cid, await glyphs.read(cid, signal))
       }),
+      serve(addIncludedGlyphs, async (call) => ({
+        added: await (await import('./included.ts')).addIncluded(node, glyphs, call.signal),
+      })),
       serve(addGlyph, ({ params: { glyph, replaces }, signal }) =>
         replaces === undefined ? glyphs.add(glyph, signal) : glyphs.update(replaces, glyph, signal),
       ),
@@ -37,7 +40,7 @@ export function create(node: NodeContext): RunningFeature {
   }
 }
 
-class Glyphs {
+export class Glyphs {
   readonly #node: NodeContext
 
   constructor(node: NodeContext) {

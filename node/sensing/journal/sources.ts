@@ -10,7 +10,7 @@ const LISTENING_MS = 60_000
 /** The interval while the mesh has no signal, so that an idle node writes little. */
 const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
-const UNNOTED = new Set(['coherence', 'epoch', 'gap'])
+const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder'])
 
 type Sources = Pick<NodeContext, 'config' | 'scheduler' | 'events' | 'coherence' | 'pool' | 'mesh' | 'onCall' | 'log'>
 

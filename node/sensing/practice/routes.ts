@@ -6,6 +6,8 @@ const id = z
   .regex(/^[\w-]{16,64}$/)
   .describe('Random id of the session')
 
+const part = z.number().min(-1).max(1)
+
 export const person = z
   .strictObject({
     id,
@@ -18,6 +20,10 @@ export const person = z
       .min(0)
       .max(100_000)
       .describe('Number of detected breaths; the coherence is not meaningful below 18'),
+    phasor: z
+      .strictObject({ re: part, im: part, cycleS: z.number().positive().max(480) })
+      .exactOptional()
+      .describe('The mean phase of the last breaths against mesh time, and the length of a breath'),
   })
   .meta({ id: 'PractisingPerson' })
 export type Person = z.output<typeof person>

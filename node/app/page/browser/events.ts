@@ -26,6 +26,7 @@ const TYPES = [
   'name',
   'node',
   'alert',
+  'reminder',
   'gap',
 ] as const
 

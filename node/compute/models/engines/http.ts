@@ -21,6 +21,7 @@ export interface Server {
 /** Runs a job on a server with OpenAI's API. */
 export async function* runOpenAi(server: Server, model: string, job: Job, signal: AbortSignal): AsyncIterable<Message> {
   if (job.type === 'embed') return yield await embedEach(job.texts, (text) => embed(server, model, text, signal))
+  if (job.type === 'speak') throw cannotSpeak(server)
   const [path, request] = ['/v1/chat/completions', { ...job.request, model }]
   if (request.stream !== true) return yield await askJson(server, path, request, signal)
   for await (const line of askLines(server, path, request, signal)) {
@@ -29,6 +30,10 @@ export async function* runOpenAi(server: Server, model: string, job: Job, signal
     if (data !== undefined) yield messageIn(server, data)
   }
   throw new CodedError('E_ENGINE', `${server.name} broke off its answer`)
+}
+
+export function cannotSpeak({ name }: Server): CodedError {
+  return new CodedError('E_MODEL_INPUT', `the models of ${name} cannot speak`, { hint: 'name a Piper voice' })
 }
 
 async function embed(server: Server, model: string, input: string, signal: AbortSignal): Promise<Embedding> {

@@ -15,9 +15,9 @@ import { askJson, runOpenAi, type Server } from './http.ts'
 export const CHAT_SLOTS = 2
 const LOAD_TIMEOUT_MS = 600_000
 
-/** @param directory - `models.llama_path`, which replaces the PATH */
-export function findLlama(
-  program: 'llama-server' | 'llama-quantize',
+/** @param directory - replaces the PATH, as `models.llama_path` does */
+export function findProgram(
+  program: 'llama-server' | 'llama-quantize' | 'espeak-ng',
   directory: string | undefined,
 ): string | undefined {
   const directories = directory === undefined ? (process.env['PATH'] ?? '').split(delimiter) : [directory]

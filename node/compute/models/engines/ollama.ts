@@ -4,7 +4,7 @@ import { isObject } from '../../../../protocols/shared/is-object.ts'
 import type { Job } from '../schemas.ts'
 import { embedEach, type Message } from './engine.ts'
 import { unsupported } from './fields.ts'
-import { askJson, askLines, messageIn, vectorIn, type Server } from './http.ts'
+import { askJson, askLines, cannotSpeak, messageIn, vectorIn, type Server } from './http.ts'
 import { functionOf, listOf, requestOf } from './ollama-request.ts'
 
 /** Runs a job through Ollama's own API. Its OpenAI API cuts long input silently, and has no way to forbid that. */
@@ -19,6 +19,7 @@ export async function* runOllama(
       const vector = vectorIn(server, (answer['embeddings'] as unknown[] | undefined)?.[0])
       return { vector, tokens: Number(answer['prompt_eval_count']) || 0 }
     })
+  if (job.type === 'speak') throw cannotSpeak(server)
   const isStream = job.request.stream === true
   const object = isStream ? 'chat.completion.chunk' : 'chat.completion'
   const head = { id: `chatcmpl-${randomUUID()}`, object, created: Math.floor(nowMs / 1000), model }

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import type { Failure } from './onnx-process.ts'
 import type { OnnxAnswer, OnnxInit } from './onnx.ts'
 
 interface Tensor {
@@ -22,7 +23,7 @@ interface Tokenizers {
 }
 
 const { modules, directory, file, context } = JSON.parse(process.argv[2]!) as OnnxInit
-const answer = (message: OnnxAnswer): void => void process.send!(message)
+const answer = (message: OnnxAnswer | Failure | 'ready'): void => void process.send!(message)
 const failed = (error: unknown): void => answer({ failure: error instanceof Error ? error.message : String(error) })
 
 function settings(name: string): Record<string, unknown> {

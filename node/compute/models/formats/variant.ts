@@ -4,6 +4,8 @@ import { checkPath, formatOf, isPickleName, MAX_FILES, pickleRefused } from './p
 /** Configuration, vocabulary and licence. They are small, and every variant needs them. */
 const COMPANION =
   /^(1_Pooling\/config\.json|[^/.][^/]*\.(json|txt|model|jinja|tiktoken)|README\.md|LICEN[CS]E[^/]*|SHA256SUMS)$/i
+export const VOICE_CARD = 'MODEL_CARD'
+const USUAL_ONNX = /^(onnx\/)?model\.onnx$/
 const SHARD = /-\d{5}-of-\d{5}(?=\.\w+$)/
 
 /**
@@ -25,10 +27,18 @@ export function chooseVariant(
     throw new CodedError('E_INVALID_INPUT', `${where} has no safetensors, GGUF or ONNX file`)
   }
   const main = file === undefined ? preferred(weights, task) : named(weights, file, where)
+  const isVoice = paths.includes(`${main}.json`)
+  if (isVoice && file === undefined && weights.length > 1 && !USUAL_ONNX.test(main))
+    throw new CodedError('E_INVALID_INPUT', `${where} has ${weights.length} voices`, {
+      hint: `choose one with --file, such as --file ${main.split('/').at(-1)}`,
+    })
+  // The repository of Piper's voices has a card with the licence beside each of them.
+  const ofVoice = isVoice ? [`${main}.json`, main.replace(/[^/]*$/, VOICE_CARD)] : []
   const isPart = (path: string): boolean =>
     variantOf(path) === variantOf(main) || path.startsWith(`${main}_data`) || path === `${main}.data`
   const isCompanion = (path: string): boolean =>
-    COMPANION.test(path) && path !== 'model.json' && !/\.(bin|h5|msgpack)\.index\.json$/.test(path)
+    ofVoice.includes(path) ||
+    (COMPANION.test(path) && path !== 'model.json' && !/\.((bin|h5|msgpack)\.index|onnx)\.json$/.test(path))
   const chosen = [...paths.filter(isCompanion).sort(), ...paths.filter(isPart).sort()]
   if (chosen.length > MAX_FILES) throw new CodedError('E_INVALID_INPUT', `a model can have at most ${MAX_FILES} files`)
   chosen.forEach(checkPath)
@@ -42,9 +52,8 @@ function variantOf(path: string): string {
 
 /** Prefers what an engine can run, and among GGUF files the usual compromise between size and quality. */
 function preferred(weights: string[], task: string | undefined): string {
-  const onnx = /^(onnx\/)?model\.onnx$/
-  const order = [/q4_k_m.*\.gguf$/i, /q8_0.*\.gguf$/i, /\.gguf$/i, ...(task === 'chat' ? [] : [onnx])]
-  for (const pattern of [...order, /^model[^/]*\.safetensors$/, /^[^/]*\.safetensors$/, onnx]) {
+  const order = [/q4_k_m.*\.gguf$/i, /q8_0.*\.gguf$/i, /\.gguf$/i, ...(task === 'chat' ? [] : [USUAL_ONNX])]
+  for (const pattern of [...order, /^model[^/]*\.safetensors$/, /^[^/]*\.safetensors$/, USUAL_ONNX]) {
     const found = weights.find((path) => pattern.test(path) && !path.includes('mmproj'))
     if (found !== undefined) return found
   }

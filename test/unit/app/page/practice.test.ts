@@ -1,8 +1,11 @@
 import { expect } from 'chai'
 import { BeatClock, measurementIn } from '../../../../node/app/page/browser/rooms/practice/beats.ts'
-import { canPace, momentOf, type Breath } from '../../../../node/app/page/browser/rooms/practice/breath.ts'
+import { momentOf, type Breath } from '../../../../node/app/page/browser/rooms/practice/breath.ts'
+import { cuesBetween } from '../../../../node/app/page/browser/rooms/practice/cues.ts'
+import { inStep } from '../../../../node/app/page/browser/rooms/practice/in-step.ts'
 import { LEAST_BREATHS, Listening } from '../../../../node/app/page/browser/rooms/practice/listening.ts'
 import { intervalsOf, MAX_BYTES } from '../../../../node/app/page/browser/rooms/practice/recording.ts'
+import { pacedBreath } from '../../../../node/sensing/glyphs/breath.ts'
 
 const CYCLE_S = 10
 
@@ -21,13 +24,20 @@ describe('practice: the pacer', () => {
     expect(at(1900 + 18.9)).to.deep.equal(['Breathe out', 0, 1, 100])
   })
 
+  it('has one cue at the start of each part, however the time is divided', () => {
+    const cues = Array.from({ length: 80 }, (_, k) => cuesBetween(breath, 250, 250 + 500 * k, 750 + 500 * k)).flat()
+    expect(cues.map(({ atMs }) => atMs - 250)).to.deep.equal([4000, 11_000, 19_000, 23_000, 30_000, 38_000])
+    expect(cues.map(({ part }) => part)).to.deep.equal([1, 2, 0, 1, 2, 0])
+  })
+
   it('never jumps', () => {
     const fills = Array.from({ length: 2000 }, (_, k) => momentOf([2.5, 0, 3.1, 0.4], k / 100).fill)
     expect(Math.max(...fills.slice(1).map((fill, k) => Math.abs(fill - fills[k]!)))).to.be.below(0.01)
   })
 
   it('follows no rhythm that would flicker', () => {
-    expect([canPace([0.01, 0, 0.01, 0]), canPace([2, 0, 4, 0])]).to.deep.equal([false, true])
+    expect(pacedBreath([0.01, 0, 0.01, 0])).to.deep.equal([5, 0, 5, 0])
+    expect(pacedBreath([2, 0, 4, 0])).to.deep.equal([2, 0, 4, 0])
   })
 })
 
@@ -104,6 +114,44 @@ describe('practice: a person that is heard', () => {
       ).to.deep.equal([])
       expect(listening.coherence, name).to.be.above(0.9)
     }
+  })
+
+  it('scores strong breathing highly, and tells it from a tiny swing by its amplitude', () => {
+    for (const swing of [2, 100, 150, 200]) {
+      const [listening, intervals] = [new Listening(CYCLE_S), swinging(900, swing, CYCLE_S)]
+      listening.beats(
+        intervals.flatMap((one, k) => (k % 23 === 7 ? [] : [k % 23 === 8 ? one + intervals[k - 1]! : one])),
+      )
+      expect(listening.coherence, `± ${swing}`).to.be.above(0.95)
+      expect(listening.swingMs).to.be.closeTo(swing, swing / 10)
+    }
+  })
+
+  it('is in step with those who follow the same rhythm at the same time', () => {
+    const person = (lagS: number, period = CYCLE_S, seconds = 80) => {
+      const listening = new Listening(CYCLE_S)
+      for (let time = 0; time < seconds;) {
+        const interval = 900 + 80 * Math.cos((2 * Math.PI * (time + 0.9 - lagS)) / period)
+        listening.beat((time += interval / 1000), interval)
+      }
+      return listening
+    }
+    const tapping = new Listening(CYCLE_S)
+    for (let k = 0; k < 8; k++) tapping.tap(k * CYCLE_S + 0.8)
+    const counted = (...people: Listening[]) => {
+      const { together, of } = inStep(
+        people.flatMap((one) => one.phasorAt(100) ?? []),
+        CYCLE_S,
+      )
+      return `${together} of ${of}`
+    }
+    expect(counted(person(0), person(1), person(0, 4.3))).to.equal('2 of 3')
+    expect(counted(person(4.6), person(5.4), person(0))).to.equal('2 of 3')
+    expect(counted(person(0), person(5))).to.equal('0 of 2')
+    expect(counted(person(1.5), tapping)).to.equal('2 of 2')
+    expect(counted(person(0), person(0), person(0, CYCLE_S, 20)), 'one has just begun').to.equal('2 of 2')
+    expect(counted(person(0), person(0), person(0, CYCLE_S, 65)), 'one has stopped').to.equal('2 of 3')
+    expect(inStep([{ re: 1, im: 0, cycleS: 8 }], CYCLE_S).of).to.equal(0)
   })
 
   it('goes on in a recording where an interval is missing', () => {

@@ -8,6 +8,7 @@ import { deJournal } from './de-journal.ts'
 import { deLearn } from './de-learn.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
+import { dePractice } from './de-practice.ts'
 import { dePrograms } from './de-programs.ts'
 import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
@@ -20,6 +21,7 @@ export const de = {
   ...deModels,
   ...deLearn,
   ...deTokens,
+  ...dePractice,
   ...dePrograms,
   ...deMesh,
   ...deCoherence,
@@ -161,8 +163,6 @@ export const de = {
   'Line {0}: “{1}” is no number.': 'Zeile {0}: „{1}“ ist keine Zahl.',
   'Correct the line or remove it': 'Die Zeile richtigstellen oder entfernen',
   'Search glyphs': 'Glyphen suchen',
-  'There are no glyphs here yet. Twelve are included with the program:':
-    'Noch gibt es hier keine Glyphen. Zwölf kommen mit dem Programm:',
   'No glyph matches these words.': 'Keine Glyphe enthält diese Wörter.',
   'Nothing, only breathe': 'Nichts, nur atmen',
   'Taps, one with each breath in': 'Tippen, einmal bei jedem Einatmen',

@@ -1,13 +1,17 @@
-import { t } from '../../words.ts'
+import { locale, t } from '../../words.ts'
+
 /** Seconds in, held, out and at rest, as a glyph has them. */
 export type Breath = readonly [inward: number, held: number, out: number, rest: number]
 
-/** The rhythm for a glyph that names none: six breaths a minute. */
-export const USUAL_BREATH: Breath = [5, 0, 5, 0]
-/** Glyphs are untrusted. Nobody breathes faster than this, and the page must not flicker. */
-const LEAST_CYCLE_S = 3
-
 const WORDS = [t('Breathe in'), t('Hold'), t('Breathe out'), t('Rest')] as const
+
+const ENGLISH = ['Breathe in', 'Hold', 'Breathe out', 'Rest']
+
+/** Returns `de` for `de-AT`. */
+export const languageOf = (tag: string): string => tag.toLowerCase().split(/[-_]/)[0]!
+
+/** Returns the cues for a voice of this language: the page's words if it speaks them, and else the English ones. */
+export const cueWords = (tag: string): readonly string[] => (languageOf(tag) === languageOf(locale) ? WORDS : ENGLISH)
 
 /** Where a breath is at one moment. */
 export interface Moment {
@@ -23,8 +27,6 @@ export interface Moment {
 }
 
 export const cycleOf = (breath: Breath): number => breath.reduce((sum, seconds) => sum + seconds, 0)
-
-export const canPace = (breath: Breath): boolean => cycleOf(breath) >= LEAST_CYCLE_S
 
 /** @param seconds - since the first breath began, ≥ 0 */
 export function momentOf(breath: Breath, seconds: number): Moment {

@@ -5,6 +5,7 @@ import type { QueryRow } from '../../../../../ops/query/routes.ts'
 import { post, queryOf, send } from '../../api.ts'
 import { decimal } from '../../format.ts'
 import { t } from '../../words.ts'
+import { inStep, type Phasor } from './in-step.ts'
 import { LEAST_BREATHS, type Listening } from './listening.ts'
 
 const EVERY_MS = 3000
@@ -28,11 +29,16 @@ class PracticeCompany extends LitElement {
     name: { attribute: false },
     glyph: { attribute: false },
     listening: { attribute: false },
+    since: { attribute: false },
+    cycleS: { attribute: false },
   }
   /** The name that the person has chosen. */
   declare name: string
   declare glyph: string
   declare listening: Listening | undefined
+  /** The same as the pacer's `since`. */
+  declare since: number
+  declare cycleS: number
   readonly #id = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
     byte.toString(16).padStart(2, '0'),
   ).join('')
@@ -55,11 +61,15 @@ class PracticeCompany extends LitElement {
     void post<typeof hidePractice>('/api/v1/practice/hide', { id: this.#id }).catch(() => undefined)
   }
 
+  get #phasor(): Phasor | undefined {
+    return this.listening?.phasorAt((performance.now() - this.since) / 1000)
+  }
+
   /** A failure is retried shortly. An absent node is reported elsewhere. */
   async #meet(): Promise<void> {
     const heard = this.listening?.heard.length ?? 0
     const coherence = this.listening === undefined ? null : this.listening.coherence
-    const self = { id: this.#id, name: this.name, glyph: this.glyph, coherence, breaths: heard }
+    const self = { id: this.#id, name: this.name, glyph: this.glyph, coherence, breaths: heard, phasor: this.#phasor }
     await post<typeof showPractice>('/api/v1/practice/show', self).catch(() => undefined)
     await this.#ask().catch(() => undefined)
     for (const [id, { at }] of this.#others) if (at < Date.now() - GONE_MS) this.#others.delete(id)
@@ -90,6 +100,7 @@ class PracticeCompany extends LitElement {
     const others = [...this.#others.values()].toSorted((a, b) => a.name.localeCompare(b.name))
     return html`<section class="company" aria-label=${t('Others who practise now')}>
       ${others.length === 0 ? html`<p class="quiet">${t('Nobody else is sharing a session now.')}</p>` : nothing}
+      ${this.#together(others)}
       <ul class="plain">
         ${others.slice(0, MAX_SHOWN).map(
           ({ name, node, glyph, coherence, breaths }) =>
@@ -106,14 +117,30 @@ class PracticeCompany extends LitElement {
       </ul>
     </section>`
   }
+
+  #together(others: readonly Seen[]): TemplateResult | typeof nothing {
+    const phasors = [this.#phasor, ...others.map(({ phasor }) => phasor)].filter((one) => one !== undefined)
+    const { together, of } = inStep(phasors, this.cycleS)
+    if (of < 2) return nothing
+    return html`<p><span class="value">${t('{0} of {1} in step', together, of)}</span></p>
+      <p class="quiet">${t('This counts the people who follow the same rhythm with taps or a strap.')}</p>`
+  }
 }
 
 /** Data from another node is untrusted. */
 function personIn(data: unknown): Person | undefined {
-  const { id, name, glyph, coherence, breaths } = (data ?? {}) as Partial<Record<keyof Person, unknown>>
+  const { id, name, glyph, coherence, breaths, phasor } = (data ?? {}) as Partial<Record<keyof Person, unknown>>
   if (typeof id !== 'string' || typeof name !== 'string' || typeof glyph !== 'string') return undefined
   const value = typeof coherence === 'number' ? Math.min(1, Math.max(0, coherence)) : null
-  return { id, name: name.slice(0, 40), glyph: glyph.slice(0, 200), coherence: value, breaths: Number(breaths) || 0 }
+  const person = {
+    id,
+    name: name.slice(0, 40),
+    glyph: glyph.slice(0, 200),
+    coherence: value,
+    breaths: Number(breaths) || 0,
+  }
+  const { re, im, cycleS } = (phasor ?? {}) as Phasor
+  return [re, im, cycleS].every(Number.isFinite) ? { ...person, phasor: { re, im, cycleS } } : person
 }
 
 customElements.define('practice-company', PracticeCompany)

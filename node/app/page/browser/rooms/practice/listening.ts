@@ -10,6 +10,7 @@ import {
   type Sample,
   type TransducerState,
 } from '../../../../library/coherence.ts'
+import type { Phasor } from './in-step.ts'
 
 /** With fewer breaths a coherence could be chance (docs/coherence.md §6). */
 export const LEAST_BREATHS = MIN_EFFECTIVE_SAMPLES
@@ -29,6 +30,11 @@ const MAX_RATIO = 1.6
 const NEIGHBOURS = 5
 /** The typical change is the median over this many intervals, so a few artefacts do not raise it. */
 const REMEMBERED = 32
+
+/** Fewer breaths agree too easily by chance to be compared with those of others. */
+const LEAST_FOR_PHASE = 5
+/** After this many breaths without input, a person no longer counts as following. */
+const MAX_UNHEARD = 4
 
 /** What one breath has added. */
 export interface Heard {
@@ -61,6 +67,8 @@ export class Listening {
   #transducer: TransducerState
   #intervals: number[] = []
   #reading = -1
+  /** The swing of each of the last breaths, in ms. */
+  #swings: number[] = []
   /** The number of intervals that were dropped since the last valid one. */
   #dropped = 0
 
@@ -79,6 +87,25 @@ export class Listening {
 
   get coherence(): number {
     return magnitudeSquared(this.#transducer.t)
+  }
+
+  /** The amplitude in ms with which the intervals follow the pacer. The coherence ignores it, and is high even for ±2 ms. */
+  get swingMs(): number | undefined {
+    return median(this.#swings)
+  }
+
+  /**
+   * The mean phase of the last breaths. Its length is 1 if they all agree, also before the window is full.
+   *
+   * @param time - seconds since the beginning
+   */
+  phasorAt(time: number): Phasor | undefined {
+    if (this.heard.length < LEAST_FOR_PHASE) return undefined
+    const { t: phase, time: last } = this.#transducer
+    const filled = Math.max(Math.min(1, this.heard.length / LEAST_BREATHS), Math.abs(phase.re), Math.abs(phase.im))
+    const scale = time - last > MAX_UNHEARD * this.#cycle ? 0 : 1 / filled
+    const part = (value: number): number => Number((scale * value).toFixed(3))
+    return { re: part(phase.re), im: part(phase.im), cycleS: this.#cycle }
   }
 
   /** The probability that noise alone gives this value. */
@@ -103,7 +130,10 @@ export class Listening {
       this.#reading = k
       const part = (k * step - before.time) / (time - before.time)
       const value = before.interval + part * (interval - before.interval)
-      for (const sample of blockStep(this.#blocks, { time: k * step, value, valid: true })) this.#take(sample)
+      for (const sample of blockStep(this.#blocks, { time: k * step, value, valid: true })) {
+        this.#take(sample)
+        this.#swings = [...this.#swings.slice(1 - LEAST_BREATHS), swingOf(this.recent, this.#cycle)]
+      }
     }
   }
 
@@ -150,6 +180,22 @@ export class Listening {
     this.#transducer = step(this.#transducer, sample)
     this.heard.push({ time: sample.time, coherence: this.coherence })
   }
+}
+
+/** Fits a wave of this period to the beats of the last two breaths by least squares. @returns its amplitude in ms */
+function swingOf(recent: readonly Beat[], cycle: number): number {
+  const beats = recent.filter(({ time }) => time > recent.at(-1)!.time - 2 * cycle)
+  const centred = (value: (beat: Beat) => number): number[] => {
+    const mean = beats.reduce((sum, beat) => sum + value(beat), 0) / beats.length
+    return beats.map((beat) => value(beat) - mean)
+  }
+  const dot = (a: number[], b: number[]): number => a.reduce((sum, value, at) => sum + value * b[at]!, 0)
+  const y = centred(({ interval }) => interval)
+  const c = centred(({ time }) => Math.cos((2 * Math.PI * time) / cycle))
+  const s = centred(({ time }) => Math.sin((2 * Math.PI * time) / cycle))
+  const [cc, ss, cs, yc, ys] = [dot(c, c), dot(s, s), dot(c, s), dot(y, c), dot(y, s)]
+  const determinant = cc * ss - cs ** 2
+  return determinant < 1e-6 ? 0 : Math.hypot(yc * ss - ys * cs, ys * cc - yc * cs) / determinant
 }
 
 function median(values: readonly number[]): number | undefined {

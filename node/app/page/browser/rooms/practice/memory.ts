@@ -20,6 +20,8 @@ export interface Practice {
   source: Source
   /** After each breath that was heard. */
   coherence: readonly Heard[]
+  /** The amplitude with which the intervals between heart beats followed the pacer at the end. */
+  swingMs?: number | undefined
 }
 
 const TYPE = { type: 'practice' }

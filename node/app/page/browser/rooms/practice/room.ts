@@ -1,10 +1,17 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { getGlyph, GlyphDocument, GlyphRow, listGlyphs } from '../../../../../sensing/glyphs/routes.ts'
-import { get, list } from '../../api.ts'
-import { Live } from '../../live.ts'
+import type {
+  addIncludedGlyphs,
+  getGlyph,
+  GlyphDocument,
+  GlyphRow,
+  listGlyphs,
+} from '../../../../../sensing/glyphs/routes.ts'
+import { get, list, post } from '../../api.ts'
+import { Action, Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
 import { guidanceOf } from './guidance.ts'
 import './past.ts'
+import './reminders.ts'
 import './session.ts'
 import type { PracticeSession } from './session.ts'
 import { t } from '../../words.ts'
@@ -23,6 +30,9 @@ export default class PracticeRoom extends Room {
     kept: () => this.#cid && `glyph ${this.#cid}`,
     restMs: 0,
   })
+  readonly #adding = new Action(this)
+  /** The glyph that the address named when it was last followed. */
+  #linked: string | undefined
   /** Caches the rendered guidance. */
   #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
 
@@ -32,9 +42,27 @@ export default class PracticeRoom extends Room {
     return found.toSorted((a, b) => a.name.localeCompare(b.name))
   }
 
+  override connectedCallback(): void {
+    super.connectedCallback()
+    window.addEventListener('hashchange', this.#moved)
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback()
+    window.removeEventListener('hashchange', this.#moved)
+  }
+
+  readonly #moved = (): void => this.requestUpdate()
+
+  /** `#/practice/GLYPH` chooses a glyph by its name or its CID, but never during a session. */
   override updated(): void {
-    const [first] = this.#glyphs.value ?? []
-    if (this.#cid === undefined && first !== undefined) this.#choose(first.cid)
+    const rows = this.#glyphs.value ?? []
+    const linked = location.hash.split('/')[2]?.toLowerCase()
+    const isLinked = ({ cid, name }: GlyphRow) => cid === linked || encodeURIComponent(name).toLowerCase() === linked
+    const wanted = linked === this.#linked || this.#isPractising ? undefined : rows.find(isLinked)
+    if (wanted !== undefined) this.#linked = linked
+    const next = wanted ?? (this.#cid === undefined ? rows[0] : undefined)
+    if (next !== undefined) this.#choose(next.cid)
   }
 
   async #read(signal: AbortSignal): Promise<GlyphDocument | undefined> {
@@ -46,6 +74,7 @@ export default class PracticeRoom extends Room {
 
   override render(): TemplateResult {
     const { value: rows, error } = this.#glyphs
+    const document = this.#chosen.value
     return html`<div
       class="practice ${this.#isPractising ? 'on' : ''}"
       @dragover=${(event: DragEvent) => event.preventDefault()}
@@ -61,18 +90,17 @@ export default class PracticeRoom extends Room {
         />
       </header>
       ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#glyphList(rows)}`} ${this.#glyph()}
+      <practice-reminders
+        .canChange=${this.canChange}
+        .chosen=${document && { cid: document.cid, name: document.glyph.name }}
+      ></practice-reminders>
       <practice-past .canChange=${this.canChange}></practice-past>
     </div>`
   }
 
   #glyphList(rows: readonly GlyphRow[]): TemplateResult {
     if (rows.length === 0)
-      return this.#search === ''
-        ? html`<div class="empty">
-            <p>${t('There are no glyphs here yet. Twelve are included with the program:')}</p>
-            <pre>kairos glyph add bootstrap/glyphs</pre>
-          </div>`
-        : html`<p class="quiet">${t('No glyph matches these words.')}</p>`
+      return this.#search === '' ? this.#empty() : html`<p class="quiet">${t('No glyph matches these words.')}</p>`
     return html`<ul class="glyphs">
       ${rows.map(
         ({ cid, name, symbol, breath }) =>
@@ -84,6 +112,24 @@ export default class PracticeRoom extends Room {
           </li>`,
       )}
     </ul>`
+  }
+
+  #empty(): TemplateResult {
+    const request = () => post<typeof addIncludedGlyphs>('/api/v1/glyphs/add-included', {})
+    const add = () => this.#adding.run(request).then(() => this.#glyphs.refresh())
+    return html`<div class="empty">
+      <p>
+        ${t('There are no glyphs here yet.')} ${t('A glyph is a short breathing exercise. Twelve come with Kairos.')}
+      </p>
+      ${
+        this.canChange
+          ? html`<button class="main" ?disabled=${this.#adding.isBusy} @click=${add}>
+              ${t('Add the included glyphs')}
+            </button>`
+          : html`<pre>kairos glyph add --included</pre>`
+      }
+      ${problem(this.#adding.error)}
+    </div>`
   }
 
   #glyph(): TemplateResult | typeof nothing {

@@ -1,4 +1,5 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit'
+import { pacedBreath } from '../../../../../sensing/glyphs/breath.ts'
 import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
 import { isAway } from '../../api.ts'
 import { chance, decimal, duration } from '../../format.ts'
@@ -7,7 +8,7 @@ import { cycleStart } from '../../mesh-time.ts'
 import { outbox } from '../../outbox.ts'
 import { problem } from '../../room.ts'
 import { stayAwake } from './awake.ts'
-import { canPace, cycleOf, USUAL_BREATH, type Breath } from './breath.ts'
+import { cycleOf, type Breath } from './breath.ts'
 import { curve } from './curve.ts'
 import { LEAST_BREATHS, Listening } from './listening.ts'
 import { keep, meanOf, type Practice, type Source } from './memory.ts'
@@ -17,6 +18,7 @@ import { pulse } from './pulse.ts'
 import { intervalsOf, MAX_BYTES } from './recording.ts'
 import './sound.ts'
 import { explained, Strap, type Silence, type StrapEvents } from './strap.ts'
+import './voice.ts'
 import { t } from '../../words.ts'
 
 const SOURCES = [
@@ -24,6 +26,9 @@ const SOURCES = [
   ['taps', t('Taps, one with each breath in')],
   ['strap', t('A heart-rate strap, by Bluetooth')],
 ] as const
+
+/** Straps measure an interval to within a few milliseconds. */
+const SMALL_SWING_MS = 10
 
 /** Finished sessions wait here until the user saves or discards them, even while another room is open. */
 let unsaved: Practice[] = []
@@ -66,8 +71,7 @@ class PracticeSession extends LitElement {
   }
 
   get #breath(): Breath {
-    const { breath = USUAL_BREATH } = this.document.glyph
-    return canPace(breath) ? breath : USUAL_BREATH
+    return pacedBreath(this.document.glyph.breath)
   }
 
   override render(): TemplateResult {
@@ -85,6 +89,7 @@ class PracticeSession extends LitElement {
                 </button>`
           }
           <practice-sound .frequency=${glyph.frequency} .breath=${this.#breath} .since=${this.#since}></practice-sound>
+          <practice-voice .glyph=${glyph} .breath=${this.#breath} .since=${this.#since}></practice-voice>
         </div>
         ${problem(this.#opening.error)}
       </div>
@@ -146,7 +151,13 @@ class PracticeSession extends LitElement {
     const name = this.#seenAs?.trim()
     if (!name) return nothing
     const { glyph } = this.document
-    return html`<practice-company .name=${name} .glyph=${glyph.name} .listening=${this.#listening}></practice-company>`
+    return html`<practice-company
+      .name=${name}
+      .glyph=${glyph.name}
+      .listening=${this.#listening}
+      .since=${this.#since}
+      .cycleS=${cycleOf(this.#breath)}
+    ></practice-company>`
   }
 
   #live(): TemplateResult | typeof nothing {
@@ -185,7 +196,7 @@ class PracticeSession extends LitElement {
             : t('Chance that noise alone reaches this value: {0}.', chance(falseAlarm))
         }
       </p>
-      ${curve(heard, aim)}
+      ${swingOf(listening)} ${curve(heard, aim)}
       ${aim === undefined || heard.length < 2 ? nothing : html`<p class="quiet">${t('The horizontal line is this glyph’s target.')}</p>`}
     </div>`
   }
@@ -202,7 +213,7 @@ class PracticeSession extends LitElement {
           : t('Mean coherence {0}.', decimal(mean, 2))
     return html`<section class="over" aria-label=${t('The session that is over')}>
       <p><bdi>${glyph.name}</bdi>, ${duration(seconds)}. ${found}</p>
-      ${curve(coherence, undefined)}
+      ${swingOf(practice)} ${curve(coherence, undefined)}
       <div class="line">
         ${this.canChange ? html`<button ?disabled=${this.#keeping.isBusy} @click=${() => this.#keep(practice)}>${t('Keep it')}</button>` : nothing}
         <button @click=${() => this.#forget(practice)}>${t('Forget it')}</button>
@@ -251,6 +262,7 @@ class PracticeSession extends LitElement {
       breath: this.#breath,
       source,
       coherence: listening?.heard ?? [],
+      swingMs: listening?.swingMs,
     }
   }
 
@@ -318,6 +330,14 @@ class PracticeSession extends LitElement {
     unsaved = unsaved.filter((one) => one !== practice)
     this.requestUpdate()
   }
+}
+
+function swingOf({ swingMs }: Pick<Practice, 'swingMs'>): TemplateResult | typeof nothing {
+  if (swingMs === undefined) return nothing
+  return html`<p class="quiet">
+    ${t('The time between beats swings with the pacer by ±{0} ms.', Math.round(swingMs))}
+    ${swingMs < SMALL_SWING_MS ? t('So small a swing says little, even with a high coherence.') : nothing}
+  </p>`
 }
 
 customElements.define('practice-session', PracticeSession)

@@ -1,0 +1,27 @@
+/** The voice, the group and the reminders of the Practice room. */
+export const dePractice = {
+  'There are no glyphs here yet.': 'Hier gibt es noch keine Glyphen.',
+  'A glyph is a short breathing exercise. Twelve come with Kairos.':
+    'Eine Glyphe ist eine kurze Atemübung. Zwölf werden mit Kairos geliefert.',
+  'Add the included glyphs': 'Mitgelieferte Glyphen hinzufügen',
+  Voice: 'Stimme',
+  'Loading the voice…': 'Die Stimme wird geladen …',
+  'Read aloud': 'Vorlesen',
+  'Stop reading': 'Vorlesen beenden',
+  'Neither this browser nor the node has a voice.': 'Weder dieser Browser noch der Knoten hat eine Stimme.',
+  'Add one with `{0}`': 'Eine Stimme lässt sich mit `{0}` hinzufügen',
+  '{0} of {1} in step': '{0} von {1} im Gleichtakt',
+  'This counts the people who follow the same rhythm with taps or a strap.':
+    'Gezählt wird, wer demselben Rhythmus mit Tippen oder Brustgurt folgt.',
+  'The time between beats swings with the pacer by ±{0} ms.':
+    'Der Abstand der Herzschläge schwingt mit dem Taktgeber um ±{0} ms.',
+  'So small a swing says little, even with a high coherence.':
+    'Ein so kleiner Ausschlag sagt auch bei hoher Kohärenz wenig aus.',
+  Reminders: 'Erinnerungen',
+  'It is time for {0}.': 'Es ist Zeit für {0}.',
+  '{0}, every day at': '{0}, jeden Tag um',
+  'Remind me': 'Erinnern',
+  'next on {0}': 'nächstes Mal am {0}',
+  'Calendar file': 'Kalenderdatei',
+  'Remove reminder': 'Erinnerung entfernen',
+}

@@ -1,0 +1,5 @@
+// What other features may import from this one.
+export { pacedBreath } from './breath.ts'
+export { fileNameOf, glyphMeant } from './meant.ts'
+export { getGlyph } from './routes.ts'
+export { sentencesOf, spokenText } from './spoken.ts'

@@ -1,0 +1,29 @@
+import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Client } from '../../base/cli/client.ts'
+import { contentMeant } from '../../files/pins/index.ts'
+import { listGlyphs, type GlyphDocument } from './routes.ts'
+import { folded } from './words.ts'
+
+/** Accepts a glyph's name in any letter case, or any spelling of a CID. */
+export async function glyphMeant(client: Client, text: string): Promise<string> {
+  if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
+  const cids: string[] = []
+  for await (const { name, cid } of client.rows(listGlyphs, { name: text.slice(0, 255) }))
+    if (folded(name) === folded(text)) cids.push(cid)
+  const [first, second] = cids
+  if (second !== undefined)
+    throw new CodedError('E_INVALID_INPUT', `${cids.length} glyphs are called ${text}`, {
+      hint: `give the CID: ${first} or ${second}`,
+    })
+  if (first !== undefined) return first
+  throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, {
+    hint: '`kairos glyph ls` lists them, and `kairos glyph add --included` adds those that come with Kairos',
+  })
+}
+
+/** A name for a file or a folder that is made of a glyph. */
+export function fileNameOf({ cid, glyph }: GlyphDocument): string {
+  const words = folded(glyph.name).replace(/[^\p{L}\p{N}]+/gu, '-')
+  return words.replace(/^-|-$/g, '') || cid
+}

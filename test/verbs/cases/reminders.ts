@@ -1,0 +1,16 @@
+import type { Cases, Scene } from '../scene.ts'
+
+async function wish(scene: Scene): Promise<string[]> {
+  const [cid] = (
+    await scene.did('glyph', 'add', await scene.file(`---\nname: ${scene.name()}\n---\n\nRest.\n`), '-q')
+  ).split('\n')
+  return [cid, '--at', '21:30', '--zone', 'Europe/Berlin']
+}
+const set = async (scene: Scene) => [await scene.did('practice', 'remind', ...(await wish(scene)), '-q')]
+
+export const CASES: Cases = {
+  'practice remind': { args: wish, says: /daily at 21:30 Europe\/Berlin/, has: 'next' },
+  'practice ls': { args: async (s) => (await set(s), []), says: /21:30 +daily/, has: 'reminders' },
+  'practice rm': { args: set, says: /^removed reminder/, has: 'id' },
+  'practice calendar': { args: async (s) => (await set(s), ['-o', await s.file()]), says: /saved to/, has: 'output' },
+}
