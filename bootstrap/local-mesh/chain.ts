@@ -21,10 +21,15 @@ const votes = ({ role }: PlannedNode): boolean => role === 'full'
 const VALIDATORS = NODES.filter(votes).length
 
 /** Describes the chain as the most advanced validator sees it; undefined while none knows of an epoch. */
-export function chainOf(running: readonly Seen[]): ChainView | undefined {
+export function furthestOf(running: readonly Seen[]): ChainSummary | undefined {
   const summaries = running.flatMap(({ node, view }) => (view !== undefined && votes(node) ? [view.status.chain] : []))
   const [furthest] = summaries.sort((a, b) => b.height - a.height)
-  if (furthest === undefined || furthest.height === 0) return undefined
+  return furthest?.height === 0 ? undefined : furthest
+}
+
+export function chainOf(running: readonly Seen[]): ChainView | undefined {
+  const furthest = furthestOf(running)
+  if (furthest === undefined) return undefined
   const { height, finalizedMs, t, magnitudeSquared, collapsed, validators, operators } = furthest
   return { height, finalizedMs, t, magnitudeSquared, collapsed, validators, operators }
 }

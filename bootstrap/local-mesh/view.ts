@@ -1,6 +1,6 @@
 import type { GlobalCoherence } from '../../node/operations.ts'
 import { cellsLine, cellsOf } from './cells.ts'
-import { chainLine, chainOf } from './chain.ts'
+import { chainLine, furthestOf } from './chain.ts'
 import { endOf, type LocalMesh, type RunningNode } from './mesh.ts'
 import { sharedLines } from './shared.ts'
 
@@ -142,12 +142,12 @@ export class Changes {
     }
   }
 
-  /** What the validators have signed. */
+  /** What the validators have signed. The mean |T|² is left out: it decides nothing, and is alike on both sides of a change. */
   *#agreed({ running }: LocalMesh): Generator<string> {
-    const { height, collapsed, magnitudeSquared } = chainOf(running) ?? {}
+    const { height, collapsed, weightAgreeing = 0 } = furthestOf(running) ?? {}
     if (height === undefined || !this.#changed('record', collapsed === true)) return
     const what = collapsed === true ? 'has collapsed' : 'has broken'
-    yield `epoch ${height}: agreed that the mesh ${what}, mean |T|² ${magnitudeSquared?.toFixed(3) ?? '-'}`
+    yield `epoch ${height}: agreed that the mesh ${what}, with ${Math.round(weightAgreeing * 100)} % of the weight in agreement`
   }
 
   *#flip(

@@ -1,3 +1,4 @@
+import { someOf } from '../../base/cli/text.ts'
 import type { MeshService } from './types.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
@@ -52,7 +53,7 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
   const members = operators.flatMap((operator) => operator.members).filter(({ isValidator }) => isValidator)
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
   const absent = silent.reduce((sum, { power }) => sum + power, 0)
-  const names = silent.map(({ name, peerId }) => name || peerId).join(', ')
+  const names = someOf(silent.map(({ name, peerId }) => name || peerId))
   if (role === 'follower' || silent.length === 0) return good('record quorum', 'no validator is known to be offline')
   const message = `${names} not connected: ${Math.floor((100 * absent) / total)} % of the power`
   if (absent * 3 < total)

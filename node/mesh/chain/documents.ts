@@ -12,6 +12,7 @@ import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../..
 import { cidText } from '../../../consensus/light/text.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
+import { someOf } from '../../base/cli/text.ts'
 import { countedReport } from './epoch-ports.ts'
 import type { EpochDocument, EpochRow, ValidatorsDocument, ChainSummary } from './schemas.ts'
 import { reportCount, summaryRows } from './summary-rows.ts'
@@ -29,9 +30,11 @@ export interface Naming {
   isConnected: (key: Uint8Array) => boolean
   /** empty for a key that is no member any more */
   cellOf: (key: Uint8Array) => string
+  /** The cell in the key's certificate, if this node has verified one. */
+  certifiedCell?: (key: Uint8Array) => string | undefined
 }
 
-type Names = Pick<Naming, 'named' | 'cellOf'>
+type Names = Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>
 
 export function epochRow({ block, certificate }: FinalEpoch, { named }: Names): EpochRow {
   const { header } = block
@@ -98,7 +101,7 @@ function listRows({ block }: FinalEpoch, naming: Names, before: MeshState | unde
   const summaries = summariesIn(mesh, block.reports)
   return {
     ...(summaries.length > 0
-      ? summaryRows(summaries, naming.named, before)
+      ? summaryRows(summaries, naming, before)
       : { reportRows: reportRows(block.reports, mesh, naming, before) }),
     attestations: block.attestations.flatMap((bytes) => {
       const opened = openAttestation(mesh, bytes)
@@ -247,10 +250,12 @@ function text(key: Uint8Array): string {
   return Buffer.from(key).toString('latin1')
 }
 
+export type LastEpoch = Pick<ChainSummary, 't' | 'collapsed' | 'weightAgreeing'>
+
 interface SummaryInit {
   state: MeshState
   /** The values of the latest epoch; undefined at height 0. */
-  last: Pick<ChainSummary, 't' | 'collapsed'> | undefined
+  last: LastEpoch | undefined
   trust: ChainHead['trust']
   tally: ChainCounters
   /** The number of epochs by which this node lags behind its peers. */
@@ -271,6 +276,7 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }
     t,
     magnitudeSquared: t === null ? null : squared(t),
     collapsed: last?.collapsed ?? null,
+    ...(last?.weightAgreeing !== undefined && { weightAgreeing: last.weightAgreeing }),
     validators: validators.length,
     operators: operators.length,
     toleratedFaults: toleratedFaults(state),
@@ -282,9 +288,10 @@ export function summaryOf({ state, last, trust, tally, behind, problem, isSelf }
 }
 
 /** Returns the summary's fields from the last epoch. Its T is computed from the reports of the previous epoch. */
-export function lastOf({ block }: FinalEpoch): Pick<ChainSummary, 't' | 'collapsed'> {
+export function lastOf({ block }: FinalEpoch): LastEpoch {
   const { t, decision } = block.header
-  return { t: complexOf(t), collapsed: decision.collapsed }
+  const { collapsed, agreeingWeight, totalWeight } = decision
+  return { t: complexOf(t), collapsed, weightAgreeing: totalWeight === 0 ? 0 : agreeingWeight / totalWeight }
 }
 
 export function problemOf({ code, message, hint }: CodedError): NonNullable<ChainSummary['problem']> {
@@ -298,7 +305,7 @@ export function missingQuorum(state: MeshState, naming: Naming): CodedError | un
   const absent = validators.filter(({ key }) => !naming.isConnected(key))
   const total = powerOf(validators)
   if ((total - powerOf(absent)) * 3 > total * 2) return undefined
-  const names = absent.map(({ key }) => naming.named(key).name).join(', ')
+  const names = someOf(absent.map(({ key }) => naming.named(key).name))
   const are = absent.length === 1 ? 'is' : 'are'
   return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
     hint: `start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${wayOut(state, naming)}`,

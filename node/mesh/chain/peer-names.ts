@@ -25,6 +25,7 @@ export function createNaming(
       const peerId = peerIdOf(key)
       return { peerId, name: membership.member(peerId)?.name ?? peerId }
     },
+    certifiedCell: (key) => membership.member(peerIdOf(key))?.cell,
     cellOf: (key) => state().operators.find(({ members }) => members.some((one) => equalBytes(one, key)))?.cell ?? '',
   }
 }

@@ -17,6 +17,10 @@ export const chainSummary = z
     t: complex.nullable().describe('Agreed T of the epoch before the head; null at height 0'),
     magnitudeSquared: magnitudeSquared.nullable(),
     collapsed: z.boolean().nullable(),
+    weightAgreeing: z
+      .number()
+      .exactOptional()
+      .describe('The share of the weight that agrees, 0 to 1; a collapse needs two thirds'),
     validators: count,
     operators: count,
     toleratedFaults: count.describe('Number of Byzantine operators that the chain tolerates'),

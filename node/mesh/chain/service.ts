@@ -14,7 +14,7 @@ import type { MeshOperations, MeshService, MeshServiceInit } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
 import { checkAgainst, fetchCheckpoint } from './checkpoint.ts'
 import { DirectSummaries } from './direct-summaries.ts'
-import { lastOf, missingQuorum, summaryOf, type Naming } from './documents.ts'
+import { lastOf, missingQuorum, summaryOf, type LastEpoch, type Naming } from './documents.ts'
 import { countedReport, createEpochPorts } from './epoch-ports.ts'
 import { EpochReader } from './epoch-reader.ts'
 import { EpochRecord } from './epoch-record.ts'
@@ -70,7 +70,7 @@ export class NodeMesh implements MeshService {
   #releasing: Promise<void> | undefined
   /** Why the chain has not begun here yet. */
   #pending: CodedError | undefined
-  #last: Pick<ChainSummary, 't' | 'collapsed'> | undefined
+  #last: LastEpoch | undefined
 
   constructor(init: MeshServiceInit) {
     const { libp2p, membership } = init

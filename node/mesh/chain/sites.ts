@@ -11,7 +11,7 @@ import {
 import type { Change, MeshState } from '../../../consensus/chain/types.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
-import { shellWord } from '../../base/cli/text.ts'
+import { shellWord, someOf } from '../../base/cli/text.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { operatorOf } from './attestation-proposer.ts'
@@ -30,8 +30,6 @@ import { keyOfMember } from './operations.ts'
 import type { MeshServiceInit } from './types.ts'
 
 const SWITCH = 'kairos validator move policy arithmetic=sites'
-/** A finding names this many silent sites, and counts the rest. */
-const MAX_NAMED = 10
 
 /**
  * Makes this node a signal site of its cell once it reports. It also names the other members that report, so that sites
@@ -108,9 +106,7 @@ export function checkSites({ mesh: { state }, membership, pool, cellState }: Par
     .map((site) => membership.recall(site)?.name ?? site)
   if (silent.length === 0) return [good('record sites', `all signal sites of the cell ${cell} report`)]
   const remedy = `check their signals; for a site that is gone for good, run \`kairos validator remove-site ${shellWord(silent[0]!)}\``
-  const more = silent.length > MAX_NAMED ? ` and ${silent.length - MAX_NAMED} more` : ''
-  const names = `${silent.slice(0, MAX_NAMED).join(', ')}${more}`
-  return [warning('record sites', `these signal sites are silent and count as zero: ${names}`, remedy)]
+  return [warning('record sites', `these signal sites are silent and count as zero: ${someOf(silent)}`, remedy)]
 }
 
 interface SwitchInit extends Pick<MeshServiceInit, 'libp2p' | 'membership'> {

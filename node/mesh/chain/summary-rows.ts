@@ -2,7 +2,7 @@ import { countSites } from '../../../consensus/chain/summary-count.ts'
 import { sitesIn, summariesIn, type SignedSummary } from '../../../consensus/chain/summary.ts'
 import type { EpochBlock, MeshState } from '../../../consensus/chain/types.ts'
 import { Q30_ONE } from '../../../wasm/index.ts'
-import type { Named } from './peer-names.ts'
+import type { Naming } from './documents.ts'
 import type { EpochDocument } from './schemas.ts'
 
 /** The number of reports in a block, including those in its summaries. */
@@ -11,13 +11,14 @@ export function reportCount({ header, reports }: EpochBlock): number {
 }
 
 /**
- * Describes the summaries of an epoch, and the reports whose authors they name.
+ * Describes the summaries of an epoch, and the reports whose authors they name. A cell can write any key into its summary,
+ * so a node that is known to belong to another cell gets no row.
  *
  * @param before - the state before the epoch; without it, reports of other rhythms are shown as counted
  */
 export function summaryRows(
   summaries: readonly SignedSummary[],
-  named: (key: Uint8Array) => Named,
+  { named, cellOf, certifiedCell }: Pick<Naming, 'named' | 'cellOf' | 'certifiedCell'>,
   before: MeshState | undefined,
 ): Required<Pick<EpochDocument, 'reportRows' | 'summaries'>> {
   const rhythm = before && countSites(before, summaries).rhythm
@@ -28,7 +29,8 @@ export function summaryRows(
       sitesIn(summary).flatMap(({ name, t: [re, im], omega }) => {
         const { cell } = summary
         const t: [number, number] = [re / Q30_ONE, im / Q30_ONE]
-        return name === undefined ? [] : { ...named(name.author), cell, t, counted: counts(cell, omega), omega }
+        if (name === undefined || ![cell, ''].includes(certifiedCell?.(name.author) ?? cellOf(name.author))) return []
+        return { ...named(name.author), cell, t, counted: counts(cell, omega), omega }
       }),
     ),
     summaries: summaries.map((summary) => {

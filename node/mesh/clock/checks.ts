@@ -1,3 +1,4 @@
+import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { TimeConfig } from './config.ts'
 import type { SourceRow, TimeQuality } from './mesh/mesh-clock.ts'
@@ -26,7 +27,7 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
   const check = 'mesh clock'
   const summary = summaryText(reading)
   const namesOf = (state: SourceRow['state']): string =>
-    sources.flatMap((source) => (source.state === state ? [source.name] : [])).join(', ')
+    someOf(sources.flatMap((source) => (source.state === state ? [source.name] : [])))
   if (reading.excessMs > MAX_EXCESS_MS)
     return bad(
       check,

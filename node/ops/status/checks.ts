@@ -1,5 +1,6 @@
 import { access, constants } from 'node:fs/promises'
 import { countsSites } from '../../../consensus/chain/sites.ts'
+import { someOf } from '../../base/cli/text.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { expectsPeers } from './expects-peers.ts'
@@ -132,7 +133,7 @@ export function reporting({ pool, membership, mesh, coherence, network }: Parts)
   const expected = operators.filter((one) => measuring.includes(one) || (!countsSites(policy) && isAway(one.cell)))
   if (3 * weightOf(expected) < 2 * weightOf(operators)) {
     const others = operators.filter((operator) => !measuring.includes(operator)).map(({ cell }) => cell)
-    return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${others.join(', ')}`)
+    return warning('reports', message, `a decision needs at least 67 %: set signal.source at ${someOf(others)}`)
   }
   return bad(
     'reports',

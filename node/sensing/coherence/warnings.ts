@@ -1,4 +1,5 @@
 import { countsSites } from '../../../consensus/chain/sites.ts'
+import { someOf } from '../../base/cli/text.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 import { signalOmega } from './ingest/index.ts'
 import type { ReportPool } from './reports.ts'
@@ -21,9 +22,7 @@ export function warningsOf(
   if (countsSites(mesh.state.policy)) {
     const { rhythm, otherRhythm = [] } = pool.global()
     if (otherRhythm.length > 0)
-      warnings.push(
-        `these nodes do not use the mesh's ω = ${rhythm} rad/s and count as zero: ${otherRhythm.join(', ')}`,
-      )
+      warnings.push(`these nodes do not use the mesh's ω = ${rhythm} rad/s and count as zero: ${someOf(otherRhythm)}`)
   } else if (state !== 'none' && Math.abs(own - shared) > OMEGA_TOLERANCE * shared && mesh.summary().operators > 1) {
     warnings.push(`this node uses ω = ${own} rad/s and the mesh uses ${shared}, so their phases cannot be compared`)
   }

@@ -115,16 +115,16 @@ describe('local mesh, without processes', () => {
     const lines = [
       { height: 0 },
       {},
-      { collapsed: true, magnitudeSquared: 0.953 },
+      { collapsed: true, weightAgreeing: 0.75 },
       { height: 1235, collapsed: true },
-      {},
+      { weightAgreeing: 0.5 },
     ].map(news)
     expect(lines).to.deep.equal([
       [],
       [],
-      ['epoch 1234: agreed that the mesh has collapsed, mean |T|² 0.953'],
+      ['epoch 1234: agreed that the mesh has collapsed, with 75 % of the weight in agreement'],
       [],
-      ['epoch 1234: agreed that the mesh has broken, mean |T|² 0.850'],
+      ['epoch 1234: agreed that the mesh has broken, with 50 % of the weight in agreement'],
     ])
   })
 
