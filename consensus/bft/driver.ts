@@ -6,7 +6,7 @@ import { decoded, Height } from './height.ts'
 import { LagDetector } from './lag-detector.ts'
 import { PendingMessages, type PendingMessage } from './pending-messages.ts'
 import { BFT_OPTIONS, type BftInit, type BftOptions, type ProposedBlock } from './ports.ts'
-import { InterruptibleTimer, untilBegin, untilComplete } from './timers.ts'
+import { creditMs, InterruptibleTimer, untilBegin, untilComplete } from './timers.ts'
 
 export interface BftStatus {
   /** The next height to be decided. */
@@ -55,6 +55,8 @@ export class BftDriver {
   readonly #later = new Map<number, PendingMessages>()
   #synced: Synced[] = []
   #decidedAt = -Infinity
+  /** The part of the last decision's time that counts towards the pause after it. */
+  #creditMs = 0
   /** This promise never rejects. */
   #running: Promise<void> = Promise.resolve()
   /** Block builds of finished heights that have not returned yet. These promises never reject. */
@@ -172,6 +174,7 @@ export class BftDriver {
     const run = this.#newHeight()
     const certificate = await run.decide()
     this.#decidedAt = clock.now()
+    this.#creditMs = creditMs(this.#init.pace(), this.#decidedAt - startedAt)
     if (certificate !== undefined) this.#step = 'committing'
     await run.settled()
     const building = run.built().finally(() => this.#building.delete(building))
@@ -206,7 +209,7 @@ export class BftDriver {
     const { application, clock, events } = this.#init
     const { height } = certificate
     this.#step = 'committing'
-    if (own === undefined) this.#decidedAt = clock.now()
+    if (own === undefined) [this.#decidedAt, this.#creditMs] = [clock.now(), 0]
     await application.commit(block, certificate)
     this.#enter()
     if (own === undefined) events.onSynced?.(height)
@@ -255,8 +258,10 @@ export class BftDriver {
     const { application, clock, pace } = this.#init
     // Buffered messages mean that other validators have begun. Staying idle would cost them a round.
     const isBusy = application.isBusy || messages.length > 0
-    const waitedMs = clock.now() - this.#decidedAt
-    const ms = messages.some((one) => this.#isProposal(one)) ? 0 : untilBegin(pace(), waitedMs, isBusy)
+    const now = clock.now()
+    const waitedMs = now - this.#decidedAt
+    const isProposed = messages.some((one) => this.#isProposal(one))
+    const ms = isProposed ? 0 : untilBegin(pace(), waitedMs + this.#creditMs, isBusy, now)
     if (ms > 0 || application.isIncomplete !== true || this.#hasQuorumBegun) return ms
     return untilComplete(pace(), waitedMs)
   }

@@ -29,12 +29,24 @@ export class InterruptibleTimer {
 /** An idle validator checks for new work at this interval, or every `epochMs` if that is longer. */
 const IDLE_LOOK_MS = 50
 
-/** @returns the time in ms until the next height begins or the next check is due; 0 to begin now */
-export function untilBegin({ epochMs, idleEpochMs }: Pace, waitedMs: number, isBusy: boolean): number {
+/**
+ * The time that a decision took counts towards the pause after it, so that slow links do not stretch the interval. Three
+ * quarters of the pause always remain for the next reports.
+ */
+export function creditMs({ epochMs }: Pace, tookMs: number): number {
+  return Math.min(tookMs, epochMs / 4)
+}
+
+/**
+ * @param now - the checks fall on multiples of their interval, when the node's other timers are due too
+ * @returns the time in ms until the next height begins or the next check is due; 0 to begin now
+ */
+export function untilBegin({ epochMs, idleEpochMs }: Pace, waitedMs: number, isBusy: boolean, now: number): number {
   const wholeMs = isBusy ? epochMs : Math.max(epochMs, idleEpochMs)
   if (waitedMs >= wholeMs) return 0
   if (waitedMs < epochMs) return epochMs - waitedMs
-  return Math.min(Math.max(epochMs, IDLE_LOOK_MS), wholeMs - waitedMs)
+  const lookMs = Math.max(epochMs, IDLE_LOOK_MS)
+  return Math.min(lookMs - (now % lookMs), wholeMs - waitedMs)
 }
 
 /** A height begins at most this much later than its pace allows while the application is incomplete. */

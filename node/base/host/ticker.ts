@@ -38,6 +38,16 @@ export class Ticker {
   }
 }
 
+/** Like `setInterval`, with the pauses of `sharedPauseMs`. It does not keep the process alive. @returns a function that ends it */
+export function repeatShared(everyMs: number, run: () => void): () => void {
+  const tick = (): void => {
+    timer = setTimeout(tick, sharedPauseMs(everyMs)).unref()
+    run()
+  }
+  let timer = setTimeout(tick, sharedPauseMs(everyMs)).unref()
+  return () => clearTimeout(timer)
+}
+
 /** Rounds a pause of a second or more so that it ends when the scheduler's tasks run, and the node wakes once for all. */
 export function sharedPauseMs(pauseMs: number, now = performance.now()): number {
   return pauseMs < 1000 ? pauseMs : Math.round((now + pauseMs) / 1000) * 1000 - now

@@ -1,6 +1,7 @@
 import { requestOf, type FeatureRequest } from '../../../consensus/cell-state/index.ts'
 import type { Cell } from '../../../consensus/raft/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
+import { repeatShared } from '../../base/host/ticker.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import type { Commands, Request } from './commands.ts'
 import type { CellMachine } from './machine.ts'
@@ -30,7 +31,7 @@ export class LeaderTasks {
   #isLimiting = false
   #haveMembersChanged = false
   #checkpointed = 0
-  #timer: NodeJS.Timeout | undefined
+  #cancel: (() => void) | undefined
 
   constructor(init: LeaderTasksInit) {
     this.#init = init
@@ -39,11 +40,11 @@ export class LeaderTasks {
   /** Runs the tasks now and periodically, because nothing else would trigger a retry in an idle cell. */
   start(cell: Leading, everyMs = RETRY_MS): void {
     this.run(cell)
-    this.#timer = setInterval(() => this.run(cell), everyMs).unref()
+    this.#cancel = repeatShared(everyMs, () => this.run(cell))
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#cancel?.()
   }
 
   run({ status, configuration }: Leading): void {

@@ -6,6 +6,7 @@ import { drained } from '../../../protocols/shared/drain.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { sendFrames } from '../../../protocols/shared/frames.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
+import { repeatShared } from '../../base/host/ticker.ts'
 import type { Service } from '../../base/host/service.ts'
 import { BUCKET_SIZE, dhtProtocol } from './dht.ts'
 import type { DhtDatastore } from './dht-datastore.ts'
@@ -53,7 +54,7 @@ export class ProviderRecords implements Service {
   readonly #waiting = new Map<string, CID>()
   readonly #told = new ToldRoots()
   readonly #stopped = new AbortController()
-  #timer: NodeJS.Timeout | undefined
+  #cancel: (() => void) | undefined
   #resting: NodeJS.Timeout | undefined
   #isTelling = false
   #pausedUntil = 0
@@ -71,12 +72,12 @@ export class ProviderRecords implements Service {
   async start(): Promise<void> {
     this.#libp2p.addEventListener('peer:identify', this.#onPeer)
     this.#libp2p.addEventListener('peer:disconnect', this.#onGone)
-    this.#timer = setInterval(this.#next, RETRY_MS)
+    this.#cancel = repeatShared(RETRY_MS, this.#next)
     void this.#resume().catch((error: unknown) => this.#log('reading the roots failed: %s', codeOf(error)))
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#cancel?.()
     clearTimeout(this.#resting)
     this.#stopped.abort()
     this.#libp2p.removeEventListener('peer:identify', this.#onPeer)

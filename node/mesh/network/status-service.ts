@@ -12,6 +12,7 @@ import {
   type StatusRefusal,
 } from '../../../protocols/status/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { repeatShared } from '../../base/host/ticker.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Membership } from '../membership/index.ts'
@@ -42,7 +43,7 @@ export class StatusService implements Service {
   readonly #outdated = new WeakSet<Connection>()
   readonly #twins = new TwinWatch()
   readonly #stopped = new AbortController()
-  #timer: NodeJS.Timeout | undefined
+  #cancel: (() => void) | undefined
 
   constructor(init: StatusServiceInit) {
     this.#init = init
@@ -57,11 +58,11 @@ export class StatusService implements Service {
     })
     libp2p.addEventListener('connection:open', this.#onConnection)
     libp2p.addEventListener('peer:disconnect', this.#onDisconnect)
-    this.#timer = setInterval(() => this.#sweep(), this.#init.isLowPower ? 2 * STATUS_INTERVAL_MS : SWEEP_MS)
+    this.#cancel = repeatShared(this.#init.isLowPower ? 2 * STATUS_INTERVAL_MS : SWEEP_MS, () => this.#sweep())
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#cancel?.()
     this.#stopped.abort()
     const { libp2p } = this.#init
     libp2p.removeEventListener('connection:open', this.#onConnection)

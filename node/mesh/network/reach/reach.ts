@@ -1,6 +1,7 @@
 import { setMaxListeners, type Connection, type IdentifyResult, type Libp2p, type PeerId } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import { repeatShared } from '../../../base/host/ticker.ts'
 import type { Service } from '../../../base/host/service.ts'
 import { hostOf, isRelayed } from '../address-range.ts'
 import { scopeOf, withoutPeer } from '../address-scope.ts'
@@ -49,7 +50,7 @@ export class Reach implements Service, SocketHooks {
   #reachability: Reachability = 'unknown'
   #wasTested = false
   #published: string | undefined
-  #timer: NodeJS.Timeout | undefined
+  #cancel: (() => void) | undefined
   #soon: NodeJS.Timeout | undefined
 
   constructor(init: ReachInit) {
@@ -111,7 +112,7 @@ export class Reach implements Service, SocketHooks {
   }
 
   async start(): Promise<void> {
-    this.#timer = setInterval(() => this.#update(), UPDATE_EVERY_MS)
+    this.#cancel = repeatShared(UPDATE_EVERY_MS, () => this.#update())
     this.#update()
     const { config, logger, own } = this.#init
     if (config.upnp !== true) return
@@ -122,7 +123,7 @@ export class Reach implements Service, SocketHooks {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    clearInterval(this.#timer)
+    this.#cancel?.()
     clearTimeout(this.#soon)
     await this.#mapping?.stop()
     await this.#dialBack.stop()
@@ -131,7 +132,7 @@ export class Reach implements Service, SocketHooks {
 
   /** Something has happened that may change this node's reachability, relays or addresses. */
   readonly changed = (): void => {
-    if (this.#timer === undefined || this.#stopped.signal.aborted) return
+    if (this.#cancel === undefined || this.#stopped.signal.aborted) return
     this.#soon ??= setTimeout(() => this.#update(), BATCH_MS)
   }
 

@@ -19,8 +19,8 @@ describe('mesh driver: validators with the real engine', () => {
     await nodes.reach(50)
     expect(nodes.agreed).to.have.length.within(50, 51)
     expect(nodes.nodes[0]!.disk.chain.map(({ certificate }) => certificate.round)).to.deep.equal(Array(50).fill(0))
-    // An epoch is the pace, and a block, two votes and what is late of them, each 10 ms on its way.
-    expect(nodes.clock.now()).to.be.within(50 * 120, 50 * 160)
+    // The messages of a decision take about 30 ms, most of which counts towards the pace.
+    expect(nodes.clock.now()).to.be.within(50 * 98, 50 * 120)
     expect(nodes.requests).to.deep.equal([])
     expect(nodes.fatal).to.deep.equal([])
   })

@@ -11,18 +11,22 @@ describe('mesh driver: one height after another', () => {
   })
   afterEach(() => node.mesh.stop())
 
-  it('the next height starts one epoch after the decision', async () => {
-    node.pace = { epochMs: 1000, idleEpochMs: 1000 }
-    await begin()
-    expect(node.clock.now()).to.equal(0)
-    await node.clock.pass(300)
-    await decideHere(1)
-    expect(node.mesh.status).to.include({ height: 2, step: 'waiting', round: -1 })
-    await node.clock.pass(999)
-    expect(started(node)).to.deep.equal([1])
-    await node.clock.pass(1)
-    expect(started(node)).to.deep.equal([1, 2])
-  })
+  for (const [tookMs, pauseMs] of [
+    [150, 850],
+    [600, 750],
+  ] as const)
+    it(`starts the next height ${pauseMs} ms after a decision that took ${tookMs} ms of a second`, async () => {
+      node.pace = { epochMs: 1000, idleEpochMs: 1000 }
+      await begin()
+      expect(node.clock.now()).to.equal(0)
+      await node.clock.pass(tookMs)
+      await decideHere(1)
+      expect(node.mesh.status).to.include({ height: 2, step: 'waiting', round: -1 })
+      await node.clock.pass(pauseMs - 1)
+      expect(started(node)).to.deep.equal([1])
+      await node.clock.pass(1)
+      expect(started(node)).to.deep.equal([1, 2])
+    })
 
   it('it starts an idle epoch after it while nothing is new, and soon after something is', async () => {
     node.pace = { epochMs: 100, idleEpochMs: 5000 }
