@@ -7,6 +7,8 @@ const USUAL: Readonly<Record<string, string>> = {
   doctor: 'Runs the health checks of the node. Each finding that is not ok comes with its remedy.',
   members: 'Lists the members of the cell with their roles, and says which of them vote.',
   peers: 'Lists the nodes to which this node is connected.',
+  search:
+    'Finds files, names, glyphs and journal events from a question or words. Each hit has a snippet and an address; cat reads those that begin with a CID or @.',
   ls: 'Lists a stored directory. The path is a CID, CID/sub/path or @NAME.',
   cat: 'Reads a stored file. The path is a CID, CID/sub/path or @NAME. Use offset and length for a large file.',
   add: 'Stores a text as a file and returns its CID. Set pin to keep it; otherwise it may be garbage collected.',

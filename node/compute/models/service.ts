@@ -34,6 +34,7 @@ export function create(node: NodeContext, config: ModelsConfig): RunningFeature<
       replacedBy: async () => refuse(),
       get: async () => refuse(),
       read: refuse,
+      list: (signal) => relay.list(signal),
       embed: embedderOf(relay, refuse),
     },
     handlers: handlersOf(node, relay),
@@ -57,6 +58,7 @@ function createFull(node: NodeContext, cell: CellState, config: ModelsConfig): R
       replacedBy: (name) => registry.catalog.prepare(name),
       get: (name, signal) => registry.get(name, signal),
       read: (model, path, signal) => registry.read(model, path, signal),
+      list: (signal) => router.list(signal),
       embed: embedderOf(router, (...request) => router.runHere(...request)),
     },
     async start() {

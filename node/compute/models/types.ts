@@ -1,4 +1,5 @@
 import type { Manifest } from './manifest.ts'
+import type { ModelRow } from './schemas.ts'
 
 /** One file of a model that is being added. */
 export interface ModelFile {
@@ -44,6 +45,8 @@ export interface Models {
   get(name: string, signal: AbortSignal): Promise<Model>
   /** Reads one file of a model. `manifest.files` has its size. */
   read(model: Model, path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Lists the models of the cell, also on a light node. */
+  list(signal: AbortSignal): Promise<ModelRow[]>
   /** Computes one vector for each text, on whichever member can run the model, or with `isLocal` only on this node. */
   embed(
     name: string,

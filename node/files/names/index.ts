@@ -2,6 +2,15 @@
 export { names } from './feature.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
 export type { IpnsNames } from './ipns/lookup.ts'
-export { followName, getName, publishName, removeName, setName, showNameHistory, unfollowName } from './routes.ts'
+export {
+  followName,
+  getName,
+  listNames,
+  publishName,
+  removeName,
+  setName,
+  showNameHistory,
+  unfollowName,
+} from './routes.ts'
 export { exportedNames, NameImport } from './state-file.ts'
 export { authorizeNames, demandNameIn } from './named-paths.ts'

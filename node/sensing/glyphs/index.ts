@@ -1,4 +1,5 @@
 // What other features may import from this one.
+export { glyphIn } from './block.ts'
 export { pacedBreath } from './breath.ts'
 export { fileNameOf, glyphMeant } from './meant.ts'
 export { getGlyph } from './routes.ts'

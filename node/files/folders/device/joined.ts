@@ -12,6 +12,7 @@ import { roleOf, type Version } from '../format/index.ts'
 import { startSync } from '../sync/loop.ts'
 import { unmarkFolder } from '../sync/marker.ts'
 import type { FolderSync, SyncStatus } from '../sync/ports.ts'
+import { FolderContents } from './contents.ts'
 import type { FolderRow } from './routes.ts'
 import { Vault, type Device } from './vault.ts'
 
@@ -39,6 +40,8 @@ export async function readRecords(node: NodeContext): Promise<FolderRecord[]> {
 export class Joined {
   readonly record: FolderRecord
   readonly vault: Vault
+  /** It is present while the folder runs. */
+  contents: FolderContents | undefined
   readonly #device: Device
   readonly #stop = new AbortController()
   readonly #saving = new Semaphore(1)
@@ -81,6 +84,7 @@ export class Joined {
         now: () => node.clock.system(),
         onState: this.#announcer(),
       })
+      this.contents = new FolderContents(this.record, stateOf(node, id), this.#sync)
       this.#watching = this.#watch(this.#sync)
     } catch (error) {
       this.#failure = `the folder's index cannot be opened (${codeOf(error)})`
@@ -88,8 +92,10 @@ export class Joined {
   }
 
   async stop(): Promise<void> {
+    const { contents } = this
+    this.contents = undefined
     this.#stop.abort()
-    await Promise.all([this.#sync?.stop(), this.#watching])
+    await Promise.all([contents?.stop(), this.#sync?.stop(), this.#watching])
     this.vault.release()
   }
 
@@ -129,6 +135,7 @@ export class Joined {
   #announcer(): (status: SyncStatus) => void {
     let announced: string | undefined
     return ({ state }) => {
+      this.contents?.noteChange()
       if (state === 'syncing' || state === announced) return
       announced = state
       this.#device.node.events.publish('folder', { id: this.record.id, state })

@@ -5,6 +5,7 @@ import { serve, type Handler } from '../../../base/http/serve.ts'
 import type { Member } from '../format/index.ts'
 import { folderHome } from '../home/feature.ts'
 import { listFiles, sendFiles, settle } from './browse.ts'
+import type { FolderContents } from './contents.ts'
 import { Folders } from './folders.ts'
 import { checkFolder, measureFolders } from './health.ts'
 import { pathInFolder } from './paths.ts'
@@ -15,8 +16,9 @@ import { membersOf, peerIdFor, requireOwner, setRole } from './sharing.ts'
 /** How long a status waits for the scan, and then for the home cell's report of the copies. */
 const PATIENCE_MS = 3000
 
-/** What an invitation to a folder needs from the device that owns it. */
+/** What invitations and search need from the folders of this device. */
 export interface FolderSharing {
+  contents(): FolderContents[]
   /** @throws {CodedError} E_FOLDER_UNKNOWN, and E_FOLDER_DENIED unless this device owns the folder */
   idOf(name: string, signal: AbortSignal): Promise<string>
   share(id: string, peerId: string, role: Member['role'], signal: AbortSignal): Promise<void>
@@ -124,6 +126,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
     start: () => folders.start(),
     stop: () => folders.stop(),
     provides: {
+      contents: () => [...folders.joined].flatMap(({ contents }) => contents ?? []),
       async idOf(name, signal) {
         const { id, vault } = await folders.find(name, signal)
         requireOwner(node, (await vault.open(signal)).version.access)

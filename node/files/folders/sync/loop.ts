@@ -4,7 +4,14 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { realDisk, reasonOf } from './disk.ts'
 import { Merger } from './merger.ts'
 import type { Outcome } from './merger.ts'
-import { StaleContent, type FolderSync, type KnownFiles, type SyncOptions, type SyncStatus } from './ports.ts'
+import {
+  StaleContent,
+  type FolderSync,
+  type KnownFile,
+  type KnownFiles,
+  type SyncOptions,
+  type SyncStatus,
+} from './ports.ts'
 
 /** A round starts when the disk has been quiet for a moment, or has been busy for a second. */
 const QUIET_MS = 200
@@ -75,6 +82,29 @@ class Loop implements FolderSync {
   known(): KnownFiles {
     const { folder } = this.#merger
     return this.#isIdle() && folder.local.size === 0 ? folder.index.base : folder.local
+  }
+
+  paths(): Map<string, KnownFile | null> {
+    const { index, local } = this.#merger.folder
+    const known = new Map<string, KnownFile | null>()
+    // The local tree is partial during the first scan, and empty if the folder has been paused since the start.
+    for (const tree of [index.base, local])
+      for (const [path, entry] of tree.entries()) {
+        if (entry.kind === 'file') known.set(path, entry)
+        else if (entry.kind === 'directory') known.set(path, null)
+        else this.#forget(known, path)
+      }
+    return known
+  }
+
+  #forget(known: Map<string, unknown>, path: string): void {
+    known.delete(path)
+    for (const name of this.#merger.folder.index.base.children(path).keys()) this.#forget(known, `${path}/${name}`)
+  }
+
+  async settle(): Promise<void> {
+    await this.#queue.settled()
+    if (this.#isDue) await this.#run()
   }
 
   wake(): void {

@@ -104,8 +104,17 @@ export interface SyncStatus {
 
 export type KnownFiles = Pick<Tree<LocalEntry>, 'get' | 'children' | 'files' | 'bytes'>
 
+export interface KnownFile {
+  hash: string
+  size: number
+}
+
 export interface FolderSync {
   status(): SyncStatus
+  /** Returns every path that was last synced or has been scanned since. A directory maps to null. */
+  paths(): Map<string, KnownFile | null>
+  /** Resolves when the changes that the disk has reported are scanned and merged. */
+  settle(): Promise<void>
   /** What the last scan found in the directory. */
   known(): KnownFiles
   /** Tells the loop that the head may have changed, or that the home cell can be reached again. */

@@ -1,0 +1,85 @@
+import { Option } from 'commander'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { advise, colours, type Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { routeFlags } from '../../base/cli/route-verb.ts'
+import { counted, humanSize, list, printable } from '../../base/cli/text.ts'
+import { timeArgument } from '../../sensing/journal/index.ts'
+import { deleteSearchIndex, findContent, showSearchIndex } from './routes.ts'
+import type { Hit, IndexDocument, SearchDocument } from './routes.ts'
+
+function hitText({ kind, name, address, size, time, snippet, marks, path }: Hit, isColoured: boolean): string {
+  const bold = (text: string): string => (isColoured ? `\u001b[1m${text}\u001b[22m` : text)
+  const facts = [kind, size === null ? '' : humanSize(size), time?.slice(0, 16).replace('T', ' ')].filter(Boolean)
+  const bounds = [0, ...marks.flat(), snippet.length]
+  const parts = bounds.slice(1).map((end, at) => printable(snippet.slice(bounds[at], end)))
+  const marked = parts.map((part, at) => (at % 2 === 1 ? bold(part) : part)).join('')
+  const lines = [printable(address), ...([name, path, ''].includes(snippet) ? [] : [marked])]
+  return `${bold(printable(name))}  (${facts.join(', ')})\n${lines.map((line) => `  ${line}\n`).join('')}`
+}
+
+function indexText(index: IndexDocument, width: number | undefined): string {
+  if (index.state === 'none') return 'this node has no search index; the first search builds it'
+  const skipped = Object.entries(index.skipped).filter(([, count]) => count > 0)
+  const rows: [string, string][] = [
+    ['state', index.reason === null ? index.state : `${index.state}: ${index.reason}`],
+    ['items', String(index.items)],
+    ['passages', `${index.passages} of at most ${index.maxPassages}`],
+    ['size', humanSize(index.bytes)],
+    ['skipped', skipped.map(([reason, count]) => `${count} ${reason}`).join(', ') || 'none'],
+    ['model', index.model === null ? 'none' : `${index.model}, ${counted(index.embedded, 'passage')} embedded`],
+  ]
+  return list(index.notice === null ? rows : [...rows, ['notice', index.notice]], width)
+}
+
+function explain(io: Io, { hits, more, searched, skipped, complete, notice }: SearchDocument, offset: number): void {
+  const unread =
+    skipped === 0 ? '' : `; the text of ${counted(skipped, 'file')} was skipped (see \`kairos search --status\`)`
+  const found = hits.length === 0 ? 'nothing found' : counted(hits.length, 'hit')
+  advise(io, `${found} among ${counted(searched, 'item')}${unread}`)
+  if (more) io.note(`--offset ${offset + hits.length} shows more`)
+  if (!complete) io.note('the index is still being built, so hits may be missing; --wait waits for it')
+  if (notice !== null) advise(io, printable(notice))
+}
+
+export const register: Register = (program, io) => {
+  const command = program
+    .command('search')
+    .helpGroup('Content')
+    .description('find files, names, glyphs and events')
+    .argument('[query...]', 'plain text; write -- before a query that begins with a hyphen')
+  const params = findContent.params.omit({ query: true, from: true, to: true })
+  const flags = { within: { value: 'address' }, limit: { short: '-n' }, kind: { value: 'kinds' } }
+  const flagsOf = routeFlags(command, { ...findContent, params }, { flags })
+  command
+    .option('--from <time>', 'from this time on: a date, or how long ago, such as 30d', timeArgument)
+    .option('--to <time>', 'up to this time', timeArgument)
+    .option('--status', 'show the state of this node’s index')
+    .addOption(new Option('--delete-index', 'delete the index; the next search builds it again').conflicts('status'))
+  command.action(async (words: string[], given: { from?: number; to?: number; status?: true; deleteIndex?: true }) => {
+    const client = createClient(io)
+    if ((given.status ?? given.deleteIndex ?? false) === words.length > 0)
+      throw new CodedError('E_USAGE', 'give either a query, or --status, or --delete-index', {
+        hint: 'for example: kairos search "how do I restore a backup"',
+      })
+    if (given.status) {
+      const index = await client.ask(showSearchIndex, {})
+      return io.document(index, (width) => indexText(index, width))
+    }
+    if (given.deleteIndex) {
+      const removal = await client.ask(deleteSearchIndex, {})
+      return io.document(removal, () => `deleted the search index, which frees ${humanSize(removal.freedBytes)}`)
+    }
+    const asked = { ...flagsOf([given]), query: words.join(' '), from: given.from, to: given.to }
+    const found = await client.ask(findContent, asked)
+    await io.document(found, () => found.hits.map((hit) => hitText(hit, colours(io, io.stdout))).join('\n'))
+    if (!io.flags.json) explain(io, found, asked.offset ?? 0)
+  })
+  examples(
+    command,
+    'kairos search "how do I restore a backup" --kind file --from 30d',
+    'kairos search invoice --wait --json',
+    'kairos search --status',
+  )
+}

@@ -1,0 +1,195 @@
+import { hash } from 'node:crypto'
+import type { Caller } from '../../base/http/caller.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
+import type { Indexer } from './indexer.ts'
+import { reasonOf } from './meaning.ts'
+import { takingTurns } from './pace.ts'
+import { Ranking, type Part, type Query, type Ranked, type Sight } from './rank.ts'
+import type { findContent, Hit, SearchDocument } from './routes.ts'
+import type { SearchIndex } from './search-index.ts'
+import type { Door, Source } from './sources/source.ts'
+import { DamagedSegment, type Item, type Segment } from './store/segment.ts'
+import { oneLine, snippetOf } from './text/passages.ts'
+import { termsOfQuery } from './text/terms.ts'
+
+const TURN_MS = 4
+const READ_AT_ONCE = 32
+/** Equal hits are shown once, so more than the limit may be needed. */
+const SPARE_HITS = 1000
+
+type Params = ParamsOf<typeof findContent>
+
+interface Request {
+  params: Params
+  caller: Caller
+  signal: AbortSignal
+}
+
+function addressOf({ address }: Door, { kind, path }: Item): string {
+  return path === '' ? address : `${address}${kind === 'event' ? ':' : '/'}${path}`
+}
+
+/** What one caller sees of one source, with the filters of its search. */
+class View {
+  readonly indexer: Indexer
+  readonly #request: Request
+  readonly #within: string | undefined
+  #last: { group: string; doors: Door[] } | undefined
+
+  constructor(indexer: Indexer, request: Request) {
+    this.indexer = indexer
+    this.#request = request
+    this.#within = request.params.within?.replace(/^\/ipfs\//, '').replace(/(?<=[^/])\/+$/, '')
+  }
+
+  doorTo(item: Item): Door | undefined {
+    const { group } = item
+    if (this.#last?.group !== group)
+      this.#last = { group, doors: this.indexer.source.doorsOf(this.#request.caller, group) }
+    for (const door of this.#last.doors)
+      if (this.#isWithin(door, item) && (door.allows?.(item.path) ?? true)) return door
+    return undefined
+  }
+
+  readonly sightOf = (item: Item): Sight => {
+    const { kind, from = 0, to = Infinity } = this.#request.params
+    const door = kind?.includes(item.kind) === false ? undefined : this.doorTo(item)
+    if (door === undefined) return 'none'
+    if (door.hidesLabel !== true) return item.time < from || item.time > to ? 'none' : door.hidesText ? 'label' : 'all'
+    // The time is that of the pin, which a filter must not reveal.
+    return from > 0 || to < Infinity ? 'none' : item.path === '' ? 'text' : 'undated'
+  }
+
+  #isWithin(door: Door, item: Item): boolean {
+    const within = this.#within
+    return within === undefined || within === door.address || `${addressOf(door, item)}/`.startsWith(`${within}/`)
+  }
+}
+
+interface ViewedPart extends Part {
+  view: View
+}
+
+/** @returns undefined if the segment is damaged; its source then indexes the items again */
+async function unlessDamaged<T>({ shelf }: Source, segment: Segment, read: Promise<T>): Promise<T | undefined> {
+  try {
+    return await read
+  } catch (error) {
+    if (!(error instanceof DamagedSegment)) throw error
+    shelf.lose(segment)
+    return undefined
+  }
+}
+
+async function hitOf({ part, item, row, score, matched }: Ranked<ViewedPart>, query: Query): Promise<Hit | undefined> {
+  const { segment, view } = part
+  const { source } = view.indexer
+  const read = await unlessDamaged(source, segment, segment.read(item, row))
+  if (read === undefined || (await source.holds?.(item, read.details)) === false) return undefined
+  const door = view.doorTo(item)
+  if (door === undefined) return undefined
+  const { kind, path } = item
+  const { name, label, cid, size } = read.details
+  const address = addressOf(door, item)
+  const isHidden = door.hidesLabel === true && path === ''
+  return {
+    id: hash('sha256', `${kind} ${address}`).slice(0, 16),
+    kind,
+    address,
+    name: isHidden || name === '' ? door.place.name : name,
+    place: door.place,
+    path: kind === 'event' ? '' : path,
+    cid,
+    size,
+    time: door.hidesLabel === true ? null : (new Date(item.time).toJSON() as string | null),
+    score: Math.round(score * 10_000) / 10_000,
+    matched,
+    ...snippetOf((door.hidesText ? '' : read.passage) || (isHidden ? '' : oneLine(label)), query.terms),
+  }
+}
+
+/** An event that recurs, and a file that several versions of a directory share, are shown once. */
+function distinct(ranked: readonly Ranked<ViewedPart>[], query: Query): Ranked<ViewedPart>[] {
+  const seen = new Set<string>()
+  return ranked.filter(({ item: { kind, group, path, stamp } }) => {
+    if (query.terms.size === 0 || group === '' || path === '') return true
+    const key = kind === 'event' ? stamp : `${stamp}/${path}`
+    return !seen.has(key) && seen.add(key)
+  })
+}
+
+async function rank(index: SearchIndex, request: Request, query: Query) {
+  const { params, signal } = request
+  const turn = takingTurns(signal, TURN_MS)
+  const ranking = new Ranking<ViewedPart>(query)
+  for (const indexer of index.indexers) {
+    const view = new View(indexer, request)
+    for (const segment of indexer.source.shelf.segments) {
+      const columns = await unlessDamaged(indexer.source, segment, segment.columns())
+      if (columns !== undefined) ranking.scan({ segment, columns, view, sightOf: view.sightOf })
+      await turn()
+    }
+  }
+  const ranked = distinct(await ranking.result(turn), query)
+  const page = ranked.slice(params.offset, params.offset + params.limit)
+  const hits: (Hit | undefined)[] = []
+  for (let at = 0; at < page.length; at += READ_AT_ONCE)
+    hits.push(...(await Promise.all(page.slice(at, at + READ_AT_ONCE).map((one) => hitOf(one, query)))))
+  const lacking = new Set([...ranking.unembedded].map(({ view }) => view.indexer))
+  return { hits, more: ranked.length > params.offset + params.limit, counts: ranking.counts, lacking }
+}
+
+async function meaningOf(index: SearchIndex, { params, signal }: Request) {
+  const { model, notice } = index.meaning
+  if (params.words || params.query.trim() === '') return { notice: null }
+  if (model === undefined) return { notice }
+  try {
+    return { meaning: { model: model.id, probe: await index.meaning.probe(model, params.query, signal) }, notice: null }
+  } catch (error) {
+    signal.throwIfAborted()
+    return { notice: `only words were searched: ${reasonOf(error)}` }
+  }
+}
+
+/** These notices say something about all content, so a token does not get them. */
+function troubleOf({ indexers }: SearchIndex): string | undefined {
+  const failure = indexers.find((indexer) => indexer.failure !== undefined)?.failure
+  if (failure !== undefined) return `indexing has failed: ${failure}`
+  const problem = indexers.find(({ source }) => source.problem !== undefined)?.source.problem
+  if (problem !== undefined) return `some content could not be listed: ${problem}`
+  const isFull = indexers.some(({ source }) => source.isFull)
+  return isFull ? 'the index is full, so some content is not searched; raise search.max_passages' : undefined
+}
+
+function noticeFor(caller: Caller, index: SearchIndex, aboutModel: string | null): string | null {
+  if (caller.may === undefined) return troubleOf(index) ?? aboutModel
+  const needs = ['name.read', 'content.read', 'glyph.read', 'journal.read', 'folder.read']
+  if (needs.every((action) => caller.refusal?.(action) !== undefined))
+    return `a token finds only what it may read; it needs some of ${needs.join(', ')}`
+  return aboutModel && 'only words were searched; `kairos search --status` tells the operator why'
+}
+
+export async function find(index: SearchIndex, request: Request): Promise<SearchDocument> {
+  const { params, caller, signal } = request
+  await index.prepare(params.wait, signal)
+  const { meaning, notice } = await meaningOf(index, request)
+  const terms = params.query.trim() === '' ? new Map<number, number>() : termsOfQuery(params.query)
+  const query = { terms, meaning, depth: params.offset + params.limit + (terms.size === 0 ? 1 : SPARE_HITS) }
+  const losses = (): number => index.indexers.reduce((sum, { source }) => sum + source.shelf.losses, 0)
+  const before = losses()
+  let found = await index.lock.run(() => rank(index, request, query), signal)
+  if (found.hits.includes(undefined) || losses() !== before) {
+    await index.prepare(params.wait, signal)
+    found = await index.lock.run(() => rank(index, request, query), signal)
+  }
+  const isPending = (indexer: Indexer): boolean =>
+    indexer.source.isDue(caller) || (found.lacking.has(indexer) && indexer.model !== undefined)
+  return {
+    hits: found.hits.filter((hit) => hit !== undefined),
+    more: found.more,
+    ...found.counts,
+    complete: !index.indexers.some(isPending),
+    meaning: meaning !== undefined,
+    notice: noticeFor(caller, index, notice),
+  }
+}

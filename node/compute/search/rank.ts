@@ -1,0 +1,260 @@
+/**
+ * Ranks items by BM25 and by the cosine of their best passage. A search scans the terms of the items that its caller may
+ * see, and takes all statistics from these alone. Hidden content therefore changes neither a score nor an order.
+ */
+import type { Slice } from '../../base/host/idle.ts'
+import { slotsOf, type Columns, type Item, type Segment } from './store/segment.ts'
+import { hasVector, type Probe } from './store/vectors.ts'
+
+/** The usual parameters of BM25. */
+const [K1, B] = [1.2, 0.75]
+/** A word in a name counts like two in a text of average length. */
+const LABEL_WEIGHT = 2
+/** An event mentions a name, so it ranks below the thing that has the name. */
+const EVENT_WEIGHT = 0.5
+/** Every passage has some cosine. One below this value is no match. */
+const MIN_COSINE = 0.2
+const MIN_COSINE_RANGE = 0.2
+const CANDIDATES = 1000
+/** Marks in the list of matches. All other bytes are the numbers of terms. */
+const [END_OF_ROW, HIDDEN] = [255, 254]
+
+/** How much of an item the caller may see. The name and the time of a pin need a right of their own. */
+export type Sight = 'none' | 'label' | 'text' | 'undated' | 'all'
+
+export interface Part {
+  segment: Segment
+  columns: Columns
+  sightOf(item: Item): Sight
+}
+
+export interface Query {
+  /** The weight of each term. Without terms, the newest items are listed. */
+  terms: ReadonlyMap<number, number>
+  meaning?: { model: string; probe: Probe } | undefined
+  /** The number of items that are needed. */
+  depth: number
+}
+
+export interface Ranked<P extends Part> {
+  part: P
+  item: Item
+  /** The best passage, from 1, or 0 if the item has none to show. */
+  row: number
+  score: number
+  matched: ('name' | 'text' | 'meaning')[]
+}
+
+/** Keeps the best of many candidates. */
+class Top<T extends { score: number; item: Item }> {
+  readonly #size: number
+  readonly #kept: T[] = []
+  /** A candidate with a lower score is not worth creating. */
+  least = -Infinity
+
+  constructor(size: number) {
+    this.#size = size
+  }
+
+  add(candidate: T): void {
+    if (this.#kept.push(candidate) >= 2 * this.#size) this.least = this.best().at(-1)!.score
+  }
+
+  best(): T[] {
+    this.#kept.sort(byRank).splice(this.#size)
+    return this.#kept
+  }
+}
+
+/** The order of equal scores must not depend on the order of the segments, which hidden content influences. */
+function byRank({ score, item }: { score: number; item: Item }, other: { score: number; item: Item }): number {
+  const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
+  const newer = item.kind === 'event' && other.item.kind === 'event' ? other.item.time - item.time : 0
+  return other.score - score || newer || compare(item.path, other.item.path) || compare(item.group, other.item.group)
+}
+
+/** One search. It scans each part, and then scores the matches that it has noted. */
+export class Ranking<P extends Part> {
+  /** The items that the caller may see, and those of them whose text is not indexed. */
+  readonly counts = { searched: 0, skipped: 0 }
+  /** The parts in which a visible item lacks a vector. */
+  readonly unembedded = new Set<P>()
+  readonly #query: Query
+  readonly #numbers: Map<number, number>
+  /** Whether a term of the query has these low bits. It spares most terms the look into `#numbers`. */
+  readonly #filter = new Uint8Array(65_536)
+  /** For each term, how many items have it, and the last of these. */
+  readonly #frequencies: Int32Array
+  readonly #lastItems: Int32Array
+  readonly #near: Top<Ranked<P> & { at: number }>
+  readonly #newest: Top<Ranked<P>>
+  readonly #scanned: { part: P; matches: Uint8Array }[] = []
+  #scratch = new Uint8Array(0)
+  #texts = 0
+  #textTerms = 0
+
+  constructor(query: Query) {
+    this.#query = query
+    this.#numbers = new Map([...query.terms.keys()].map((term, number) => [term, number]))
+    for (const term of query.terms.keys()) this.#filter[term & 0xffff] = 1
+    this.#frequencies = new Int32Array(query.terms.size)
+    this.#lastItems = new Int32Array(query.terms.size)
+    this.#near = new Top(Math.max(CANDIDATES, query.depth))
+    this.#newest = new Top(query.depth)
+  }
+
+  scan(part: P): void {
+    const { segment, columns } = part
+    const most = columns.terms.length + segment.layout.rows
+    if (this.#scratch.length < most) this.#scratch = new Uint8Array(2 * most)
+    let [row, slot, length] = [0, 0, 0]
+    for (const item of segment.items) {
+      const sight = segment.dead.size > 0 && segment.dead.has(item) ? 'none' : part.sightOf(item)
+      if (sight === 'none') this.#scratch[length++] = HIDDEN
+      else {
+        this.counts.searched += 1
+        if (item.skipped !== null) this.counts.skipped += 1
+        if (this.#numbers.size === 0) this.#list(part, item, sight)
+        else length = this.#scanTerms(columns, row, item.passages, sight, length)
+        if (sight !== (item.passages > 0 ? 'label' : 'text')) this.#scanVectors(part, item, slot)
+      }
+      row += 1 + item.passages
+      slot += slotsOf(item)
+    }
+    this.#scanned.push({ part, matches: this.#scratch.slice(0, length) })
+  }
+
+  async result(slice: Slice): Promise<Ranked<P>[]> {
+    if (this.#numbers.size === 0) return this.#newest.best().map((ranked) => ({ ...ranked, score: 0 }))
+    const { searched } = this.counts
+    const weights = Float64Array.from(this.#query.terms.values(), (weight, number) => {
+      const frequency = this.#frequencies[number]!
+      return weight * Math.log(1 + (searched - frequency + 0.5) / (frequency + 0.5))
+    })
+    const top = new Top<Ranked<P>>(Math.max(CANDIDATES, this.#query.depth))
+    for (const { part, matches } of this.#scanned) {
+      this.#score(part, matches, weights, top)
+      await slice()
+    }
+    return this.#fused(top.best())
+  }
+
+  #list(part: P, item: Item, sight: Sight): void {
+    const score = sight === 'all' || sight === 'label' ? item.time : 0
+    if (score >= this.#newest.least)
+      this.#newest.add({ part, item, row: Math.min(1, item.passages), score, matched: [] })
+  }
+
+  #scanTerms({ terms, termBounds }: Columns, first: number, passages: number, sight: Sight, from: number): number {
+    const filter = this.#filter
+    const matches = this.#scratch
+    const serial = this.counts.searched
+    let length = from
+    for (let row = first; row <= first + passages; row++) {
+      const end = sight === (row === first ? 'text' : 'label') ? 0 : termBounds[row + 1]!
+      for (let at = termBounds[row]!; at < end; at++) {
+        if (filter[terms[at]! & 0xffff] === 0) continue
+        const number = this.#numbers.get(terms[at]!)
+        if (number === undefined) continue
+        matches[length++] = number
+        if (this.#lastItems[number] !== serial) this.#frequencies[number]! += 1
+        this.#lastItems[number] = serial
+      }
+      matches[length++] = END_OF_ROW
+    }
+    if (passages === 0 || sight === 'label') return length
+    this.#texts += 1
+    this.#textTerms += termBounds[first + passages + 1]! - termBounds[first + 1]!
+    return length
+  }
+
+  #scanVectors(part: P, item: Item, first: number): void {
+    const { meaning } = this.#query
+    if (meaning === undefined) return
+    const { model, stride } = part.segment.layout
+    const { vectors } = part.columns
+    if (model !== meaning.model || stride !== meaning.probe.stride) return void this.unembedded.add(part)
+    for (let slot = 0; slot < slotsOf(item); slot++) {
+      const at = stride * (first + slot)
+      if (!hasVector(vectors, at)) return void this.unembedded.add(part)
+      const score = meaning.probe.estimate(vectors, at)
+      if (score >= this.#near.least)
+        this.#near.add({ part, item, row: Math.min(slot + 1, item.passages), score, matched: ['meaning'], at })
+    }
+  }
+
+  #score(part: P, matches: Uint8Array, weights: Float64Array, top: Top<Ranked<P>>): void {
+    const { termBounds } = part.columns
+    const averageTerms = this.#textTerms / this.#texts || 1
+    const counts = new Float64Array(weights.length)
+    const lastRows = new Int32Array(weights.length).fill(-1)
+    const found = new Uint8Array(weights.length)
+    let [at, next] = [0, 0]
+    for (const item of part.segment.items) {
+      const first = next
+      next += 1 + item.passages
+      if (matches[at] === HIDDEN && ++at > 0) continue
+      const textWeight = 1 / (1 - B + (B * (termBounds[next]! - termBounds[first + 1]!)) / averageTerms)
+      const isNamed = matches[at] !== END_OF_ROW
+      let distinct = 0
+      let bestRow = Math.min(1, item.passages)
+      let bestWorth = 0
+      for (let row = first; row < next; row++, at++) {
+        let worth = 0
+        for (; matches[at] !== END_OF_ROW; at++) {
+          const number = matches[at]!
+          if (counts[number] === 0) found[distinct++] = number
+          counts[number]! += row === first ? LABEL_WEIGHT : textWeight
+          if (lastRows[number] !== row) worth += weights[number]!
+          lastRows[number] = row
+        }
+        if (row === first || worth <= bestWorth) continue
+        bestRow = row - first
+        bestWorth = worth
+      }
+      let score = 0
+      for (let i = 0; i < distinct; i++) {
+        const count = counts[found[i]!]!
+        score += (weights[found[i]!]! * count * (K1 + 1)) / (count + K1)
+        counts[found[i]!] = 0
+      }
+      if (item.kind === 'event') score *= EVENT_WEIGHT
+      if (distinct === 0 || score < top.least) continue
+      const matched: Ranked<P>['matched'] = bestWorth === 0 ? ['name'] : isNamed ? ['name', 'text'] : ['text']
+      top.add({ part, item, row: bestRow, score, matched })
+    }
+  }
+
+  /** Words and meaning count half each, relative to their best match. An item without vectors has only its words. */
+  #fused(byWords: Ranked<P>[]): Ranked<P>[] {
+    const bestWords = byWords[0]?.score ?? 1
+    const fused = new Map(byWords.map((ranked) => [ranked.item, { ...ranked, score: ranked.score / bestWords }]))
+    const { meaning } = this.#query
+    if (meaning === undefined) return [...fused.values()]
+    const near = this.#near.best()
+    for (const ranked of near) ranked.score = meaning.probe.cosine(ranked.part.columns.vectors, ranked.at)
+    near.sort(byRank)
+    const floor = Math.max(MIN_COSINE, near.length < CANDIDATES ? 0 : near.at(-1)!.score)
+    const range = Math.max(MIN_COSINE_RANGE, (near[0]?.score ?? 0) - floor)
+    const closest = new Map(near.toReversed().map((ranked) => [ranked.item, ranked]))
+    for (const ranked of fused.values())
+      if (closest.has(ranked.item) || ranked.item.kind === 'event' || !this.#lacksVectors(ranked)) ranked.score /= 2
+    for (const { part, item, row, score: cosine } of closest.values()) {
+      if (cosine <= floor) continue
+      const ranked = fused.get(item) ?? { part, item, row, score: 0, matched: [] }
+      if (!ranked.matched.includes('text')) ranked.row = row
+      ranked.score += (cosine - floor) / range / 2
+      ranked.matched.push('meaning')
+      fused.set(item, ranked)
+    }
+    return [...fused.values()].sort(byRank)
+  }
+
+  #lacksVectors({ part, item }: Ranked<P>): boolean {
+    if (!this.unembedded.has(part)) return false
+    const { items, layout } = part.segment
+    let slot = slotsOf(item) - 1
+    for (let at = 0; items[at] !== item; at++) slot += slotsOf(items[at]!)
+    return layout.model !== this.#query.meaning?.model || !hasVector(part.columns.vectors, layout.stride * slot)
+  }
+}

@@ -1,0 +1,179 @@
+import { CID } from 'multiformats/cid'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Caller } from '../../../base/http/caller.ts'
+import { ALL_RESOURCES, type Resource } from '../../../base/http/rights.ts'
+import type { Shelf } from '../store/shelf.ts'
+import type { Catalog, Pinned } from './catalog.ts'
+import { PinReader } from './pin-reader.ts'
+import { put, stampOf, type Door, type Source, type Work } from './source.ts'
+
+/** A pin of which a part could not be fetched is read again after this time, or when this node has pinned it. */
+const RETRY_MS = 600_000
+const NAMES = { kind: 'names', id: 'names', name: 'Names' } as const
+const GLYPHS = { kind: 'glyphs', id: 'glyphs', name: 'Glyphs' } as const
+
+const may = (caller: Caller, action: string, resource: Resource): boolean => caller.may?.(action, resource) ?? true
+const below = (top: string, path: string): string => (path === '' ? top : `${top}/${path}`)
+
+/** The pins, glyphs and names of the cell. A group is the CID of a pin, or `@NAME`. */
+export class PinSource implements Source {
+  readonly embedding = 'anywhere'
+  readonly shelf: Shelf
+  readonly #node: NodeContext
+  readonly #catalog: Catalog
+  readonly #fetches: boolean
+  /** The groups that found no room, and those with unavailable blocks, by the time of their next attempt. */
+  readonly #crowdedOut = new Set<string>()
+  readonly #retries = new Map<string, number>()
+  /** The groups that the running update has yet to finish. */
+  #working = new Set<string>()
+  #losses = -1
+
+  constructor(node: NodeContext, shelf: Shelf, catalog: Catalog, fetches: boolean) {
+    this.#node = node
+    this.shelf = shelf
+    this.#catalog = catalog
+    this.#fetches = fetches
+  }
+
+  get isFull(): boolean {
+    return this.#crowdedOut.size > 0 || this.#catalog.isCut
+  }
+
+  get problem(): string | undefined {
+    return this.#catalog.problem
+  }
+
+  async look(occasion: 'timer' | 'search' | 'wait', signal: AbortSignal): Promise<void> {
+    const { changed, pins, names } = this.#catalog
+    await this.#catalog.refresh(occasion, signal)
+    for (const [cid, at] of this.#retries) {
+      if (at > performance.now() && occasion !== 'wait') continue
+      this.#retries.delete(cid)
+      changed.add(cid)
+    }
+    if (this.#losses === this.shelf.losses || !this.#catalog.isWhole) return
+    this.#losses = this.shelf.losses
+    for (const group of [...this.shelf.groups.keys(), ...pins.keys()]) changed.add(group)
+    for (const name of names.keys()) changed.add(`@${name}`)
+  }
+
+  isDue(caller?: Caller): boolean {
+    const due = [this.#catalog.changed, this.#working]
+    if (caller !== undefined && !this.#catalog.isWhole && this.problem === undefined) return true
+    if (caller?.may === undefined) return due.some(({ size }) => size > 0)
+    const isKnown = (group: string) => this.doorsOf(caller, group).some(({ allows }) => allows === undefined)
+    return due.some((groups) => groups.values().some(isKnown))
+  }
+
+  async update(work: Work): Promise<void> {
+    const { changed, pins, names } = this.#catalog
+    const slots = this.shelf.slots
+    const groups = (this.#working = new Set(changed))
+    changed.clear()
+    try {
+      for (const group of groups) {
+        if (group.startsWith('@') ? names.has(group.slice(1)) : pins.has(group)) continue
+        this.shelf.removeGroup(group)
+        for (const some of [groups, this.#crowdedOut, this.#retries]) some.delete(group)
+      }
+      if (this.shelf.slots < slots) for (const group of this.#crowdedOut) groups.add(group)
+      await this.shelf.flush(work.slice)
+      await this.#indexAll(groups, work)
+    } finally {
+      for (const group of groups) changed.add(group)
+      groups.clear()
+    }
+  }
+
+  /** Content that must be fetched comes last, and gives way to later changes. */
+  async #indexAll(groups: Set<string>, work: Work): Promise<void> {
+    const done: string[] = []
+    const remote: string[] = []
+    for (const group of groups) {
+      const isHere = group.startsWith('@') || (await this.#node.content.has(CID.parse(group)))
+      if (isHere) await this.#index(group, work)
+      ;(isHere ? done : remote).push(group)
+    }
+    for (const group of remote) {
+      await this.shelf.flush(work.slice)
+      for (const finished of done.splice(0)) groups.delete(finished)
+      await this.#index(group, work)
+      done.push(group)
+      if (this.#catalog.changed.size > 0) break
+    }
+    await this.shelf.flush(work.slice)
+    for (const finished of done) groups.delete(finished)
+  }
+
+  async #index(group: string, work: Work): Promise<void> {
+    const pin = this.#catalog.pins.get(group)
+    const fits = await (pin === undefined ? this.#indexName(group, work) : this.#indexPin(group, pin, work))
+    if (fits) this.#crowdedOut.delete(group)
+    else this.#crowdedOut.add(group)
+    await work.slice()
+  }
+
+  async #indexName(group: string, work: Work): Promise<boolean> {
+    const name = group.slice(1)
+    const value = this.#catalog.names.get(name)
+    if (value === undefined || this.shelf.get(group, '')?.stamp === stampOf(value.cid)) return true
+    const facts = { group, path: '', kind: 'name', stamp: stampOf(value.cid), size: null } as const
+    return put(this.shelf, { ...facts, ...value, name, label: name }, work)
+  }
+
+  async #indexPin(cid: string, pin: Pinned, work: Work): Promise<boolean> {
+    const { shelf } = this
+    const facts = stampOf(JSON.stringify([pin, work.maxFileBytes]))
+    // The top's stamp counts the items below it, so that a lost segment or a kill cannot leave a gap.
+    const stampNow = (): string => `${facts} ${(shelf.groups.get(cid)?.size ?? 0) - Number(!!shelf.get(cid, ''))}`
+    if (shelf.get(cid, '')?.stamp === stampNow()) return true
+    for (const item of shelf.groups.get(cid)?.values() ?? [])
+      if (item.path !== '' && (item.time !== pin.time || pin.sort !== 'content')) shelf.remove(item)
+    const isIndexed = (path: string): boolean => {
+      const item = shelf.get(cid, path)
+      return item?.kind === 'file' && item.skipped !== 'unavailable' && item.skipped !== 'huge'
+    }
+    const reader = new PinReader(cid, pin, this.#node.content, { ...work, fetches: this.#fetches })
+    for await (const draft of reader.drafts(isIndexed)) {
+      if (!this.#catalog.pins.has(cid)) return true
+      const isKnown =
+        draft.path !== '' && draft.kind === 'directory' && shelf.get(cid, draft.path)?.kind === 'directory'
+      if (isKnown && shelf.get(cid, draft.path)!.skipped === (draft.skipped ?? null)) continue
+      const stamp = draft.path === '' && !reader.isPartial ? stampNow() : draft.stamp
+      if (!(await put(shelf, { ...draft, stamp }, work))) return false
+    }
+    if (reader.isPartial) this.#retries.set(cid, performance.now() + RETRY_MS)
+    return true
+  }
+
+  /** A token finds only what it could find and read without a search, because a CID is as good as the content. */
+  doorsOf(caller: Caller, group: string): Door[] {
+    if (group.startsWith('@')) {
+      const name = group.slice(1)
+      return this.#catalog.names.has(name) && may(caller, 'name.read', name) ? [{ address: group, place: NAMES }] : []
+    }
+    const pin = this.#catalog.pins.get(group)
+    if (pin === undefined) return []
+    if (pin.sort === 'glyph') return may(caller, 'glyph.read', ALL_RESOURCES) ? [{ address: group, place: GLYPHS }] : []
+    const hidesLabel = !may(caller, 'pin.read', ALL_RESOURCES)
+    const doorAt = (address: string, name: string, needs: [action: string, top: string][]): Door => {
+      const isWhole = needs.every(([action, top]) => may(caller, action, { prefix: `${top}/` }))
+      const allows = (path: string): boolean =>
+        isWhole || needs.every(([action, top]) => may(caller, action, below(top, path)))
+      return { address, place: { kind: 'pin', id: address, name }, hidesLabel, allows: isWhole ? undefined : allows }
+    }
+    const names = this.#catalog.namesByCid.get(group) ?? []
+    const doors = names.map((name) =>
+      doorAt(`@${name}`, name, [
+        ['content.read', `@${name}`],
+        ['name.read', name],
+      ]),
+    )
+    const byCid = doorAt(group, (hidesLabel ? '' : pin.name) || group, [['content.read', group]])
+    const isGrantedByCid = !may(caller, 'content.read', { prefix: group.slice(0, -1) })
+    // Where the policy closes a name, the CID must not open the same content.
+    const isClosed = names.some((name) => !may(caller, 'content.read', { prefix: `@${name}/` }))
+    return isGrantedByCid || (!hidesLabel && !isClosed) ? [...doors, byCid] : doors
+  }
+}

@@ -1,0 +1,123 @@
+/** Turns text into terms. A term is the 32-bit hash of a word, so the index needs no dictionary. */
+import { stem } from './stem.ts'
+
+const SCRIPTS = ['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'Khmer', 'Myanmar', 'Tibetan']
+const OF_SCRIPTS = `${SCRIPTS.map((script) => `\\p{sc=${script}}`).join('')}\\u30fc\\uff70\\uff9e\\uff9f`
+/** A character of a script that puts no spaces between its words, or that attaches particles to them. */
+export const UNSPACED = new RegExp(`[${OF_SCRIPTS}]`, 'u')
+const WORD = new RegExp(
+  `((?:[[${OF_SCRIPTS}]--\\p{P}]\\p{M}*)+)|[[\\p{L}\\p{N}]--[${OF_SCRIPTS}]][[\\p{L}\\p{N}\\p{M}\\u00ad]--[${OF_SCRIPTS}]]*|[\\p{S}--[\\p{ASCII}\\ufffd]]`,
+  'gv',
+)
+const ASCII_WORD = /[a-z0-9]+/gi
+const CHARACTER = /.[\p{M}\uff9e\uff9f\u1160-\u11ff]*/gu
+/** Accents, the optional vowel signs of Hebrew and Arabic, and the soft hyphen. */
+const IGNORED = /[\u0300-\u036f]|[\u0591-\u05c7]|[\u064b-\u065f]|\u00ad/g
+const LETTERS: Readonly<Record<string, string>> = { ß: 'ss', ς: 'σ', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ı: 'i' }
+
+const MAX_CACHED = 20_000
+const MAX_QUERY_TERMS = 128
+const [MIN_PREFIX, MAX_PREFIX] = [3, 12]
+/** The beginning of a word in a name counts less than the word. */
+const PREFIX_WEIGHT = 0.3
+
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let i = 0; i < text.length; i++) {
+    hash = Math.imul(hash ^ text.charCodeAt(i), 0x9e3779b1)
+    hash ^= hash >>> 15
+  }
+  return hash
+}
+
+const fold = (word: string): string =>
+  word
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(IGNORED, '')
+    .replace(/[ßςæœøłđı]/g, (letter) => LETTERS[letter]!)
+
+const known = new Map<string, number>()
+
+function termOf(word: string): number {
+  let term = known.get(word)
+  if (term !== undefined) return term
+  if (known.size >= MAX_CACHED) known.clear()
+  term = hashOf(stem(fold(word)))
+  // A slice would keep the whole text of its file in memory.
+  known.set(Buffer.from(word).toString(), term)
+  return term
+}
+
+/** English words that say nothing about a topic. They count only in a query that has no others. */
+const STOP = new Set(
+  (
+    'a about also am an and any are as at be been but by can could did do does for from had has have he her his how i if in ' +
+    'into is it its me my no not of on or our s she should so some such t than that the their them then there these they this ' +
+    'those to was we were what when where which who whom why will with would you your'
+  )
+    .split(' ')
+    .map((word) => hashOf(word)),
+)
+
+/** `part` marks a single character of a longer run in a script without spaces. */
+type Visit = (term: number, start: number, end: number, sort: 'word' | 'stop' | 'part') => void
+
+/** Scripts without spaces give each character and each pair of characters, which needs no dictionary of the language. */
+function visitRun(run: string, offset: number, visit: Visit): void {
+  const characters = [...run.matchAll(CHARACTER)]
+  for (const [at, { 0: character, index }] of characters.entries()) {
+    const start = offset + index
+    visit(termOf(character), start, start + character.length, characters.length > 1 ? 'part' : 'word')
+    const pair = character + (characters[at + 1]?.[0] ?? '')
+    if (pair !== character) visit(hashOf(pair.normalize('NFKD')), start, start + pair.length, 'word')
+  }
+}
+
+export function visitTerms(text: string, visit: Visit): void {
+  for (const { 0: word, 1: run, index } of text.matchAll(/[^ -~]/.test(text) ? WORD : ASCII_WORD)) {
+    if (run !== undefined) visitRun(run, index, visit)
+    else {
+      const isStop = word.length <= 6 && STOP.has(hashOf(word.toLowerCase()))
+      visit(termOf(word), index, index + word.length, isStop ? 'stop' : 'word')
+    }
+  }
+}
+
+/** A stop word is kept only once, which saves a third of the index. */
+export function termsOfText(text: string): Int32Array {
+  const terms: number[] = []
+  const stops = new Set<number>()
+  visitTerms(text, (term, _start, _end, sort) => void (sort === 'stop' ? stops.add(term) : terms.push(term)))
+  return Int32Array.from([...terms, ...stops])
+}
+
+const wholeTerm = (name: string): number => hashOf(`=${fold(name)}`)
+const prefixTerm = (folded: string): number => hashOf(`^${folded}`)
+
+/** Adds the whole name, the parts of words such as `taxReturn2024`, and the beginnings of the name's words. */
+export function termsOfLabel(label: string, name: string): Int32Array {
+  const parted = name.replace(/(?<=\p{Ll})(?=\p{Lu})|(?<=\p{L})(?=\d)|(?<=\d)(?=\p{L})/gu, ' ')
+  const isReadable = !/[a-z\d]{32}/i.test(name)
+  const terms = new Set([...termsOfText(isReadable ? `${label} ${parted}` : label), wholeTerm(name)])
+  for (const [word] of fold(name).matchAll(/[\p{L}\p{N}]+/gu))
+    for (let length = MIN_PREFIX; length < word.length && length <= MAX_PREFIX; length++)
+      terms.add(prefixTerm(word.slice(0, length)))
+  return Int32Array.from(terms)
+}
+
+/** @returns the weight of each term; no character of a query has a special meaning */
+export function termsOfQuery(query: string): Map<number, number> {
+  const words = new Map<number, number>()
+  const stops = new Map<number, number>()
+  const prefixes = new Map<number, number>()
+  visitTerms(query, (term, start, end, sort) => {
+    if (sort === 'stop') stops.set(term, 1)
+    if (sort !== 'word') return
+    words.set(term, 1)
+    prefixes.set(prefixTerm(fold(query.slice(start, end))), PREFIX_WEIGHT)
+  })
+  const names = [query.trim(), ...query.split(/[\s/]+/).filter((part) => /.\.\w/.test(part))]
+  const all = [...names.map((name) => [wholeTerm(name), 1] as const), ...(words.size > 0 ? words : stops), ...prefixes]
+  return new Map(all.slice(0, MAX_QUERY_TERMS))
+}

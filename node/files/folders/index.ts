@@ -1,0 +1,3 @@
+// What other features may import from this one.
+export type { FolderContents } from './device/contents.ts'
+export { folders } from './feature.ts'

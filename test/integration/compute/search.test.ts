@@ -1,0 +1,125 @@
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { expect } from 'chai'
+import { RealCell } from '../../helpers/cell.ts'
+import { ROOT } from '../../helpers/kairos.ts'
+import { eventually } from '../../helpers/processes.ts'
+
+// test/unit/compute/search has the encodings, the ranking and the files of the index.
+describe('search on a node', () => {
+  let cell: RealCell
+  const path = (...names: string[]) => cell.stage.path(...names)
+  const did = async (...args: string[]) => (await cell.stage.did('a', args)).trim()
+  const search = (...args: string[]) => cell.stage.json('a', ['search', '--wait', ...args])
+  const found = async (...args: string[]) => (await search(...args)).hits.map(({ address }) => address)
+  const token = (name: string, ...rights: string[]) =>
+    did('token', 'create', name, '-q', ...['search.read', ...rights].flatMap((right) => ['--allow', right]))
+  async function directory(name: string, files: Record<string, string | Buffer>) {
+    for (const [file, content] of Object.entries(files)) {
+      await mkdir(dirname(path(name, file)), { recursive: true })
+      await writeFile(path(name, file), content)
+    }
+    return path(name)
+  }
+  const pin = async (name: string, files: Record<string, string | Buffer>) =>
+    (await did('add', '-r', await directory(name, files), '--pin', '-q')).split('\n').at(-1)
+  const filesWith = (word: string, ...below: string[]) =>
+    globSync(path('a', ...below, '**')).filter((file) => statSync(file).isFile() && readFileSync(file).includes(word))
+
+  let manual: string
+  before(async () => {
+    cell = await RealCell.of(1, { env: { KAIROS_SEARCH_MAX_FILE_BYTES: '10000' } })
+    manual = await pin('manual', {
+      'ops/recovery.md':
+        '# Recovery\n\nA **backup** is restored into an [empty directory](https://example.org/hidden).',
+      'index.html': '<html><script>backup()</script><p>Gr&uuml;&szlig;e aus K&ouml;ln</p></html>',
+      'wide.txt': Buffer.from('\ufeff東京の天気は晴れです', 'utf16le'),
+      'holiday.raw': Buffer.of(0, 1, 2, 3, 255),
+      'long.txt': 'backup '.repeat(2000),
+    })
+  })
+  after(() => cell?.close())
+
+  it('writes nothing before the first search, which then finds files, names, glyphs and events', async () => {
+    await did('name', 'set', 'handbook', manual)
+    await did('glyph', 'add', join(ROOT, 'bootstrap/glyphs/box.md'))
+    expect(await did('search', '--status')).to.include('no search index')
+    expect(existsSync(path('a', 'search'))).to.equal(false)
+    const answer = await search('how do I restore a backup', '--kind', 'file', '--from', '30d')
+    expect(answer).to.include({ searched: 5, skipped: 2, complete: true, meaning: false })
+    expect(answer.notice).to.include('kairos model pull')
+    expect(answer.hits).to.have.length(1)
+    expect(answer.hits[0]).to.deep.include({
+      address: '@handbook/ops/recovery.md',
+      snippet: 'Recovery A backup is restored into an empty directory.',
+      matched: ['text'],
+    })
+    expect(await found('grusse koln')).to.deep.equal(['@handbook/index.html'])
+    expect(await found('天気')).to.deep.equal(['@handbook/wide.txt'])
+    expect(await found('holi')).to.deep.equal(['@handbook/holiday.raw'])
+    expect(await found('" OR * NEAR( wide.txt', '-n', '1')).to.deep.equal(['@handbook/wide.txt'])
+    expect(await found('recovery', '--within', `${manual}/ops`)).to.deep.equal([`${manual}/ops/recovery.md`])
+    expect((await search('handbook')).hits.map(({ kind }) => kind)).to.include.members(['name', 'event'])
+    expect((await search('box', '--kind', 'glyph')).hits).to.have.length(1)
+    expect((await search('--status')).skipped).to.include({ binary: 1, huge: 1 })
+  })
+
+  it('gives a token with a prefix the same answer whatever else there is', async () => {
+    const reader = await token('reader', 'content.read:@handbook/ops/', 'name.read:handbook')
+    const ask = () => search('backup directory payroll', '--token', reader)
+    const before = await ask()
+    expect(before).to.include({ searched: 1, skipped: 0 })
+    expect(before.hits.map(({ address }) => address)).to.deep.equal(['@handbook/ops/recovery.md'])
+    const secret = await pin('secret', { 'a.txt': 'payroll backup backup', 'b.txt': 'backup', 'c.bin': 'x' })
+    expect(await found('payroll')).to.deep.equal([`${secret}/a.txt`])
+    expect(await ask()).to.deep.equal(before)
+    expect(await found('payroll', '--token', await token('blind', 'content.read'))).to.deep.equal([])
+    expect(await found('payroll', '--token', await token('told', `content.read:${secret}`))).to.have.length(1)
+
+    const wide = await token('wide', 'content.read', 'name.read', 'pin.read')
+    await did('name', 'set', 'hr', secret)
+    expect(await found('payroll', '--token', wide)).to.deep.equal(['@hr/a.txt'])
+    await writeFile(path('rules'), 'forbid (principal, action == Action::"content.read", resource == Area::"@hr");')
+    await did('policy', 'set', path('rules'))
+    expect(await found('payroll', '--token', wide)).to.deep.equal([])
+    expect(await found('restored', '--token', wide)).to.have.length(1)
+
+    await did('pin', 'rm', secret)
+    expect(await found('payroll')).to.deep.equal([])
+    expect(filesWith('payroll', 'search')).to.deep.equal([])
+  })
+
+  it('searches a private folder with its right, follows its files, and erases its index with it', async () => {
+    await did('folder', 'add', await directory('diary', { 'may.txt': 'We saw a kingfisher.', 'june.txt': 'A heron.' }))
+    expect(await found('kingfishers')).to.deep.equal(['folder:diary/may.txt'])
+    expect(await found('kingfisher', '--token', await token('own', 'folder.read:diary'))).to.have.length(1)
+    const others = await token('others', 'folder.read:work', 'content.read', 'pin.read', 'journal.read')
+    expect(await found('kingfisher may.txt', '--within', 'folder:diary', '--token', others)).to.deep.equal([])
+    await did('backup', '--secrets', '--content', '-o', path('whole.backup'))
+    expect(readFileSync(path('whole.backup')).includes('kingfisher')).to.equal(false)
+    expect(filesWith('kingfisher')).to.deep.equal(filesWith('kingfisher', 'folders')).and.have.length(1)
+
+    await did('folder', 'pause', 'diary')
+    await writeFile(path('diary', 'may.txt'), 'We saw an otter.')
+    await rm(path('diary', 'june.txt'))
+    expect(await found('kingfisher heron')).to.deep.equal([])
+    expect(await found('otter')).to.deep.equal(['folder:diary/may.txt'])
+    await did('folder', 'rm', 'diary')
+    expect(filesWith('otter')).to.deep.equal([])
+    expect(await found('otter')).to.deep.equal([])
+  })
+
+  it('builds the index again after it was deleted or damaged', async () => {
+    expect((await search('--delete-index')).freedBytes).to.be.above(0)
+    expect(existsSync(path('a', 'search'))).to.equal(false)
+    await eventually('a new index', async () => (await cell.stage.json('a', ['search', 'restored'])).hits.length === 1)
+    await search('restored')
+    await cell.end('a')
+    for (const file of globSync(path('a', 'search', 'pins', '*')))
+      await writeFile(file, readFileSync(file).subarray(0, -900))
+    await cell.run('a')
+    expect(await found('restored')).to.deep.equal(['@handbook/ops/recovery.md'])
+    expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.match(/search .*only by name/)
+  })
+})
