@@ -43,13 +43,14 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   models: async () => (await import('./models.ts')).benchModels,
   watch: async () => (await import('./watch.ts')).benchWatch,
   learn: async () => (await import('./learn.ts')).benchLearn,
+  search: async () => (await import('./search.ts')).benchSearch,
   page: async () => (await import('./page.ts')).benchPage,
 }
 /** Groups that run whenever another one is named. */
 const COMPANIONS: Record<string, string> = { content: 'pins', state: 'disk' }
 const RESULTS = new URL('./RESULTS.md', import.meta.url)
 /** The time limit of one group. Writing gigabytes and watching idle nodes take longer than the others need. */
-const longestMs = (name: string) => (name === 'disk' || name === 'idle' ? 3_600_000 : 900_000)
+const longestMs = (name: string) => (['disk', 'idle', 'search'].includes(name) ? 3_600_000 : 900_000)
 
 type Measured = Record<string, Report | { error: string }>
 

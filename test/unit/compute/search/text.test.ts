@@ -1,0 +1,104 @@
+import { expect } from 'chai'
+import { decode } from '../../../../node/compute/search/text/decode.ts'
+import { textOfHtml, textOfMarkdown } from '../../../../node/compute/search/text/markup.ts'
+import { oneLine, passagesOf, snippetOf } from '../../../../node/compute/search/text/passages.ts'
+import { stem } from '../../../../node/compute/search/text/stem.ts'
+import { termsOfLabel, termsOfQuery, termsOfText } from '../../../../node/compute/search/text/terms.ts'
+
+const finds = (query: string, terms: Int32Array) => terms.some((term) => termsOfQuery(query).has(term))
+const read = (pieces: Iterable<string>) => oneLine([...pieces].join('')).trim()
+
+describe('the text that search indexes', () => {
+  const TEXT = 'Grüße aus Köln, à bientôt.\n'
+  const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+  const utf32 = (text: string) => Buffer.from(Uint32Array.from(text, (letter) => letter.codePointAt(0)).buffer)
+
+  it('is decoded from UTF-8, UTF-16, UTF-32 and Latin-1, with and without a byte order mark', () => {
+    const marked = `\ufeff${TEXT}`
+    const files = [TEXT, marked].flatMap((text) => [Buffer.from(text), utf16(text), utf16(text).swap16()])
+    for (const bytes of [...files, utf32(marked), utf32(marked).swap32(), Buffer.from(TEXT, 'latin1')])
+      expect(decode(bytes), bytes.toString('hex')).to.deep.equal({ text: TEXT })
+  })
+
+  it('follows the encoding that a page declares, and survives a damaged byte in UTF-8', () => {
+    const page = Buffer.concat([Buffer.from('<meta charset="shift_jis">'), Buffer.from('938c8b9e', 'hex')])
+    expect(decode(page).text).to.include('東京')
+    expect(decode(Buffer.concat([Buffer.from(TEXT), Buffer.of(0xff)])).text).to.include('Köln')
+  })
+
+  it('is not taken from binary or broken files', () => {
+    const numbers = Buffer.from(Uint16Array.from({ length: 999 }, (_, at) => at % 40).buffer)
+    for (const bytes of [Buffer.alloc(64), Buffer.from('%PDF-1.7 text'), Buffer.from('\x7fELF\x02\x01\x01\0\0'), numbers])
+      expect(decode(bytes)).to.deep.equal({ skipped: 'binary' })
+    for (const hex of ['fffe410000d84100', 'fffe0000ffffffff'])
+      expect(decode(Buffer.from(hex, 'hex'))).to.deep.equal({ skipped: 'malformed' })
+  })
+
+  it('is what a reader sees of HTML and Markdown', () => {
+    const html =
+      '<!doctype html><title>A &amp; B</title><STYLE>p{}</STYLE><!-- <p>no</p> --><p class="a>b">un<b>broken</b></p>' +
+      '<script>if (a < b) "</p>"</script>1 < 2<img alt="caf&eacute;"><li>&#x41;&#66;&#99999999;&constructor'
+    expect(read(textOfHtml(html))).to.equal('A & B unbroken 1 < 2 café AB &constructor')
+    expect(read(textOfMarkdown('# Title\n- a [link](http://x.y/z) and `Map<K>`\n```sh\nls\n```'))).to.equal(
+      'Title a link and Map<K> ls',
+    )
+  })
+
+  it('is read to its end however broken the markup is', () => {
+    for (const piece of ['<', '<a ', '<!--', '<a b="', '<script>', '[', '[a](', '&', '<img alt="a">', '- '])
+      for (const reader of [textOfHtml, textOfMarkdown])
+        expect(read(reader(`start ${piece.repeat(30_000)}`)), piece).to.match(/^start/)
+  })
+
+  it('is cut into bounded passages that lose no word', () => {
+    const words = Array.from({ length: 1000 }, (_, at) => `w${at}${at % 17 === 0 ? '.' : ''}`)
+    const passages = [...passagesOf(words.join(' '))]
+    expect(passages.join(' ')).to.equal(words.join(' '))
+    expect(Math.max(...passages.map((passage) => passage.split(' ').length))).to.be.at.most(128)
+    for (const text of ['x'.repeat(5000), '東'.repeat(5000), '😀'.repeat(5000), `${'𠮷'.repeat(999)}a`.repeat(3)])
+      expect([...passagesOf(text)].every((passage) => passage.length <= 1000 && passage.isWellFormed())).to.equal(true)
+  })
+
+  it('matches across case, accents, endings and scripts without spaces', () => {
+    const pairs = [
+      ['restoring', 'It was RESTORED.'],
+      ['strasse cafe', 'Straße'],
+      ['cafe', 'cafe\u0301s'],
+      ['москва', 'МОСКВА'],
+      ['天気', '東京の天気は晴れ'],
+      ['猫', '我的猫很好'],
+      ['kairos', '使用Kairos搜索'],
+      ['データ', 'ﾃﾞｰﾀを保存'],
+      ['ภาษา', 'ฉันรักภาษาไทย'],
+      ['서울', '서울에서'],
+      ['हिन्दी', 'यह हिन्दी है'],
+      ['∞', 'the sign ∞'],
+      ['to be', 'to be or not'],
+    ]
+    for (const [query, text] of pairs) expect(finds(query, termsOfText(text)), query).to.equal(true)
+    for (const [query, text] of [
+      ['京都', '東京の都市'],
+      ['the cat', 'the dog'],
+      ['"(*:^', 'a "(*:^'],
+    ])
+      expect(finds(query, termsOfText(text)), query).to.equal(false)
+  })
+
+  it('matches the parts and beginnings of a name', () => {
+    for (const query of ['return', '2024', 'taxr', 'papers', 'taxReturn2024.pdf'])
+      expect(finds(query, termsOfLabel('papers/taxReturn2024.pdf', 'taxReturn2024.pdf')), query).to.equal(true)
+  })
+
+  it('has the stems of Porter’s paper', () => {
+    const stems = { caresses: 'caress', ponies: 'poni', agreed: 'agre', hopping: 'hop', filing: 'file', sky: 'sky' }
+    const longer = { relational: 'relat', generalizations: 'gener', oscillators: 'oscil', adoption: 'adopt' }
+    for (const [word, expected] of Object.entries({ ...stems, ...longer })) expect(stem(word)).to.equal(expected)
+  })
+
+  it('gives a snippet around the most words of the query, and marks them', () => {
+    const passage = `backup ${'filler '.repeat(60)}restore the backups now ${'filler '.repeat(60)}`
+    const { snippet, marks } = snippetOf(passage, termsOfQuery('restore a backup'))
+    expect(snippet).to.match(/^…filler .* filler…$/)
+    expect(marks.map(([start, end]) => snippet.slice(start, end))).to.deep.equal(['restore', 'backups'])
+  })
+})
