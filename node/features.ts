@@ -45,6 +45,7 @@ import { risks } from './ops/status/risks/feature.ts'
 import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/autoscale/feature.ts'
 import { schemas } from './state/schemas/feature.ts'
+import { search } from './compute/search/feature.ts'
 import { signals } from './sensing/signals/feature.ts'
 import { stable } from './ops/maintenance/feature.ts'
 import { status } from './ops/status/feature.ts'
@@ -94,6 +95,7 @@ export const FEATURES: readonly Feature[] = [
   practice,
   agents,
   functions,
+  search,
   chain,
   resolutions,
   coherence,

@@ -79,6 +79,7 @@ function joined(documents: Map<string, string>, queries: Map<string, string>, ju
 
 /** The normalised discounted cumulative gain of the first ten, with binary relevance. */
 export function ndcgAt10(found: readonly string[], relevant: ReadonlySet<string>): number {
-  const gainOf = (hits: boolean[]) => hits.slice(0, 10).reduce((sum, hit, at) => sum + Number(hit) / Math.log2(at + 2), 0)
+  const gainOf = (hits: boolean[]) =>
+    hits.slice(0, 10).reduce((sum, hit, at) => sum + Number(hit) / Math.log2(at + 2), 0)
   return gainOf(found.map((id) => relevant.has(id))) / gainOf(Array(relevant.size).fill(true))
 }

@@ -33,10 +33,16 @@ export async function benchSearch(): Promise<Report> {
   await inCell(3, { env }, async (cell) => {
     const node = await cell.leader()
     const files = Array.from({ length: Math.ceil(PASSAGES / PASSAGES_PER_FILE) }, (_, file) => file)
-    await pinAll(cell, node, files.values().map((file) => [`${file}`, prose(file, PASSAGES_PER_FILE * WORDS_PER_PASSAGE)]))
+    await pinAll(
+      cell,
+      node,
+      files.values().map((file) => [`${file}`, prose(file, PASSAGES_PER_FILE * WORDS_PER_PASSAGE)]),
+    )
     report.figures.push(...(await writing(cell, node)), ...(await querying(cell, node)))
   }).finally(engine.close)
-  report.remarks.push(`A stand-in makes the vectors of the timed queries, with ${DIMENSIONS} dimensions. Its time is included.`)
+  report.remarks.push(
+    `A stand-in makes the vectors of the timed queries, with ${DIMENSIONS} dimensions. Its time is included.`,
+  )
   return report
 }
 
@@ -61,7 +67,11 @@ async function scoring(cell: RealCell, folder: string, report: Report): Promise<
   // A name of letters and digits could match a word of a query.
   const nameOf = (at: number): string => `zz${at.toString(26).replace(/\d/g, (digit) => 'qrstuvwxyz'[digit])}`
   const idOf = new Map(ids.map((id, at) => [nameOf(at), id]))
-  await pinAll(cell, 'a', ids.values().map((id, at) => [nameOf(at), documents.get(id)]))
+  await pinAll(
+    cell,
+    'a',
+    ids.values().map((id, at) => [nameOf(at), documents.get(id)]),
+  )
   async function score(how: string, target: string, needsMeaning: boolean): Promise<void> {
     const { meaning, complete, notice } = await indexed(cell, 'a')
     if (meaning !== needsMeaning || !complete) throw new Error(notice ?? 'the index is not complete')
@@ -95,7 +105,8 @@ function randomOf(seed: number): () => number {
   }
 }
 
-const COMMON = 'the of and to a in that is for it as was with be by on not he this are or his from at which but have an'.split(' ')
+const COMMON =
+  'the of and to a in that is for it as was with be by on not he this are or his from at which but have an'.split(' ')
 
 /** Draws words by Zipf's law from a vocabulary of 200 000, whose commonest are those of English. */
 function prose(seed: number, words: number): string {
@@ -168,9 +179,19 @@ async function querying(cell: RealCell, node: string): Promise<Figure[]> {
   }
   const size = `${passages.toLocaleString('en').replaceAll(',', ' ')} passages`
   return [
-    { name: `search: p95 of a query by words and meaning in ${size}`, value: quantile(times, 0.95), unit: 'ms', target: '≤ 50' },
+    {
+      name: `search: p95 of a query by words and meaning in ${size}`,
+      value: quantile(times, 0.95),
+      unit: 'ms',
+      target: '≤ 50',
+    },
     { name: 'search: median of these queries', value: quantile(times, 0.5), unit: 'ms' },
-    { name: 'search: more memory after these queries', value: (await memoryMb()) - before, unit: 'MB', target: '≤ 100' },
+    {
+      name: 'search: more memory after these queries',
+      value: (await memoryMb()) - before,
+      unit: 'MB',
+      target: '≤ 100',
+    },
     { name: 'search: size of this index on the disk', value: bytes / 1e6, unit: 'MB' },
     { name: 'search: time to build it while a caller waits', value: seconds, unit: 's' },
   ]

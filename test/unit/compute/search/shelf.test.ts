@@ -35,7 +35,12 @@ describe('the search index', () => {
   async function ranked(shelf: Shelf, query: string, { sightOf = (_item) => 'all', meaning = undefined } = {}) {
     const ranking = new Ranking({ terms: termsOfQuery(query), depth: 10, meaning })
     for (const segment of shelf.segments) ranking.scan({ segment, columns: await segment.columns(), sightOf })
-    const hits = (await ranking.result(slice)).map(({ item, score, row, matched }) => ({ path: item.path, score, row, matched }))
+    const hits = (await ranking.result(slice)).map(({ item, score, row, matched }) => ({
+      path: item.path,
+      score,
+      row,
+      matched,
+    }))
     return { hits, ...ranking.counts }
   }
   const paths = async (...args: Parameters<typeof ranked>) => (await ranked(...args)).hits.map(({ path }) => path)
@@ -52,7 +57,10 @@ describe('the search index', () => {
     }
     const meaning = new Meaning({ load: async () => ({ embed }) }, undefined, undefined)
     meaning.model = { name: 'topics', id: 'topics' }
-    const indexer = new Indexer({ shelf, embedding, isDue: () => false }, { meaning, pace: new Pace(), engine: new Semaphore(1) })
+    const indexer = new Indexer(
+      { shelf, embedding, isDue: () => false },
+      { meaning, pace: new Pace(), engine: new Semaphore(1) },
+    )
     indexer.wake()
     await indexer.running
     expect([indexer.failure, indexer.unembeddable]).to.deep.equal([undefined, undefined])
@@ -75,7 +83,9 @@ describe('the search index', () => {
     await Promise.all([small, large].map((shelf) => embedded(shelf)))
     const sightOf = ({ path }) => (path in open ? 'all' : 'none')
     for (const options of [{}, byMeaning('cat')])
-      expect(await ranked(large, 'cat storm', { ...options, sightOf })).to.deep.equal(await ranked(small, 'cat storm', options))
+      expect(await ranked(large, 'cat storm', { ...options, sightOf })).to.deep.equal(
+        await ranked(small, 'cat storm', options),
+      )
   })
 
   it('matches neither a hidden name nor a hidden text', async () => {
@@ -100,7 +110,9 @@ describe('the search index', () => {
 
   it('embeds the text of a private folder only on this node', async () => {
     const calls = await embedded(await shelfOf('a', { diary: 'rain '.repeat(50), note: 'cat' }), 'here')
-    expect(calls.map(({ isLocal }) => isLocal)).to.include(true).and.not.include(false)
+    expect(calls.map(({ isLocal }) => isLocal))
+      .to.include(true)
+      .and.not.include(false)
   })
 
   it('keeps the cosine of packed vectors', () => {

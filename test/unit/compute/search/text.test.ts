@@ -28,7 +28,12 @@ describe('the text that search indexes', () => {
 
   it('is not taken from binary or broken files', () => {
     const numbers = Buffer.from(Uint16Array.from({ length: 999 }, (_, at) => at % 40).buffer)
-    for (const bytes of [Buffer.alloc(64), Buffer.from('%PDF-1.7 text'), Buffer.from('\x7fELF\x02\x01\x01\0\0'), numbers])
+    for (const bytes of [
+      Buffer.alloc(64),
+      Buffer.from('%PDF-1.7 text'),
+      Buffer.from('\x7fELF\x02\x01\x01\0\0'),
+      numbers,
+    ])
       expect(decode(bytes)).to.deep.equal({ skipped: 'binary' })
     for (const hex of ['fffe410000d84100', 'fffe0000ffffffff'])
       expect(decode(Buffer.from(hex, 'hex'))).to.deep.equal({ skipped: 'malformed' })
