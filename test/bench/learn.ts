@@ -1,9 +1,11 @@
 import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
+import { ENCRYPTING } from '../helpers/encrypted-predictions.ts'
 import { Operators } from '../helpers/operators.ts'
 import { LONG_WORK } from '../helpers/processes.ts'
 import type { Figure, Report } from './figure.ts'
+import { encryptedFigures } from './learn-encrypted.ts'
 
 const CELLS = ['alpha', 'beta', 'gamma', 'delta']
 const COLUMNS = Array.from({ length: 64 }, (_, n) => `p${n}`)
@@ -34,7 +36,7 @@ export async function benchLearn(): Promise<Report> {
   }
   try {
     await mesh.found(CELLS)
-    await Promise.all(CELLS.map((node) => mesh.runApart(node, { KAIROS_SIGNAL_SOURCE: 'none' })))
+    await Promise.all(CELLS.map((node) => mesh.runApart(node, { KAIROS_SIGNAL_SOURCE: 'none', ...ENCRYPTING })))
     await mesh.reach(1, CELLS)
     const split = Math.floor(0.9 * rows.length)
     for (const [n, node] of CELLS.entries()) {
@@ -46,8 +48,10 @@ export async function benchLearn(): Promise<Report> {
     }
     const [figures, test] = [[] as Figure[], await file('test.csv', rows.slice(split))]
     for (const plan of PLANS) figures.push(...(await train(mesh, plan, test)))
+    figures.push(...(await encryptedFigures(mesh, 'plain', test, DIGITS.scale)))
     const remarks = [
       'The data are scikit-learn’s digits, with the last tenth for testing. Each operator has other classes.',
+      'The encrypted round trip begins when both sides have loaded SEAL. The whole command includes the loading.',
     ]
     if (!figures.some(({ name }) => name.includes('dp-accounting')))
       remarks.push('ε was not compared: `python3` lacks dp-accounting.')

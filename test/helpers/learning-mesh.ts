@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
+import { ENCRYPTING } from './encrypted-predictions.ts'
 import { CELLS, rowsOf } from './learning.ts'
 import { Operators } from './operators.ts'
 import { eventually } from './processes.ts'
@@ -32,7 +33,11 @@ export function learningMesh() {
   before(async () => {
     mesh = await Operators.open()
     await mesh.found(CELLS)
-    await Promise.all([mesh.run('alpha', SILENT), mesh.run('beta', SILENT), mesh.runApart('gamma', SILENT)])
+    await Promise.all([
+      mesh.run('alpha', SILENT),
+      mesh.run('beta', { ...SILENT, ...ENCRYPTING }),
+      mesh.runApart('gamma', SILENT),
+    ])
     await mesh.reach(1, CELLS)
     expect(await mesh.metrics('beta')).not.to.match(/kairos_(learn|tally)_/)
     for (const node of CELLS)

@@ -8,5 +8,6 @@ export const ERRORS: ErrorTable = {
   E_PLAN_UNKNOWN: invalid('This node knows no such plan.', 404),
   E_PLAN_JOINED: refused('The cell has already joined this plan.'),
   E_PLAN_ENDED: refused('The plan has ended.'),
+  E_ENCRYPTED_OFF: refused('The operator of the node has not turned encrypted predictions on.'),
   E_LEARN_BROKEN: unreachable('An exchange with another participant or trustee failed.'),
 }

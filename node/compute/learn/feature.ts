@@ -10,6 +10,7 @@ export const learn = defineFeature({
   roles: ['full'],
   verbs: { data: () => import('./cli-data.ts'), learn: () => import('./cli.ts') },
   errors: ERRORS,
+  config: () => import('./config.ts'),
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),
   queries: { learn: { columns: [['RUNNING', 0, (row) => row.at('running').text()]] } },

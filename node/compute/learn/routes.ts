@@ -1,10 +1,12 @@
 import { z } from 'zod'
-import { shortName } from '../../../protocols/learn/index.ts'
+import { inputFields, shortName } from '../../../protocols/learn/index.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, nothing } from '../../base/http/shapes.ts'
 
 export const MAX_JOB_BYTES = 16 * 1024 * 1024
 export const MAX_PREDICT_BYTES = 16 * 1024 * 1024
+
+export const inputsSchema = z.object(inputFields).required({ label: true, classes: true })
 
 const name = shortName.describe('Name of the data set')
 const plan = z.string().min(1).max(64).describe('The plan’s CID, its end, or the plan’s name')
@@ -170,6 +172,7 @@ export const leavePlan = defineRoute({
   answers: { document: planDocument },
 })
 
+const model = z.string().min(1).max(256)
 const prediction = z.object({ line: count, label: z.string(), probability: z.number() })
 
 export const predict = defineRoute({
@@ -180,7 +183,7 @@ export const predict = defineRoute({
   resources: ({ model }) => [model],
   summary: 'Classifies the rows of a CSV text with a model that a plan has trained.',
   maxBodyBytes: 2 * MAX_PREDICT_BYTES,
-  params: z.strictObject({ model: z.string().min(1).max(256), csv: z.string().max(MAX_PREDICT_BYTES) }),
+  params: z.strictObject({ model, csv: z.string().max(MAX_PREDICT_BYTES) }),
   answers: {
     document: z.object({
       cid: z.string(),
@@ -188,4 +191,35 @@ export const predict = defineRoute({
       accuracy: z.number().nullable().describe('The share of right answers among the rows that have a known class'),
     }),
   },
+})
+
+const ciphertexts = z.array(z.string()).describe('BFV ciphertexts of SEAL, in base64')
+
+export const prepareEncrypted = defineRoute({
+  method: 'POST',
+  path: '/api/v1/learn/prepare-encrypted',
+  policy: 'read',
+  action: 'model.use',
+  resources: ({ model }) => [model],
+  summary: 'Says how to encrypt rows for a model. Experimental.',
+  params: z.strictObject({ model }),
+  answers: {
+    document: z.object({
+      cid: z.string(),
+      inputs: inputsSchema,
+      maxRowNorm: z.number().describe('The greatest Euclidean length of a scaled row with its final 1'),
+    }),
+  },
+})
+
+export const predictEncrypted = defineRoute({
+  method: 'POST',
+  path: '/api/v1/learn/predict-encrypted',
+  policy: 'read',
+  action: 'model.use',
+  resources: ({ model }) => [model],
+  summary: 'Computes the encrypted scores of encrypted rows. Experimental.',
+  maxBodyBytes: 6 * 1024 * 1024,
+  params: z.strictObject({ model, cid: z.string().max(256).describe('The version that was prepared'), ciphertexts }),
+  answers: { document: z.object({ ciphertexts }) },
 })

@@ -4,7 +4,10 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import type { LearnConfig } from './config.ts'
 import { costOf } from './data-sets.ts'
+import { Evaluator } from './encrypted/evaluator.ts'
+import { encryptedHandlers } from './encrypted/handlers.ts'
 import { Participant } from './participant.ts'
 import { predictRows } from './result.ts'
 import * as routes from './routes.ts'
@@ -58,7 +61,7 @@ function checksOf({ data, runs }: Participant): Finding[] {
     : [...frozen, ...stuck]
 }
 
-export function create(node: NodeContext): RunningFeature {
+export function create(node: NodeContext, config: LearnConfig): RunningFeature {
   const { metrics, network } = node
   const stopped = new AbortController()
   const rounds = metrics.counter(
@@ -66,6 +69,7 @@ export function create(node: NodeContext): RunningFeature {
     'Rounds of federated learning that this node has completed',
   )
   const participant = new Participant(node, () => rounds.inc())
+  const evaluator = config.encrypted_predictions ? new Evaluator(node.paths.root) : undefined
   const running = (): number => [...participant.runs.values()].filter(({ record }) => record.ending === null).length
   const gauge = metrics.gauge('kairos_learn_running_entries', 'Plans that this node has joined and that have not ended')
   metrics.beforeScrape(() => gauge.set(running()))
@@ -76,10 +80,11 @@ export function create(node: NodeContext): RunningFeature {
     },
     async stop() {
       stopped.abort()
+      evaluator?.stop()
       await network.libp2p.unhandle(LEARN.id)
       await participant.stop()
     },
-    handlers: handlersOf(node, participant),
+    handlers: [...handlersOf(node, participant), ...encryptedHandlers(node, evaluator)],
     answers: {
       async *learn() {
         yield { running: running() }

@@ -13,20 +13,25 @@ export interface Example {
 /** The weights hold one row for each class. */
 export function probabilitiesOf(weights: Float64Array, inputs: Float32Array): Float64Array {
   const scores = new Float64Array(weights.length / inputs.length)
-  let highest = -Infinity
   for (let row = 0, at = 0; row < scores.length; row++) {
     let score = 0
     for (let column = 0; column < inputs.length; column++) score += weights[at++]! * inputs[column]!
     scores[row] = score
-    highest = Math.max(highest, score)
   }
+  return softmax(scores)
+}
+
+/** Turns scores into probabilities, in place. */
+export function softmax(scores: Float64Array): Float64Array {
+  let highest = -Infinity
+  for (let row = 0; row < scores.length; row++) highest = Math.max(highest, scores[row]!)
   let sum = 0
   for (let row = 0; row < scores.length; row++) sum += scores[row] = Math.exp(scores[row]! - highest)
   for (let row = 0; row < scores.length; row++) scores[row]! /= sum
   return scores
 }
 
-function normOf(values: Float32Array | Float64Array): number {
+export function normOf(values: Float32Array | Float64Array): number {
   let sum = 0
   for (let at = 0; at < values.length; at++) sum += values[at]! * values[at]!
   return Math.sqrt(sum)

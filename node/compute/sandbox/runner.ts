@@ -37,7 +37,7 @@ export const beside = (moduleUrl: string, name: string): URL => new URL(`${name}
 const HEAP_FLAGS = ['--expose-gc', '--max-semi-space-size=2']
 
 /** The runner may read the program's code and its libraries, but no data directory, and may write nothing. */
-function permissions(): string[] {
+export function permissions(): string[] {
   const root = fileURLToPath(new URL('../../..', import.meta.url))
   const libraries = dirname(dirname(createRequire(import.meta.url).resolve('quickjs-wasi/package.json')))
   const code = ['node', 'protocols', 'consensus', 'package.json', '../package.json'].map((name) => join(root, name))

@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { predictCaptured, rowsIn } from '../../helpers/encrypted-predictions.ts'
 import { CELLS, rowsOf } from '../../helpers/learning.ts'
 import { learningMesh, SHAPES } from '../../helpers/learning-mesh.ts'
 import { eventually } from '../../helpers/processes.ts'
@@ -22,6 +23,21 @@ describe('learning and tallies between three operators', () => {
     const all = await file('all.csv', `x,y,kind\n${CELLS.map((kind) => rowsOf(kind, 5)).join('')}`)
     expect(JSON.parse(await did('beta', 'model', 'predict', 'shapes', all, '--json')).accuracy).to.be.above(0.6)
     expect(await refused('beta', 'learn', 'join', plan, '--data', 'mine', '-y')).to.include('E_PLAN_JOINED')
+  })
+
+  it('predict the same locally and on encrypted rows, and send no row', async () => {
+    const all = mesh().stage.path('all.csv')
+    const predict = async (...flags) =>
+      JSON.parse(await did('beta', 'model', 'predict', 'shapes', all, '--json', ...flags))
+    const plain = await predict()
+    expect(await predict('--local')).to.eql(plain)
+    const { predictions, bodies, sent } = await predictCaptured(mesh().stage, 'beta', 'shapes', all)
+    expect(predictions.map(({ label }) => label)).to.eql(plain.predictions.map(({ label }) => label))
+    for (const [at, { probability }] of plain.predictions.entries())
+      expect(predictions[at].probability).to.be.closeTo(probability, 0.001)
+    expect(bodies.map(Object.keys)).to.eql([['model'], ['model', 'cid', 'ciphertexts']])
+    expect(await rowsIn(sent, all)).to.equal(0)
+    expect(await refused('alpha', 'model', 'predict', 'shapes', all, '--encrypted')).to.include('E_ENCRYPTED_OFF')
   })
 
   it('enforce the budget, whatever the data set is called', async () => {
