@@ -1,6 +1,6 @@
 // The verbs that need no node.
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { Option, type Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -10,12 +10,14 @@ import { printable } from '../../base/cli/text.ts'
 import { pack, parseJson, shown } from './cli-parts.ts'
 import type { TrialStep } from './trial.ts'
 
+/** These files lie in a folder with the example's name, and are written beside the script. */
+const COMPANIONS: Record<string, string[]> = { assistant: ['webhook.ts', 'profile.json', 'profile.schema.json'] }
 const TYPES = 'kairos-agent.d.ts'
 /** In the installed package this module lies in dist/, and the examples lie beside that. */
 const EXAMPLES = new URL('bootstrap/examples/agents/', new URL('../../..', import.meta.url).href.replace(/dist\/$/, ''))
 
 export function registerNew(parent: Command, io: Io): void {
-  const choices = ['counter', 'release', 'scaler']
+  const choices = ['counter', 'release', 'scaler', 'assistant']
   const command = parent
     .command('new')
     .description('write an example agent, and its types beside it')
@@ -25,12 +27,18 @@ export function registerNew(parent: Command, io: Io): void {
       const named = given ?? example
       if (/\.m?js$/.test(named)) throw new CodedError('E_INVALID_INPUT', 'the examples are TypeScript: name a .ts file')
       const file = /\.m?ts$/.test(named) ? named : `${named}.ts`
-      if (existsSync(file))
-        throw new CodedError('E_INVALID_INPUT', `${file} already exists`, { hint: 'name another file' })
+      const others = (COMPANIONS[example] ?? []).map((name) => join(dirname(file), name))
+      const taken = [file, ...others].find((path) => existsSync(path)) ?? others.find((path) => path === join(file))
+      if (taken !== undefined)
+        throw new CodedError('E_INVALID_INPUT', `${taken} already exists`, {
+          hint: taken === file ? 'name another file' : 'name a file in another folder',
+        })
       const types = join(dirname(file), TYPES)
       await writeNew(file, [readFileSync(new URL(`${example}.ts`, EXAMPLES))])
+      for (const path of others) await writeNew(path, [readFileSync(new URL(`${example}/${basename(path)}`, EXAMPLES))])
       if (!existsSync(types)) await writeNew(types, [readFileSync(new URL(TYPES, EXAMPLES))])
-      await io.document({ file, types }, () => printable(`wrote ${file}; its first lines say how to start it`))
+      const beside = others.length === 0 ? '' : `, with ${others.join(', ')}`
+      await io.document({ file, types }, () => printable(`wrote ${file}${beside}; its first lines say how to start it`))
     })
   examples(command, 'kairos agent new counter.ts', 'kairos agent new release.ts --example release')
 }

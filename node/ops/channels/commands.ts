@@ -1,7 +1,8 @@
 import { z } from 'zod'
-import { defineCommand, defineFeatureMap } from '../../../consensus/cell-state/index.ts'
+import { defineCommand, defineFeatureMap, requireVersion } from '../../../consensus/cell-state/index.ts'
 
 export const MAX_CHANNELS = 8
+const key = z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/)
 const text = z.string().max(4000)
 
 /** The JSON text of each channel, by name. Its URL and keys are sealed. */
@@ -10,11 +11,24 @@ export const channelMap = defineFeatureMap('channels', text, { maxKeys: MAX_CHAN
 export const channelSet = defineCommand({
   type: 'channel-set',
   since: 5,
-  schema: { key: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,63}$/), text: text.nullable() },
+  schema: { key, text: text.nullable() },
   grows: ({ text }) => (text === null ? 0 : 1),
   apply: (draft, { key, text }) => (text === null ? channelMap.delete(draft, key) : channelMap.set(draft, key, text)),
 })
 
-export const COMMANDS = [channelSet]
+/** An earlier release would overlook a WhatsApp channel and lose its messages, so the cell keeps such releases out. */
+export const whatsappSet = defineCommand({
+  type: 'channel-set-whatsapp',
+  since: 6,
+  schema: { key, text },
+  grows: 1,
+  apply(draft, { key, text }) {
+    const result = channelMap.set(draft, key, text)
+    if (result.ok) requireVersion(draft, 6)
+    return result
+  },
+})
+
+export const COMMANDS = [channelSet, whatsappSet]
 
 export const SEALED_MAPS = [channelMap]

@@ -4,22 +4,24 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { sealFor, secretsOf, unsealFor } from '../../mesh/cell/index.ts'
-import { channelMap, channelSet, MAX_CHANNELS } from './commands.ts'
+import { channelMap, channelSet, MAX_CHANNELS, whatsappSet } from './commands.ts'
 import { secretOf } from './formats.ts'
 import { kind, type Destination } from './routes.ts'
 import { SharedMap } from './shared-map.ts'
+import type { Message } from './types.ts'
+import { digitsOf } from './whatsapp.ts'
 
 /** The sealed text must fit into one value of the agreed state. */
 const MAX_DESTINATION_BYTES = 2600
 const record = z.object({ kind, host: z.string(), box: z.string() })
 type ChannelRecord = z.output<typeof record>
 
-/** The settings that only one kind has, with their flags. */
+/** The settings that only some kinds have, with their flags. */
 const ONLY_FOR = [
-  ['secret', '--secret', 'webhook'],
-  ['room', '--room', 'matrix'],
-  ['number', '--number', 'signal'],
-  ['recipients', '--recipients', 'signal'],
+  ['secret', '--secret', ['webhook']],
+  ['room', '--room', ['matrix']],
+  ['number', '--number', ['signal']],
+  ['recipients', '--recipients', ['signal', 'whatsapp']],
 ] as const
 
 /** The channels of a cell, or those of a node that has no cell. */
@@ -37,7 +39,10 @@ export class Directory {
       cell && {
         cell,
         entries: (tree) => channelMap.entries(tree),
-        request: (key, text) => requestOf(channelSet, { key, text }),
+        request: (key, text) =>
+          text !== null && JSON.parse(text).kind === 'whatsapp'
+            ? requestOf(whatsappSet, { key, text })
+            : requestOf(channelSet, { key, text }),
       },
     )
   }
@@ -73,12 +78,24 @@ export class Directory {
     return JSON.parse(Buffer.from(bytes).toString()) as Destination
   }
 
+  /** A WhatsApp request reaches one person, so each recipient gets a message of their own. @param to - only this one */
+  async recipients(name: string, found: ChannelRecord, to?: string): Promise<Pick<Message, 'to'>[]> {
+    const refuse = (message: string): never => {
+      throw new CodedError('E_INVALID_INPUT', message, { hint: 'leave out --to, or change the channel' })
+    }
+    if (found.kind !== 'whatsapp') return to === undefined ? [{}] : refuse(`${name} is not a WhatsApp channel`)
+    const all = new Set((await this.destination(name, found)).recipients!.map(digitsOf))
+    if (to !== undefined && !all.has(digitsOf(to))) refuse(`${to} is not a recipient of ${name}`)
+    return (to === undefined ? [...all] : [digitsOf(to)]).map((one) => ({ to: one }))
+  }
+
   /** @returns the signing key, if one was made */
   async add(name: string, given: Destination, replaces: boolean): Promise<string | null> {
     const { host } = checkedUrl(given)
     const secret = given.kind === 'webhook' && given.secret === undefined ? secretOf(randomBytes(32)) : null
     const bytes = Buffer.from(JSON.stringify({ ...given, ...(secret !== null && { secret }) }))
     need(bytes.length <= MAX_DESTINATION_BYTES, `the URL and the keys are longer than ${MAX_DESTINATION_BYTES} bytes`)
+    if (given.kind === 'whatsapp') await this.#node.cellState?.requireKnown(whatsappSet.type)
     await this.#map.catchUp()
     const all = this.all()
     if (all.has(name) && !replaces)
@@ -107,10 +124,18 @@ function checkedUrl(to: Destination): URL {
   need(url?.protocol === 'https:' || url?.protocol === 'http:', 'the URL must begin with https:// or http://')
   need(url!.host.length <= 260, 'the host name is too long')
   for (const [field, flag, only] of ONLY_FOR) {
-    need(to[field] === undefined || to.kind === only, `${flag} goes only with --${only}`)
-    need(to[field] !== undefined || to.kind !== only || field === 'secret', `--${only} needs ${flag}`)
+    const isFor = only.some((one) => one === to.kind)
+    need(to[field] === undefined || isFor, `${flag} goes only with --${only.join(' or --')}`)
+    need(to[field] !== undefined || !isFor || field === 'secret', `--${to.kind} needs ${flag}`)
   }
-  need(to.kind !== 'matrix' || to.accessToken !== undefined, '--matrix needs --access-token')
+  need(!['matrix', 'whatsapp'].includes(to.kind) || to.accessToken !== undefined, `--${to.kind} needs --access-token`)
+  if (to.kind === 'whatsapp') {
+    need(/\/\d+(\/messages)?\/*$/.test(url!.pathname), 'the URL of WhatsApp must end with the id of the phone number')
+    need(
+      to.recipients!.every((one) => /^\+?[1-9]\d{5,14}$/.test(one)),
+      'write WhatsApp numbers with the country code, such as +15551234567',
+    )
+  }
   need(to.room?.startsWith('!') ?? true, '--room takes the id of a room, which begins with "!"')
   need(to.kind !== 'ntfy' || url!.pathname !== '/', 'the URL of ntfy must end with the topic')
   return url!

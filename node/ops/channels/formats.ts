@@ -7,6 +7,7 @@ import type { LabelledAlert, Message } from './types.ts'
 const ALERT_TTL_MS = 240_000
 /** ntfy turns a longer message into an attachment. */
 const NTFY_BYTES = 4096
+const WHATSAPP_CHARS = 4096
 const SECRET_PREFIX = 'whsec_'
 const NO_END = '0001-01-01T00:00:00Z'
 
@@ -67,6 +68,15 @@ const FORMATS: Record<Destination['kind'], Format> = {
   },
   signal: ({ url, number, recipients }, message) =>
     json('POST', below(url, '/v2/send'), { message: plain(message), number, recipients, text_mode: 'normal' }),
+  whatsapp: ({ url }, message) =>
+    json('POST', below(url, '/messages'), {
+      messaging_product: 'whatsapp',
+      recipient_type: 'individual',
+      // Without the plus, WhatsApp would put the sender's country code in front.
+      to: `+${message.to}`,
+      type: 'text',
+      text: { preview_url: false, body: plain(message).slice(0, WHATSAPP_CHARS).toWellFormed() },
+    }),
   heartbeat(to, { node }) {
     const url = new URL(to.url.replaceAll('{node}', encodeURIComponent(node)))
     return { method: 'GET', url, headers: {}, body: '' }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../base/http/shapes.ts'
 
-export const KINDS = ['webhook', 'alertmanager', 'slack', 'ntfy', 'matrix', 'signal', 'heartbeat'] as const
+export const KINDS = ['webhook', 'alertmanager', 'slack', 'ntfy', 'matrix', 'signal', 'heartbeat', 'whatsapp'] as const
 export const MAX_TEXT_CHARS = 4000
 
 export const kind = z.enum(KINDS)
@@ -19,7 +19,12 @@ const destination = z.strictObject({
   secret: key.min(16).exactOptional().describe('The key that signs a webhook; by default a new one'),
   room: lineOfText(255).exactOptional().describe('The id of a Matrix room, such as !abc:example.org'),
   number: lineOfText(32).exactOptional().describe('The Signal account that sends'),
-  recipients: z.array(lineOfText(100)).min(1).max(16).exactOptional().describe('Signal numbers or group ids'),
+  recipients: z
+    .array(lineOfText(100))
+    .min(1)
+    .max(16)
+    .exactOptional()
+    .describe('Signal numbers or group ids, or WhatsApp numbers'),
 })
 export type Destination = z.output<typeof destination>
 
@@ -89,6 +94,7 @@ export const notifyChannel = defineRoute({
     channel: name,
     text: z.string().min(1).max(MAX_TEXT_CHARS).describe('Plain text'),
     title: lineOfText(200).exactOptional().describe('A headline'),
+    to: lineOfText(100).exactOptional().describe('Send only to this recipient of a WhatsApp channel'),
   }),
   answers: { document: z.object({ channel: z.string(), queued: z.literal(true) }) },
 })

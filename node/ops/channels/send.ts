@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { retryAfterMs, sendRequest } from '../../base/http/outgoing.ts'
 import { requestFor, type Envelope } from './formats.ts'
 import type { Destination } from './routes.ts'
+import { digitsOf, errorOf } from './whatsapp.ts'
 
 type Kind = Destination['kind']
 
@@ -10,7 +11,12 @@ const TIMEOUT_MS = 10_000
  * These receivers cannot recognise a repeated message, so giving up on a slow answer would deliver it twice.
  * Signal's bridge itself waits for up to 120 s.
  */
-const LONG_TIMEOUTS_MS: Partial<Record<Kind, number>> = { signal: 150_000, slack: 60_000, ntfy: 60_000 }
+const LONG_TIMEOUTS_MS: Partial<Record<Kind, number>> = {
+  signal: 150_000,
+  slack: 60_000,
+  ntfy: 60_000,
+  whatsapp: 60_000,
+}
 
 export interface Failure {
   /** It never holds the URL or anything that the receiver wrote. */
@@ -19,7 +25,7 @@ export interface Failure {
   retryAfterMs?: number | undefined
 }
 
-/** Sends one request. It follows no redirect and reads no body. @returns undefined if the receiver accepted it */
+/** Sends one request. It follows no redirect and reads no body but WhatsApp's errors. @returns undefined if the receiver accepted it */
 export async function send(
   to: Destination,
   message: Envelope,
@@ -27,12 +33,19 @@ export async function send(
   signal: AbortSignal,
   timeoutMs = LONG_TIMEOUTS_MS[to.kind] ?? TIMEOUT_MS,
 ): Promise<Failure | undefined> {
+  const isMisdirected = to.kind === 'whatsapp' && !to.recipients!.some((one) => digitsOf(one) === message.to)
+  if (isMisdirected || (to.kind !== 'whatsapp' && message.to !== undefined))
+    return { problem: 'the channel no longer has the recipient', isFinal: true }
   const { url, ...request } = requestFor(to, message, nowMs)
   const deadline = AbortSignal.timeout(timeoutMs)
   try {
     const response = await sendRequest(url, { ...request, agent: false, signal: AbortSignal.any([signal, deadline]) })
+    const failure = failureOf(to.kind, response, nowMs)
+    const error = failure !== undefined && to.kind === 'whatsapp' ? await errorOf(response) : undefined
     response.destroy()
-    return failureOf(to.kind, response, nowMs)
+    if (failure === undefined || error === undefined) return failure
+    const problem = `${failure.problem} with the error code ${error.code}`
+    return { ...failure, problem, isFinal: failure.isFinal === true && !error.isPassing }
   } catch (error) {
     if (deadline.aborted) return { problem: `the receiver did not answer within ${timeoutMs / 1000} s` }
     const { code } = (error ?? {}) as { code?: unknown }

@@ -67,19 +67,23 @@ class ChannelService implements Channels {
   }
 
   async notify(name: string, message: Message): Promise<void> {
-    if ((await this.directory.find(name)).kind === 'heartbeat')
+    const found = await this.directory.find(name)
+    if (found.kind === 'heartbeat')
       throw new CodedError('E_NO_CHANNEL', `${name} is a heartbeat, which takes no messages`)
-    await this.queue.add(this.#envelope(name, message))
+    for (const recipient of await this.directory.recipients(name, found, message.to))
+      await this.queue.add(this.#envelope(name, { ...message, ...recipient }))
   }
 
   async test(name: string, signal: AbortSignal): Promise<void> {
-    const { host } = await this.directory.find(name)
+    const found = await this.directory.find(name)
     const text = `This is a test of the channel ${name}, sent by ${this.#node.membership.self.name}.`
-    const failure = await this.#deliver(this.#envelope(name, { title: 'Kairos test', text }), signal)
-    if (failure !== undefined)
-      throw new CodedError('E_CHANNEL_FAILED', `${name} (${host}) did not get the test: ${failure.problem}`, {
-        hint: `check the receiver, or correct the channel with \`kairos channel add ${name} --replace\``,
-      })
+    for (const recipient of await this.directory.recipients(name, found)) {
+      const failure = await this.#deliver(this.#envelope(name, { title: 'Kairos test', text, ...recipient }), signal)
+      if (failure !== undefined)
+        throw new CodedError('E_CHANNEL_FAILED', `${name} (${found.host}) did not get the test: ${failure.problem}`, {
+          hint: `check the receiver, or correct the channel with \`kairos channel add ${name} --replace\``,
+        })
+    }
     this.queue.retry(name)
   }
 

@@ -10,6 +10,8 @@ export interface LabelledAlert {
 export interface Message {
   title?: string
   text: string
+  /** The one recipient of a WhatsApp channel who gets it. */
+  to?: string
   /** What webhooks and Alertmanager get. Without it they get one alert that is made of the title and the text. */
   alerts?: LabelledAlert[]
 }

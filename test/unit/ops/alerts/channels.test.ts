@@ -56,6 +56,32 @@ describe('channels', () => {
     })
   })
 
+  it('send WhatsApp a text for one of its recipients, and retry only what its error codes allow', async () => {
+    const to = { kind: 'whatsapp', url: `${receiver.url}/v23.0/1065`, accessToken: 'k', recipients: ['+15551234567'] }
+    const sent = (more = {}) => send(to, { ...message, to: '15551234567', ...more }, 0, never)
+    expect(await sent()).to.equal(undefined)
+    const [request] = receiver.requests
+    expect(request).to.nested.include({ url: '/v23.0/1065/messages', 'headers.authorization': 'Bearer k' })
+    expect(JSON.parse(request.body)).to.eql({
+      messaging_product: 'whatsapp',
+      recipient_type: 'individual',
+      to: '+15551234567',
+      type: 'text',
+      text: { preview_url: false, body: `Tür\n${SAFE}` },
+    })
+    await sent({ title: 't'.repeat(200), text: 'x'.repeat(4000) })
+    expect(JSON.parse(receiver.requests[1].body).text.body).to.have.length(4096)
+    expect(await sent({ to: '15550000000' })).to.include({ isFinal: true })
+    expect(receiver.requests).to.have.length(2)
+    for (const [code, isFinal] of [
+      [130_429, false],
+      [131_030, true],
+    ]) {
+      receiver.answer = (response) => response.writeHead(400).end(JSON.stringify({ error: { code, message: 'text' } }))
+      expect(await sent()).to.include({ problem: `the receiver answered 400 with the error code ${code}`, isFinal })
+    }
+  })
+
   it('follow no redirect, honour Retry-After, and survive silence and nonsense', async () => {
     receiver.answer = (response) => response.writeHead(307, { location: `${receiver.url}/other` }).end()
     expect((await deliver('slack')).problem).to.match(/307/)
