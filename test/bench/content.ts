@@ -7,12 +7,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { CID } from 'multiformats/cid'
 import { addFiles, collectAll, type ContentNode } from '../helpers/content-node.ts'
 import type { TestLibp2p } from '../helpers/libp2p-pair.ts'
-import { addCommandSpeed } from './content-command.ts'
+import { addCommandSpeed, addCpuSeconds } from './content-command.ts'
 import { syncedWriteSpeed } from './content-disk.ts'
 import { daemonFigures } from './content-daemons.ts'
 import { startPlainHelia } from './content-helia.ts'
 import { startDurableNode } from './content-node.ts'
-import { quantile, type Bench, type Figure, type Report } from './figure.ts'
+import { heldAgainst, quantile, type Bench, type Figure, type Report } from './figure.ts'
 import type { KuboTimes } from './kubo-inside.ts'
 import { measureInside } from './kubo-peers.ts'
 import { kuboVersion } from './kubo.ts'
@@ -70,6 +70,7 @@ export const benchContent: Bench = async (peers) => {
         unit: 'MiB/s',
         baseline: DISK,
       },
+      ...(await cpuFigures()),
       ...fetchFigures('content', ours, 'plain Helia'),
       ...fetchFigures('plain Helia', helia),
       ...kubo.figures,
@@ -84,6 +85,14 @@ const DISK = 'disk: 256 MiB written in order and synced'
 const COMMAND = 'add a file of 256 MiB, the whole command'
 const FILE = '64 MiB fetched and pinned'
 const SMALL = '2 000 blocks of 4 KiB fetched and pinned'
+
+async function cpuFigures(): Promise<Figure[]> {
+  if (process.platform !== 'linux') return []
+  const { byPath, streamed } = await addCpuSeconds(Number(process.env['BENCH_MIB'] ?? 1024))
+  const socket = { name: 'content: the node’s CPU time to add 1 GiB over the socket', value: streamed, unit: 's' }
+  const own = { name: 'content: the node’s CPU time to add 1 GiB by path', value: byPath, unit: 's' }
+  return [heldAgainst(own, socket, '≤', 0.8), socket]
+}
 
 function addFigures(added: readonly Added[]): Figure[] {
   const [add, disk] = [
