@@ -37,6 +37,9 @@ export class Checkout {
     const checkout = await Checkout.#empty()
     const unpacked = spawnSync('tar', ['-x', '-C', checkout.#folder], { input: stdout })
     if (unpacked.status !== 0) throw new Error(`tar: ${unpacked.stderr.toString()}`)
+    // The runner of scripts may read the libraries and these folders, but not the link beside them.
+    for (const name of ['node', 'protocols', 'consensus'])
+      await symlink(join(ROOT, 'node_modules'), checkout.path(join(name, 'node_modules')))
     return checkout
   }
 

@@ -4,7 +4,7 @@ import { byRanks, certifiedName, rosterOf } from '../../mesh/cell/index.ts'
 import { agentRecords } from './records.ts'
 import type { Settings } from './settings.ts'
 
-type Wishes = Pick<Settings, 'labels' | 'near'>
+type Wishes = Pick<Settings, 'labels' | 'near' | 'web'>
 
 /** `obstacle` says why the member takes no agent at all. */
 type Place = ReturnType<typeof rosterOf>[number] & { obstacle?: string | undefined }
@@ -19,10 +19,12 @@ function standingOf({ draining, status, isQuarantined }: Place): string | undefi
 export class Placement {
   readonly #tree: Tree
   readonly #places: Place[]
+  readonly #lacksWeb: (peerId: string) => boolean
   #loads: Map<string, number> | undefined
 
   /** @param absence - says why a member cannot run agents now, as far as this node has observed it */
-  constructor(tree: Tree, absence: (peerId: string) => string | undefined) {
+  constructor(tree: Tree, absence: (peerId: string) => string | undefined, lacksWeb = (_peerId: string) => false) {
+    this.#lacksWeb = lacksWeb
     this.#tree = tree
     this.#places = rosterOf(tree).map((one) => ({ ...one, obstacle: standingOf(one) ?? absence(one.peerId) }))
   }
@@ -40,13 +42,24 @@ export class Placement {
     return place.obstacle ?? (lacking && `lacks the label ${lacking.join('=')}`)
   }
 
-  /** Prefers the wished region, and then the member with the fewest agents. */
+  /** This is no obstacle, because a script may mention a web API without using it. */
+  isUnfit(peerId: string, { web }: Wishes): boolean {
+    return web === true && this.#lacksWeb(peerId)
+  }
+
+  /** Prefers a member that has what the script names, then the wished region, and then the member with the fewest agents. */
   choose(wishes: Wishes, except?: string): string | undefined {
     const loads = (this.#loads ??= this.#count())
     const isFar = ({ labels }: Place): boolean => wishes.near !== undefined && labels.get('region') !== wishes.near
     const [best] = this.#places
       .filter(({ peerId }) => peerId !== except && this.obstacle(peerId, wishes) === undefined)
-      .sort(byRanks((place) => [Number(isFar(place)), loads.get(place.peerId) ?? 0]))
+      .sort(
+        byRanks((place) => [
+          Number(this.isUnfit(place.peerId, wishes)),
+          Number(isFar(place)),
+          loads.get(place.peerId) ?? 0,
+        ]),
+      )
     if (best !== undefined) loads.set(best.peerId, (loads.get(best.peerId) ?? 0) + 1)
     return best?.peerId
   }

@@ -5,6 +5,7 @@ import { standing } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../base/http/right-list.ts'
 import { topics } from '../../state/topics/index.ts'
+import { isMarked, needsWeb } from '../sandbox/index.ts'
 import { agentUpdate } from './commands.ts'
 import type { Context } from './context.ts'
 import type { AgentRecord } from './records.ts'
@@ -93,6 +94,8 @@ export async function prepare(context: Context, request: Request, before?: Progr
     throw invalid(`the script has no file ${script.main}`, 'name one of its files in main')
   const code = script === undefined ? before!.code : await context.store.put(script)
   if (script !== undefined) settings.methods = await methodsOf(context, code, signal)
+  if (script !== undefined) delete settings.web
+  if (script !== undefined && (isMarked(script) || needsWeb(script))) settings.web = true
   for (const [trigger, method] of Object.entries(METHOD_OF))
     if (trigger in settings && !settings.methods.includes(method))
       throw invalid(`the script has no method ${method}, which one of its triggers needs`, `add ${method}(input, me)`)
@@ -103,6 +106,7 @@ export async function update(context: Context, request: Request, before: Program
   const program = await prepare(context, request, before)
   const [old, next] = [settingsOf(before), settingsOf(program)]
   const hasNewSchedule = old.cron !== next.cron || old.zone !== next.zone
+  if (next.web) await context.supervisor.leaveUnfit(request.params.name, next)
   await context.cell.submit(requestOf(agentUpdate, { name: request.params.name, ...program, hasNewSchedule }))
 }
 

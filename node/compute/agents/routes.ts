@@ -45,6 +45,7 @@ const shownSettings = z.object({
   grantedBy: z.string().exactOptional().describe('Who last started or updated it'),
   token: z.string().exactOptional().describe('SUBJECT/ID of the token whose revocation suspends it'),
   tokenSigner: z.string().exactOptional().describe('The peer id of the member that issued or renewed that token'),
+  web: z.literal(true).exactOptional().describe('The script names a web API'),
   ...settings,
 })
 

@@ -2,13 +2,14 @@ import { featureMapKeys, requestOf } from '../../../consensus/cell-state/index.t
 import { peerIdFromString } from '@libp2p/peer-id'
 import { standing, type AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { lacksWeb } from '../sandbox/index.ts'
 import { agentForget, agentMove, collectiveFit } from './commands.ts'
 import { noteGrantIndexes } from './grantors.ts'
 import { MAX_BATCH, OWNER_TIMEOUT_MS, RETRY_WINDOW_MS } from './limits.ts'
 import { Placement } from './placement.ts'
 import { agentRecords, codeParts, collectives, ids } from './records.ts'
 import type { Router } from './router.ts'
-import { settingsOf } from './settings.ts'
+import { settingsOf, type Settings } from './settings.ts'
 
 const RECORDS = featureMapKeys('agents')
 const MEMBERS_AT_ONCE = 64
@@ -51,6 +52,7 @@ export class Supervisor {
     return new Placement(
       this.#cell.tree,
       (peerId) => this.#absence(peerId) ?? (isConnected(peerId) ? undefined : 'is not connected'),
+      (peerId) => lacksWeb(this.#node, peerId),
     )
   }
 
@@ -84,6 +86,19 @@ export class Supervisor {
     if (present.fingerprint !== this.#calm) await this.#rescue(present)
     for (const [name, { size, count, isStopping }] of collectives.entries(this.#cell.tree))
       if (size !== count || isStopping) await this.fit(name).catch(() => undefined)
+  }
+
+  /** Before an update, moves an agent or a collective's members off nodes that lack the web APIs of the new script. */
+  async leaveUnfit(name: string, wishes: Settings): Promise<void> {
+    const { tree } = this.#cell
+    const placement = this.placement()
+    const moves: [string, number, string][] = []
+    for (const [one, { owner, generation }] of agentRecords.entries(tree, undefined, name)) {
+      if ((one !== name && !one.startsWith(`${name}.`)) || !placement.isUnfit(owner, wishes)) continue
+      const better = placement.choose(wishes)
+      if (better !== undefined && !placement.isUnfit(better, wishes)) moves.push([one, generation, better])
+    }
+    while (moves.length > 0) await this.#cell.submit(requestOf(agentMove, { moves: moves.splice(0, MAX_BATCH) }))
   }
 
   /** Adds or removes members until a collective has its wanted size. */

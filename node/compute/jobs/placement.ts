@@ -12,6 +12,7 @@ export interface Candidate {
   /** The ordinary and the idle jobs that are assigned to it. */
   ordinary: number
   idle: number
+  lacksWeb: boolean
 }
 
 export interface Need {
@@ -35,7 +36,23 @@ export function obstacle({ terms, memoryBytes }: Need, node: Candidate): string 
   return node.ordinary + (terms.isIdle ? node.idle : 0) >= offer.slots ? 'all of its slots are in use' : undefined
 }
 
-export const heldBy = ({ terms }: Need, peerId: string): number => terms.held.find(([one]) => one === peerId)?.[1] ?? 0
+/**
+ * In a half-upgraded cell, this is added to `held` for the members that have the web APIs which the job's script names.
+ * The released terms have no other room for that, and a leader of an earlier release then prefers those members too.
+ */
+export const HAS_WEB = 1000
+
+const rankIn = ({ terms }: Need, peerId: string): number => terms.held.find(([one]) => one === peerId)?.[1] ?? 0
+export const heldBy = (need: Need, peerId: string): number => rankIn(need, peerId) % HAS_WEB
+export const wantsWeb = ({ held }: Need['terms']): boolean => held.some(([, count]) => count >= HAS_WEB)
+
+/** A script may only mention a web API, so the others are passed over only if an upgraded member can take it in time. */
+export function passedOver(need: Need, nodes: readonly Candidate[]): Candidate[] {
+  if (!wantsWeb(need.terms)) return []
+  const canTake = (node: Candidate): boolean =>
+    rankIn(need, node.peerId) >= HAS_WEB && obstacle(need, { ...node, ordinary: 0, idle: 0 }) === undefined
+  return nodes.some(canTake) ? nodes.filter(({ lacksWeb }) => lacksWeb) : []
+}
 
 /** Prefers another node after an accident, then the job's region, then most inputs held, then fewest jobs. */
 export function place(need: Need, nodes: readonly Candidate[]): Candidate | undefined {
@@ -46,5 +63,6 @@ export function place(need: Need, nodes: readonly Candidate[]): Candidate | unde
     node.ordinary + node.idle,
   ]
   const compare = (a: Candidate, b: Candidate): number => byRanks(ranks)(a, b) || (a.peerId < b.peerId ? -1 : 1)
-  return nodes.filter((node) => obstacle(need, node) === undefined).sort(compare)[0]
+  const outdated = passedOver(need, nodes)
+  return nodes.filter((node) => obstacle(need, node) === undefined && !outdated.includes(node)).sort(compare)[0]
 }

@@ -1,5 +1,6 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { rosterOf } from '../../mesh/cell/index.ts'
+import { lacksWeb } from '../sandbox/index.ts'
 import type { Book, Entry } from './book.ts'
 import { offers } from './commands.ts'
 import { probe } from './peers.ts'
@@ -40,6 +41,7 @@ export class Roster {
         absence: isAway ? 'it does not answer' : isQuarantined ? 'it is in quarantine' : draining && 'it is draining',
         ordinary: own.length - idle,
         idle,
+        lacksWeb: lacksWeb(this.#node, peerId),
       }
     })
   }

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import type { CellDocument, EpochRow, PinListDocument, QueryRow, ValidatorsDocument } from '../../../node/operations.ts'
 import { Checkout } from '../../helpers/checkout.ts'
@@ -116,6 +117,46 @@ for (const release of RELEASES) {
         expect(await did('old', 'name', 'get', 'site')).to.include(cid)
       }
     })
+
+    if (knowsVersion5)
+      it('add no WhatsApp channel, and name the node to upgrade', async () => {
+        const flags = ['--whatsapp', 'http://127.0.0.1:9/v23.0/1', '--recipients', '15551234567', '--access-token', 'k']
+        const { stderr } = await stage.kairos('new', ['channel', 'add', 'chat', ...flags])
+        expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+      })
+
+    if (knowsVersion5)
+      it('run scripts with web APIs on the upgraded node, and otherwise name the node to upgrade', async () => {
+        const [job, plain, web] = ['job.js', 'plain.js', 'web.js'].map((name) => stage.path(name))
+        await writeFile(job, 'export default () => new Response().status')
+        await writeFile(plain, 'export default { status: () => 0 }')
+        await writeFile(web, 'export default { status: () => new Response().status }')
+        const lead = async (node: string) => {
+          const now = await eventually('the cell has a leader', async () => {
+            const cell = await document<CellDocument>(stage.path('new'), 'cell')
+            return cell?.names[cell.leader!]
+          })
+          if (now !== node) await did(now, 'cell', 'transfer', node)
+        }
+        await did('new', 'members', 'label', 'old', 'release=old')
+        const onOld = await stage.kairos('new', ['job', 'run', job, '--label', 'release=old'])
+        expect(onOld.stderr).to.include('upgrade old')
+        for (const leader of ['old', 'new']) {
+          await lead(leader)
+          expect(await did('new', 'job', 'run', job, leader)).to.include('200')
+        }
+        await did('new', 'collective', 'start', 'web', web, '--count', '2')
+        await did('new', 'agent', 'start', 'later', plain)
+        await did('new', 'agent', 'move', 'later', 'old')
+        await did('new', 'agent', 'update', 'later', web)
+        for (const agent of ['web.0', 'web.1', 'later'])
+          expect(await did('new', 'agent', 'ask', agent, 'status')).to.include('200')
+        await did('new', 'agent', 'move', 'later', 'old')
+        expect((await stage.kairos('new', ['agent', 'ask', 'later', 'status'])).stderr).to.include('upgrade old')
+        expect(await did('old', 'agent', 'ls')).to.include('later')
+        await did('new', 'agent', 'rm', 'later', '--yes')
+        await did('new', 'collective', 'rm', 'web', '--yes')
+      })
 
     if (knowsVersion5)
       it('publish what either of them has added', async () => {
