@@ -28,7 +28,8 @@ function whyWaiting(book: Book, { parsed: { after } }: Entry, nodes: readonly No
 
 function whyEnded(roster: Roster, { end, terms, node }: Entry, candidates: readonly Candidate[]): string | null {
   const isOutdated = candidates.some(({ peerId, lacksWeb }) => peerId === node && lacksWeb)
-  if (end?.state !== 'failed' || end.cause !== 'exception' || !wantsWeb(terms) || !isOutdated) return end?.message ?? null
+  if (end?.state !== 'failed' || end.cause !== 'exception' || !wantsWeb(terms) || !isOutdated)
+    return end?.message ?? null
   return `${end.message}. ${webAdvice(roster.nameOf(node!))}`
 }
 
