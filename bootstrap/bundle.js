@@ -24,6 +24,7 @@ const ON_DEMAND = [
   '@bufbuild/protobuf',
   '@cedar-policy/cedar-wasm',
   '@modelcontextprotocol/server',
+  '@tufjs/models',
   'ajv',
   'croner',
   'graphql',
@@ -32,6 +33,7 @@ const ON_DEMAND = [
   'mqtt',
   'quickjs-wasi',
   're2js',
+  'tuf-js',
 ]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g

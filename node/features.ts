@@ -54,6 +54,7 @@ import { tally } from './compute/tally/feature.ts'
 import { tokens } from './state/tokens/feature.ts'
 import { transports } from './app/rpc/feature.ts'
 import { topics } from './state/topics/feature.ts'
+import { update } from './ops/update/feature.ts'
 import { witness } from './sensing/witness/feature.ts'
 
 /** The features of a node, in the order in which they start. docs/features.md explains how to add one. */
@@ -110,6 +111,7 @@ export const FEATURES: readonly Feature[] = [
   tasks,
   rollups,
   stable,
+  update,
   quarantine,
   chaos,
   scale,

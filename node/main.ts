@@ -1,6 +1,6 @@
 import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './base/host/error-kinds.ts'
-import { runCommand } from './run-command.ts'
+import { runProgram } from './run-command.ts'
 import { ownProcess } from './base/host/own-process.ts'
 
 ownProcess()
@@ -15,7 +15,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 const interrupted = new AbortController()
 const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'interrupted'))
 process.once('SIGINT', interrupt)
-const code = await runCommand(process.argv.slice(2), process, interrupted.signal)
+const code = await runProgram(interrupted.signal)
 process.off('SIGINT', interrupt)
 // An empty write completes after all earlier ones, so no output is lost.
 process.stdout.write('', () => process.exit(code))

@@ -8,6 +8,27 @@ import { createIo, type Io, type Streams } from './base/cli/io.ts'
 import { createProgram, globalFlags } from './base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from './base/cli/typed-words.ts'
 import { declaredTable } from './base/host/catalog.ts'
+import { withUpdates } from './ops/update/entry.ts'
+
+/** Runs the command line of this process, with a later release if the node has installed one. @returns the exit code */
+export async function runProgram(interrupt: AbortSignal): Promise<number> {
+  const args = process.argv.slice(2)
+  const program = createProgram()
+  const runHere = (): Promise<number> => runCommand(args, process, interrupt)
+  let verb: string | undefined
+  try {
+    verb = program.parseOptions(args.filter((arg) => arg !== '--version')).operands[0]
+  } catch {
+    return runHere()
+  }
+  const isRun = verb === 'run' && !args.some((arg) => /^(-h|--help|--version)$/.test(arg))
+  return withUpdates({ path: globalFlags(program).path, isRun }, runHere).catch((error: unknown) =>
+    report(
+      createIo(process, () => globalFlags(program), interrupt),
+      error,
+    ),
+  )
+}
 
 /**
  * Runs one command line.

@@ -40,6 +40,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   internet: async () => (await import('./internet.ts')).benchInternet,
   signals: async () => (await import('./signals.ts')).benchSignals,
   upkeep: async () => (await import('./upkeep.ts')).benchUpkeep,
+  update: async () => (await import('./update.ts')).benchUpdate,
   models: async () => (await import('./models.ts')).benchModels,
   watch: async () => (await import('./watch.ts')).benchWatch,
   learn: async () => (await import('./learn.ts')).benchLearn,

@@ -4,10 +4,10 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import { shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
+import { whenLeftBehind } from '../../base/cli/termination.ts'
 
 /** A terminal, npm and this program's own launcher may all pass on the same Ctrl-C. */
 const SAME_SIGNAL_MS = 500
-const PARENT_CHECK_MS = 500
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 export const register: Register = (program, io) => {
@@ -78,15 +78,4 @@ function stopRequest(env: NodeJS.ProcessEnv): Promise<void> {
   if (process.connected === false) resolve()
   if (env['npm_command'] !== undefined) whenLeftBehind(resolve)
   return promise
-}
-
-/** npx does not pass signals on, so a node that it started would keep running and hold its lock. */
-function whenLeftBehind(stop: () => void): void {
-  const parent = process.ppid
-  const timer = setInterval(() => {
-    if (process.ppid === parent) return
-    clearInterval(timer)
-    stop()
-  }, PARENT_CHECK_MS)
-  timer.unref()
 }

@@ -2,6 +2,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from './io.ts'
 
 export const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
+const PARENT_CHECK_MS = 500
 
 /**
  * Runs work that has a child or holds something. A signal that would end the process at once aborts the work's `io`
@@ -23,4 +24,15 @@ export async function withOrderlyEnd<T>(io: Io, work: (io: Io) => Promise<T>): P
     if (first !== undefined && first !== 'SIGINT' && process.listenerCount(first) === 0)
       process.kill(process.pid, first)
   }
+}
+
+/** npx does not pass signals on, so a node that it started would keep running and hold its lock. */
+export function whenLeftBehind(stop: () => void): void {
+  const parent = process.ppid
+  const timer = setInterval(() => {
+    if (process.ppid === parent) return
+    clearInterval(timer)
+    stop()
+  }, PARENT_CHECK_MS)
+  timer.unref()
 }

@@ -14,7 +14,7 @@ export function version(): { version: string; protocolVersion: number; node: str
   }
 }
 
-function packageFile(): URL {
+export function packageFile(): URL {
   return new URL(
     import.meta.url.endsWith('.ts') ? '../../../package.json' : '../../../../package.json',
     import.meta.url,

@@ -1,6 +1,8 @@
+import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ClassicLevel, type OpenOptions } from 'classic-level'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { declareFormat, writableVersion } from '../host/trial.ts'
 import { checkFiles } from './check-files.ts'
 import { unseal } from './checksum.ts'
 import { ensureDirectory } from './files.ts'
@@ -107,7 +109,10 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     await level.open()
     mark = await SyncMark.open(directory, sequence)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
-    await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
+    const newest = options.newestVersion ?? DATA_VERSION
+    declareFormat(formatOf(directory), newest)
+    FORMATS.set(database, formatOf(directory))
+    await checkVersion(level, database, directory, newest)
     opened = true
     OPENED.set(directory, database)
     return database
@@ -223,8 +228,20 @@ class LevelDatabase implements Database {
   }
 }
 
-/** Sets the data version of one database durably. Releases that do not know the version refuse to open it. */
+/** The name under which each open database has declared its format. */
+const FORMATS = new WeakMap<Database, string>()
+const formatOf = (directory: string): string => `database ${basename(directory)}`
+
+/**
+ * Sets the data version of one database durably. Releases that do not know the version refuse to open it. A migration
+ * calls this first, so one that does not wait for the end of a trial fails before it has changed anything.
+ *
+ * @throws {CodedError} E_UPDATE_TRIAL
+ */
 export async function setVersion(database: Database, version: number): Promise<void> {
+  const format = FORMATS.get(database) ?? ''
+  if (writableVersion(format, version) < version)
+    throw new CodedError('E_UPDATE_TRIAL', `the ${format} cannot get version ${version} while this release is on trial`)
   const [meta, value] = [database.sublevel(META), Buffer.from(String(version))]
   if (!value.equals((await meta.get(VERSION_KEY))!)) await meta.put(VERSION_KEY, value)
 }
@@ -234,7 +251,7 @@ async function checkVersion(level: Level, database: Database, directory: string,
   const stored = await meta.get(VERSION_KEY)
   if (stored === undefined) {
     if ((await level.keys({ limit: 1 }).all()).length > 0) throw corrupt(directory, 'it is not a store of Kairos')
-    return meta.put(VERSION_KEY, Buffer.from(String(DATA_VERSION)))
+    return meta.put(VERSION_KEY, Buffer.from(String(writableVersion(formatOf(directory), DATA_VERSION))))
   }
   const version = Number(Buffer.from(stored).toString())
   if (!Number.isInteger(version) || version < 1) throw corrupt(directory, 'its version record is not a number')

@@ -73,6 +73,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
     glyph: 'the glyph',
     token: `the token of ${id}`,
     job: 'a job',
+    update: 'an update',
     host: `the guest ${id.split('/')[0]}`,
     folder: `the folder ${id}`,
   }

@@ -1,5 +1,6 @@
 import type { CommandTable, Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { writableVersion } from '../../base/host/trial.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import { certifiedName, standing } from './membership-queries.ts'
 
@@ -11,8 +12,12 @@ const MAX_HEAD_CHARS = 128
 /** The version that is assumed for a member that announces none. */
 const UNANNOUNCED = 2
 
+/** A release on trial counts as the one that it has replaced, because that one may have to read the log again. */
+const ownVersion = (version: number): number => writableVersion('commands', version)
+
 /** Announces this node's command version in its status, unless peers would assume that version anyway. */
-export function announcedHeads({ version }: CommandTable): Record<string, string> {
+export function announcedHeads(table: CommandTable): Record<string, string> {
+  const version = ownVersion(table.version)
   return version > UNANNOUNCED ? { [HEAD]: String(version) } : {}
 }
 
@@ -103,11 +108,13 @@ export class CommandVersions {
 
   /** Whether a member has announced an earlier version. A member that has not been heard yet does not count. */
   hasAnnouncedBelow(version: number): boolean {
+    if (ownVersion(version) < version) return true
     return this.#others().some(({ peerId }) => (this.#known.get(peerId) ?? version) < version)
   }
 
   async #lacks(version: number): Promise<Lack[]> {
-    const lacks: Lack[] = []
+    const own = ownVersion(version)
+    const lacks: Lack[] = own < version ? [{ peerId: this.#init.self, known: own }] : []
     for (const { peerId } of this.#others()) {
       const known = await this.of(peerId)
       if (known === undefined || known < version) lacks.push({ peerId, known })
@@ -140,7 +147,11 @@ export class CommandVersions {
 
   #outdated(lacks: readonly Lack[], type: string, version: number): CodedError {
     const names = this.#namesOf(lacks)
-    const { known } = lacks[0]!
+    const { peerId, known } = lacks[0]!
+    if (peerId === this.#init.self)
+      return new CodedError('E_MEMBER_OUTDATED', `the command ${type} is not used while its release is on trial`, {
+        hint: 'try again when `kairos update status` shows that the release is confirmed',
+      })
     const why =
       known === undefined
         ? `may not know the command ${type}: it has not told this node which version of the cell's commands it knows`

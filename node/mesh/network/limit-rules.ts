@@ -138,6 +138,7 @@ export const QUERY_RULES: Readonly<Record<string, Need>> = {
   requests: NOBODY,
   schemas: REGISTERS,
   stable: ['status.read'],
+  update: ['status.read'],
   status: ['status.read'],
   tally: ['tally.add'],
   witness: ['journal.read'],

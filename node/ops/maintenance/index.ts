@@ -1,3 +1,5 @@
 // What other features may import from this one.
 export { stable } from './feature.ts'
 export { hasStopLease } from './lease.ts'
+export { askPeer } from './node-source.ts'
+export { PAUSE_ADVICE } from './stop.ts'

@@ -16,7 +16,7 @@ import { canHandOver, checkCell, checkChain, checkPins, hasVeto, type Obstacle }
 import { statusOf, survey, type Seen, type Survey } from './survey.ts'
 import type { Stability, StopQuestion, StopVerdict } from './types.ts'
 
-const PAUSE_ADVICE = '--allow-pause accepts this'
+export const PAUSE_ADVICE = '--allow-pause accepts this'
 
 type Verdict = (obstacles: Obstacle[], notes: string[]) => StopVerdict
 

@@ -1,0 +1,67 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { claimUntil } from '../../files/pins/index.ts'
+import { PAUSE_ADVICE, stable } from '../maintenance/index.ts'
+import type { Board } from './board.ts'
+import { updateSet } from './commands.ts'
+import type { Driver } from './driver.ts'
+import { begin, type Terms } from './rollout.ts'
+import { refusal } from './refusal.ts'
+import { isOlder } from './versions.ts'
+import type { View } from './view.ts'
+
+/** Members that were away, and other operators, can fetch a release for this long. */
+const PINNED_MS = 30 * 86_400_000
+
+export interface Updates {
+  node: NodeContext
+  board: Board
+  driver: Driver
+}
+
+export interface ApplyRequest extends Terms {
+  /** `CID[/path]` or a name. */
+  path: string
+  /** Decides on the latest state whether the rollout is still wanted. */
+  isWanted?(view: View): boolean
+}
+
+/** Verifies and unpacks a release on this node, and only then pins it and begins its rollout. */
+export async function applyRelease(updates: Updates, request: ApplyRequest, signal: AbortSignal): Promise<void> {
+  const { node, board, driver } = updates
+  const { path, isWanted = () => true, ...given } = request
+  const obstacle = await driver.obstacle()
+  if (obstacle !== undefined) throw obstacle
+  const view = await board.read()
+  await driver.releases.adopt(view.root)
+  await node.cellState?.requireKnown(updateSet.type)
+  // A cell of one has no way to restart without a pause.
+  const terms = { ...given, allowPause: given.allowPause || view.members.length === 1 }
+  if (!terms.allowPause) await refusePause(node, view, signal)
+  const cid = (await node.content.resolve(path, signal)).toV1().toString()
+  const version = await driver.stage(cid, view, signal, (signed) => {
+    const { running } = driver
+    if (isOlder(signed, running.version)) throw refusal(`${signed} is older than ${running.version}, which runs`)
+    // The release that runs here can be applied again, for members that lack it.
+    if (!isOlder(running.version, signed) && cid !== running.cid && cid !== view.confirmed?.cid)
+      throw refusal(`it is not newer than ${running.version}, which runs`)
+    begin(view, { cid, version: signed }, terms)
+  })
+  if (node.cellState !== undefined) {
+    const claim = { by: 'update', name: `kairos ${version}`, expires: node.clock.now() + PINNED_MS }
+    await claimUntil({ cell: node.cellState, self: node.membership.self.peerId }, [cid], claim)
+  }
+  await board.change((latest) => (isWanted(latest) ? begin(latest, { cid, version }, terms) : {}))
+}
+
+/** Without this check, the rollout would wait for a lease that it can never get. */
+async function refusePause(node: NodeContext, { members }: View, signal: AbortSignal): Promise<void> {
+  const stability = await node.load(stable)
+  for (const { peerId: peer } of members) {
+    const { missing } = await stability.askToStop({ peer, allowPause: false, dryRun: true }, signal)
+    // The chain may need a member only until the others have caught up.
+    const pause = missing.find(({ check, message }) => check !== 'chain' && message.includes(PAUSE_ADVICE))
+    if (pause !== undefined)
+      throw new CodedError('E_NOT_STABLE', `the update cannot restart every member: ${pause.message}`)
+  }
+}

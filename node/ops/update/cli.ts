@@ -1,0 +1,143 @@
+import type { Command } from 'commander'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { sleep } from '../../../protocols/shared/pause.ts'
+import { createClient } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { readText } from '../../base/cli/read-text.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
+import { printable } from '../../base/cli/text.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import {
+  applyUpdate,
+  MAX_ROOT_CHARS,
+  READY_WITHIN_S,
+  rollBackUpdate,
+  showUpdate,
+  trustRoot,
+  type UpdateDocument,
+} from './routes.ts'
+import { stepText, updateText } from './text.ts'
+
+const LOOK_MS = 500
+/** The asked node restarts during the update, and then has a new token. */
+const RESTARTING = /^E_(NODE_NOT_RUNNING|NODE_UNREACHABLE|STOPPING|UNAUTHORIZED|NO_QUORUM)$/
+/** A node that is away for this much longer than its launcher allows will not come back by itself. */
+const GRACE_S = 120
+const DETACH = ['--detach', 'return when the update has begun; the cell goes on by itself'] as const
+
+interface ApplyFlags {
+  allowPause?: true
+  readyWithin?: number
+  trial?: number
+  detach?: true
+}
+
+export const register: Register = (program, io) => {
+  const update = program
+    .command('update')
+    .helpGroup('Upkeep')
+    .description('install a signed release on one node at a time')
+  examples(update, 'kairos update trust root.json', 'kairos update apply CID', 'kairos update status')
+  registerTrust(update, io)
+  registerApply(update, io)
+  routeVerb(update, io, showUpdate, {
+    name: 'status',
+    isDefault: true,
+    description: 'show the running release and the latest update; exit code 5 if that has halted',
+    examples: ['kairos update status --json'],
+    text: updateText,
+    exitCode: ({ rollout }) => (rollout?.state === 'halted' ? EXIT.unhealthy : EXIT.ok),
+  })
+  const rollback = update
+    .command('rollback')
+    .description('take the cell back from a release that it has not confirmed')
+    .option(...DETACH)
+    .action(async ({ detach }: { detach?: true }) => {
+      const begun = await createClient(io).ask(rollBackUpdate)
+      const isOver = ({ rollout }: UpdateDocument): boolean => rollout?.state !== 'rolling back'
+      const last = detach === true ? begun : await watch(io, begun, isOver, READY_WITHIN_S)
+      await io.document(last, (width) => updateText(last, width))
+    })
+  examples(rollback, 'kairos update rollback')
+}
+
+function registerTrust(update: Command, io: Io): void {
+  const trust = update
+    .command('trust <file>')
+    .description('choose the root of trust; whoever holds its keys can make releases for this cell')
+    .action(async (file: string) => {
+      const document = await createClient(io).ask(trustRoot, { root: await readText(io, file, MAX_ROOT_CHARS) })
+      const { digest, keys, threshold, expires, others } = document
+      await io.document(document, () =>
+        printable(`trusting the root ${digest}: ${threshold} of ${keys} keys sign a release, until ${expires}`),
+      )
+      if (others.length > 0)
+        io.note(printable(`run this on ${others.join(', ')} too: they keep the earlier root until then`))
+    })
+  examples(trust, 'kairos update trust root.json')
+}
+
+function registerApply(update: Command, io: Io): void {
+  const apply = update
+    .command('apply <cid>')
+    .description('verify a release, and install it on one member of the cell after the other')
+    .option('--allow-pause', 'accept a pause that the size of the mesh makes unavoidable')
+    .option(
+      '--ready-within <duration>',
+      'take a node back that is not ready in this time (default: 5m)',
+      durationArgument,
+    )
+    .option(
+      '--trial <duration>',
+      'wait this long with the confirmation, so that rollback stays possible',
+      durationArgument,
+    )
+    .option(...DETACH)
+    .action(async (cid: string, { allowPause, readyWithin = READY_WITHIN_S, trial = 0, detach }: ApplyFlags) => {
+      const params = { cid, allowPause: allowPause === true, readyWithinSeconds: readyWithin, trialSeconds: trial }
+      const begun = await createClient(io).ask(applyUpdate, params)
+      const isOver = ({ rollout, running }: UpdateDocument): boolean =>
+        rollout?.state === 'running'
+          ? rollout.confirmsAt !== null
+          : rollout?.state !== 'confirmed' || !running.isOnTrial
+      const last = detach === true ? begun : await watch(io, begun, isOver, readyWithin)
+      requireProgress(begun, last)
+      await io.document(last, (width) => updateText(last, width))
+    })
+  examples(apply, 'kairos update apply CID', 'kairos update apply CID --trial 1d')
+}
+
+function requireProgress(begun: UpdateDocument, { rollout }: UpdateDocument): void {
+  const { cid, version } = begun.rollout!
+  if (rollout?.state === 'halted')
+    throw new CodedError('E_UPDATE_HALTED', `the update to ${version} has halted at ${rollout.reason}`, {
+      hint: '`kairos update rollback` takes the other members back, and `kairos update apply` tries again',
+    })
+  if (rollout?.cid !== cid || rollout.state.startsWith('roll'))
+    throw new CodedError('E_UPDATE_HALTED', `somebody has rolled the update to ${version} back`)
+}
+
+/** Shows each member's steps until the update is over. Ctrl-C ends only this command. */
+async function watch(io: Io, begun: UpdateDocument, isOver: (seen: UpdateDocument) => boolean, readyWithinS: number) {
+  const told = new Map<string, string>()
+  let [last, heardAt] = [begun, performance.now()]
+  for (;;) {
+    for (const member of last.rollout?.members ?? []) {
+      const line = `${printable(member.name)} ${stepText(member)}`
+      if (told.get(member.peerId) !== line) io.note(line)
+      told.set(member.peerId, line)
+    }
+    if (isOver(last)) return last
+    await sleep(LOOK_MS, io.signal)
+    try {
+      const seen = await createClient(io).ask(showUpdate)
+      heardAt = performance.now()
+      // A node that has just restarted may not have applied the latest entries yet.
+      if (seen.revision >= last.revision) last = seen
+    } catch (error) {
+      const isTooLong = performance.now() - heardAt > (readyWithinS + GRACE_S) * 1000
+      if (io.signal.aborted || isTooLong || !RESTARTING.test(codeOf(error))) throw error
+    }
+  }
+}

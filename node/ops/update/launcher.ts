@@ -1,0 +1,154 @@
+import { existsSync, statSync } from 'node:fs'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Paths } from '../../base/config/paths.ts'
+import { beginTrial } from '../../base/host/trial.ts'
+import { version } from '../../base/host/version.ts'
+import { acquireLock } from '../../base/storage/lock.ts'
+import { become, Children, endAs, type End, type Program } from './child.ts'
+import {
+  changeLaunchState,
+  failTrial,
+  PROGRAM_BIN,
+  readLaunchState,
+  releasePath,
+  type LaunchState,
+  type Trial,
+} from './launch-state.ts'
+import { RESTART_CODE, thisProcess, type Launched } from './launched.ts'
+import { updatePath } from './places.ts'
+import { isOlder } from './versions.ts'
+
+/** This ends the trial of a release that takes its launcher or its machine down with it. */
+const MAX_STARTS = 5
+
+/** @returns the exit code of the program that ran instead of this one; undefined if this one is to run the command */
+export async function launch(paths: Paths, isRun: boolean): Promise<number | undefined> {
+  const { root } = paths
+  if (!isRun) return thisProcess.launched === undefined ? forwardVerb(root) : undefined
+  const state = await readLaunchState(root)
+  if (thisProcess.launched !== undefined || (state.trial ?? state.abandoned)?.isImage === true)
+    return enterTrial(root, state)
+  if (state.trial === undefined && currentOf(state) === undefined) return undefined
+  if (!isOwner(root))
+    throw new CodedError('E_UPDATE_LAUNCH', `${root} belongs to another user, and so does the release in it`, {
+      hint: 'run the node as that user',
+    })
+  return supervise(paths)
+}
+
+/** The node has stopped, and the program that `launch.json` names now is to take its place. */
+export async function restart(paths: Paths): Promise<number> {
+  if (thisProcess.launched?.hasLauncher === true) return RESTART_CODE
+  // A new process gives the memory of the node back.
+  become({ bin: installedBin(), launched: undefined })
+  return supervise(paths)
+}
+
+/** Verbs that open the node's files must be those of the release that wrote them. */
+async function forwardVerb(root: string): Promise<number | undefined> {
+  // Otherwise the node's user could make an administrator run any code.
+  if (!isOwner(root)) return undefined
+  const release = currentOf(await readLaunchState(root).catch(() => ({})))
+  const program = programOf(root, release, false)
+  if (release === undefined || !existsSync(program.bin)) return undefined
+  become(program)
+  return endAs(await new Children(false).run(program))
+}
+
+async function enterTrial(root: string, state: LaunchState): Promise<undefined> {
+  const { abandoned } = state
+  const isBack = abandoned?.version === version().version
+  const { trial } = isBack ? await changeLaunchState(root, { trial: abandoned, abandoned: undefined }) : state
+  if (trial === undefined) return
+  if (!trial.isImage || trial.version === version().version) beginTrial(trial.formats)
+  else await failTrial(root, trial, 'the machine has started its earlier system again')
+}
+
+/** Watches a release on trial. Any other program needs no launcher, and takes over this process where it can. */
+async function supervise(paths: Paths): Promise<number> {
+  const { root } = paths
+  const children = new Children(true)
+  for (;;) {
+    const state = await readLaunchState(root)
+    if (children.isStopAsked) return 0
+    const { trial } = state
+    const end = trial === undefined ? await runCurrent(root, state, children) : await runTrial(paths, children)
+    if (end !== undefined && end.code !== RESTART_CODE) return endAs(end)
+  }
+}
+
+function runCurrent(root: string, state: LaunchState, children: Children): Promise<End> {
+  const program = programOf(root, currentOf(state), false)
+  if (!existsSync(program.bin))
+    throw new CodedError('E_UPDATE_LAUNCH', `the release that this node runs is missing: ${program.bin}`, {
+      hint: `install version ${state.current?.version} or a later one, then remove ${updatePath(root, 'launch.json')}`,
+    })
+  become(program)
+  return children.run(programOf(root, currentOf(state), true))
+}
+
+/** @returns undefined if the trial has failed */
+async function runTrial({ root, lock }: Paths, children: Children): Promise<End | undefined> {
+  // A second `kairos run` must fail here. Its release would fail to lock the directory, and would count as crashed.
+  await (await acquireLock(lock)).release()
+  const own = await acquireLock(updatePath(root, 'lock'))
+  try {
+    const { trial } = await readLaunchState(root)
+    if (trial === undefined) return undefined
+    if (trial.starts >= MAX_STARTS) return await goBack(root, trial, `it was started ${MAX_STARTS} times`)
+    if (isOlder(trial.version, version().version)) return await goBack(root, trial, 'a later version was installed')
+    await changeLaunchState(root, { trial: { ...trial, starts: trial.starts + 1 } })
+    if (children.isStopAsked) return undefined
+    const { end, fault } = await watch(programOf(root, trial, true), trial, children)
+    // The node may have ended the trial itself, and then it may even have begun the next one.
+    const isSame = (await readLaunchState(root)).trial?.cid === trial.cid
+    return isSame && fault !== undefined ? await goBack(root, trial, fault) : end
+  } finally {
+    await own.release()
+  }
+}
+
+async function watch(program: Program, { readyWithinS }: Trial, children: Children) {
+  let [isUp, isLate] = [false, false]
+  let timer: NodeJS.Timeout | undefined
+  const end = await children.run(program, (child) => {
+    timer = setTimeout(() => (isLate = child.kill('SIGKILL')), readyWithinS * 1000)
+    child.on('message', (message: { update?: unknown }) => {
+      if (message.update === 'up') isUp = true
+      if (message.update === 'ready') timer?.refresh()
+      if (message.update === 'kept') timer = void clearTimeout(timer)
+    })
+  })
+  clearTimeout(timer)
+  // `kairos stop` ends a node with the code 0, but so may a broken program that never starts one.
+  const isOrderly = children.isStopAsked || (isUp && end.code === 0)
+  const crash = isOrderly ? undefined : `it ended with ${end.signal ?? `exit code ${end.code}`}`
+  // A release that was confirmed a moment before the deadline must be started again.
+  if (isLate) return { end: undefined, fault: `it was not ready within ${readyWithinS} s` }
+  return { end, fault: crash }
+}
+
+async function goBack(root: string, trial: Trial, reason: string): Promise<undefined> {
+  await failTrial(root, trial, reason)
+  process.stderr.write(`release ${trial.version} has failed its trial, because ${reason}; going back\n`)
+}
+
+/** A later version that somebody has installed by hand takes precedence. */
+function currentOf({ current }: LaunchState): LaunchState['current'] {
+  return current === undefined || isOlder(current.version, version().version) ? undefined : current
+}
+
+function programOf(root: string, chosen: LaunchState['current'], hasLauncher: boolean): Program {
+  const release = chosen && { cid: chosen.cid, version: chosen.version }
+  const launched: Launched = { installed: installedBin(), release, hasLauncher }
+  return { bin: release === undefined ? launched.installed : releasePath(root, release.cid, PROGRAM_BIN), launched }
+}
+
+function installedBin(): string {
+  return thisProcess.launched?.installed ?? process.argv[1]!
+}
+
+function isOwner(root: string): boolean {
+  const user = process.geteuid?.()
+  return user === undefined || [root, updatePath(root)].every((path) => statSync(path).uid === user)
+}

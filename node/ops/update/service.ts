@@ -1,0 +1,174 @@
+import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import type { RunningFeature } from '../../base/host/feature.ts'
+import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { isOnTrial } from '../../base/host/trial.ts'
+import { serve, type Handler } from '../../base/http/serve.ts'
+import { applyRelease, type Updates } from './apply.ts'
+import { openBoard } from './board.ts'
+import { updateSet } from './commands.ts'
+import type { UpdateConfig } from './config.ts'
+import { Driver } from './driver.ts'
+import { Follower } from './follow.ts'
+import { failTrial, readLaunchState, type LaunchState } from './launch-state.ts'
+import { Loop } from './loop.ts'
+import { confirmsAt, rollBack, stateOf, STATES } from './rollout.ts'
+import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument } from './routes.ts'
+import { isOlder } from './versions.ts'
+
+const STEP_MS = 1000
+const FOLLOW_MS = 5000
+/** A change of these may change whose turn it is. */
+const WATCHED_KEYS = [featureMapKeys('update'), 'member/']
+
+export async function create(node: NodeContext, config: UpdateConfig): Promise<RunningFeature> {
+  const board = await openBoard(node)
+  const driver = new Driver(node, config, board, await launchStateOf(node.paths.root))
+  const updates = { node, board, driver }
+  const follower = new Follower(updates, config.follow)
+  const log = node.log.forComponent('kairos:update')
+  const onError = (error: unknown): void =>
+    log.debug('a step of the update is tried again', { reason: messageOf(error) })
+  const loops = [
+    new Loop((signal) => driver.step(signal), STEP_MS, onError),
+    new Loop((signal) => follower.step(signal), FOLLOW_MS, onError),
+  ]
+  const wake = (): void => loops.forEach((loop) => loop.wake())
+  const subscriptions: (() => void)[] = []
+  addMetrics(updates)
+  return {
+    async start() {
+      driver.start()
+      const onKeys = (keys: readonly string[]): void => {
+        if (keys.some((key) => WATCHED_KEYS.some((prefix) => key.startsWith(prefix)))) wake()
+      }
+      if (node.cellState !== undefined) subscriptions.push(node.cellState.subscribe(onKeys, wake))
+      if (config.follow !== undefined) subscriptions.push(node.mesh.onFinal(() => follower.onEpoch(wake)))
+      wake()
+    },
+    async stop() {
+      for (const unsubscribe of subscriptions.splice(0)) unsubscribe()
+      await Promise.all([...loops.map((loop) => loop.stop()), driver.stop()])
+    },
+    handlers: handlersOf(updates, () => documentOf(updates, config, follower), wake),
+    answers: {
+      async *update() {
+        yield follower.standing()
+      },
+    },
+    status: () => {
+      const { rollout, members } = board.view()
+      if (rollout === undefined || (rollout.state === 'confirmed' && !driver.running.isOnTrial)) return []
+      const passed = members.filter(({ step }) => step === 'passed' || step === 'done').length
+      return [
+        { label: 'update', text: `${rollout.version} ${stateOf(board.view())}, on ${passed} of ${members.length}` },
+      ]
+    },
+    checks: () => checksOf(updates, follower),
+  }
+}
+
+/** A program that embeds a node starts it without the launcher, so it is not the release that was to be tried. */
+async function launchStateOf(root: string): Promise<LaunchState> {
+  const state = await readLaunchState(root)
+  return state.trial === undefined || isOnTrial() ? state : failTrial(root, state.trial, 'another program was started')
+}
+
+function handlersOf(updates: Updates, document: () => Promise<UpdateDocument>, wake: () => void): Handler[] {
+  const after = async (change: Promise<void>): Promise<UpdateDocument> => change.then(wake).then(document)
+  return [
+    serve(showUpdate, document),
+    serve(trustRoot, ({ params }) => trust(updates, params.root).finally(wake)),
+    serve(applyUpdate, ({ params: { cid, allowPause, readyWithinSeconds, trialSeconds }, signal }) =>
+      after(
+        applyRelease(
+          updates,
+          { path: cid, allowPause, readyWithinS: readyWithinSeconds, trialS: trialSeconds },
+          signal,
+        ),
+      ),
+    ),
+    serve(rollBackUpdate, () => after(updates.board.change(rollBack))),
+  ]
+}
+
+async function trust({ node, board, driver }: Updates, text: string) {
+  const { root, anchor } = (await import('./root.ts')).readRoot(text)
+  if (root.isExpired(new Date(node.clock.now())))
+    throw new CodedError('E_UPDATE_ROOT', `the root of trust expired at ${root.expires}`, {
+      hint: 'ask whoever makes your releases for the current root.json',
+    })
+  await node.cellState?.requireKnown(updateSet.type)
+  const { root: earlier, members } = await board.read()
+  await driver.releases.trust(anchor)
+  await board.change((view) => (view.root?.digest === anchor.digest ? {} : { root: anchor }))
+  const isReplaced = earlier !== undefined && earlier.digest !== anchor.digest
+  const others = members.filter(({ peerId }) => isReplaced && peerId !== node.membership.self.peerId)
+  const { keyIDs = [], threshold = 0 } = root.roles['targets'] ?? {}
+  return { ...anchor, keys: keyIDs.length, threshold, expires: root.expires, others: others.map(({ name }) => name) }
+}
+
+async function documentOf(
+  { board, driver }: Updates,
+  config: UpdateConfig,
+  follower: Follower,
+): Promise<UpdateDocument> {
+  const obstacle = await driver.obstacle()
+  const view = board.view()
+  const { root, rollout, members } = view
+  const at = confirmsAt(view)
+  return {
+    revision: view.revision,
+    running: driver.running,
+    root: root === undefined ? null : { digest: root.digest, version: root.version },
+    obstacle: obstacle === undefined ? null : `${obstacle.message}: ${obstacle.hint}`,
+    follow: config.follow === undefined ? null : { resolution: config.follow, note: follower.note },
+    rollout:
+      rollout === undefined
+        ? null
+        : {
+            cid: rollout.cid,
+            version: rollout.version,
+            state: stateOf(view)!,
+            reason: rollout.reason,
+            confirmsAt: at === undefined || at === 0 ? null : new Date(at).toISOString(),
+            members: members.map(({ peerId, name, step, note }) => ({ peerId, name, step, note })),
+          },
+  }
+}
+
+async function checksOf({ board, driver }: Updates, follower: Follower): Promise<Finding[]> {
+  const { root, rollout, confirmed } = board.view()
+  const [own, { version }] = [await driver.releases.anchor(), driver.running]
+  const finding = (message: string, remedy: string, kind = warning): Finding[] => [kind('update', message, remedy)]
+  if (rollout?.state === 'halted')
+    return finding(
+      `the update to ${rollout.version} has halted: ${rollout.reason}`,
+      'run `kairos update rollback`, or apply it again',
+      bad,
+    )
+  if (root !== undefined && own !== undefined && own.digest !== root.digest)
+    return finding('this node has another root of trust than its cell', 'run `kairos update trust root.json` here')
+  if (confirmed !== undefined && isOlder(version, confirmed.version))
+    return finding(
+      `this node runs ${version}, and its cell ${confirmed.version}`,
+      `run \`kairos update apply ${confirmed.cid}\``,
+    )
+  if (follower.note !== null)
+    return finding(
+      `the release of the resolution is not installed: ${follower.note}`,
+      'see `kairos query update --all`',
+    )
+  return root === undefined ? [] : [good('update', `version ${version}, with a root of trust`)]
+}
+
+function addMetrics({ node: { metrics }, board, driver }: Updates): void {
+  const trial = metrics.gauge('kairos_update_trials_count', 'Releases that run on trial on this node: 0 or 1')
+  const state = metrics.gauge('kairos_update_rollouts_count', '1 for the state of the latest update', ['state'])
+  metrics.beforeScrape(() => {
+    trial.set(Number(driver.running.isOnTrial))
+    const now = stateOf(board.view())
+    for (const name of STATES) state.set({ state: name }, Number(name === now))
+  })
+}

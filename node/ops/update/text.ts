@@ -1,0 +1,44 @@
+import { list, printable, table } from '../../base/cli/text.ts'
+import type { UpdateDocument } from './routes.ts'
+
+type Member = NonNullable<UpdateDocument['rollout']>['members'][number]
+
+const STEP_WORDS: Record<Member['step'], string> = {
+  fetching: 'does not have the release yet',
+  staged: 'has the release, and runs the earlier program',
+  trying: 'restarts with the release',
+  passed: 'runs the release on trial',
+  done: 'is up to date',
+  failed: 'has failed',
+}
+
+export function stepText({ step, note }: Member): string {
+  return printable(`${STEP_WORDS[step]}${note === null ? '' : `: ${note}`}`)
+}
+
+export function updateText(
+  { running, root, obstacle, follow, rollout }: UpdateDocument,
+  width: number | undefined,
+): string {
+  const source = running.cid === null ? 'as installed' : running.cid
+  const pairs: [string, string][] = [
+    ['running', `${running.version}${running.isOnTrial ? ' on trial' : ''}, ${source}`],
+    [
+      'root',
+      root === null
+        ? 'none; choose one with `kairos update trust root.json`'
+        : `${root.digest}, version ${root.version}`,
+    ],
+  ]
+  if (obstacle !== null) pairs.push(['by hand', obstacle])
+  if (follow !== null) pairs.push(['follows', `${follow.resolution}${follow.note === null ? '' : `: ${follow.note}`}`])
+  if (rollout !== null) pairs.push(['update', `${rollout.version} ${rollout.state}, ${rollout.cid}`])
+  if (rollout?.confirmsAt != null) pairs.push(['confirms', rollout.confirmsAt])
+  const head = list(
+    pairs.map(([label, value]) => [label, printable(value)]),
+    width,
+  )
+  if (rollout === null) return head
+  const rows = rollout.members.map((member) => [printable(member.name), stepText(member)])
+  return `${head.trimEnd()}\n\n${table(['MEMBER', 'STATE'], rows)}`
+}

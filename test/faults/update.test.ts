@@ -1,0 +1,121 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { expect } from 'chai'
+import type { Signers } from '../../bootstrap/release/sign.ts'
+import type { UpdateDocument } from '../../node/ops/update/routes.ts'
+import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
+import { UpdateCell, UpdateWriters } from '../helpers/update-cell.ts'
+import { makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
+
+const LONG = { timeoutMs: 3 * LONGEST_START_MS }
+
+/** The first start of this release on the node `b` kills its launcher, and then hangs. */
+const KILLS_LAUNCHER = `
+  const [{ existsSync, writeFileSync }, mark] = [await import('node:fs'), new URL('killed', import.meta.url)]
+  if (process.argv.some((word) => word.endsWith('/b')) && !existsSync(mark)) {
+    writeFileSync(mark, '')
+    process.kill(process.ppid, 'SIGKILL')
+    ${PROGRAMS.hanging}
+  }
+  ${PROGRAMS.good}`
+
+describe('a cell of three nodes that updates itself under writes', function () {
+  this.timeout(6 * LONGEST_START_MS)
+  this.bail(true)
+  let cell: UpdateCell
+  let signers: Signers
+  let writers: UpdateWriters
+  let good: string
+
+  before(async () => {
+    cell = await UpdateCell.open({ KAIROS_UPDATE_SETTLE_S: '0' })
+    signers = await makeSigners(cell.stage.path('keys'))
+    await cell.stage.did('b', ['update', 'trust', cell.stage.path('keys/root.json')])
+    writers = new UpdateWriters(cell)
+  })
+  afterEach(function () {
+    cell.stage.tested(this.currentTest)
+  })
+  after(async () => {
+    await writers?.stop()
+    await cell?.close()
+  })
+
+  const release = async (version: string, program: string) => cell.add(await makeRelease(signers, version, program))
+  const update = (...args: string[]) => cell.stage.kairos('a', ['update', ...args], LONG)
+  const did = (...args: string[]) => cell.stage.json<UpdateDocument>('a', ['update', ...args], LONG)
+  const steps = ({ rollout }: UpdateDocument) => rollout?.members.map(({ step }) => step).join()
+  const migrated = () => cell.names.filter((name) => existsSync(cell.stage.path(name, 'migrated')))
+  async function running(): Promise<string[]> {
+    await cell.whole()
+    const documents = await Promise.all(cell.names.map((name) => cell.get<UpdateDocument>(name, 'update')))
+    return documents.map(({ running: { version, isOnTrial } }) => `${version}${isOnTrial ? ' on trial' : ''}`)
+  }
+
+  it('takes a good release, although `kairos run` is killed at each step', async () => {
+    good = await release('90.0.0', KILLS_LAUNCHER)
+    // The lease of `b` holds the rollout back until `b` has restarted.
+    await cell.stage.did('b', ['stable', '--without', 'b', '--wait'])
+    await did('apply', good, '--trial', '1h', '--detach')
+    await cell.untilUpdate('a', 'all have the release', (seen) => steps(seen) === 'staged,staged,staged')
+    await cell.kill('b')
+
+    await cell.untilUpdate('a', 'all have passed', (seen) => steps(seen) === 'passed,passed,passed')
+    expect(cell.starts).to.deep.equal({ a: 1, b: 3, c: 1 })
+    await cell.kill('a')
+    expect(await running()).to.deep.equal(Array(3).fill('90.0.0 on trial'))
+
+    expect((await did('apply', good)).rollout).to.include({ state: 'confirmed', cid: good })
+    await cell.untilUpdate('a', 'all are up to date', (seen) => steps(seen) === 'done,done,done')
+    await cell.kill('b')
+    expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
+  })
+
+  it('goes back from a release that crashes, also if the launcher is killed meanwhile, and halts', async () => {
+    const starts = cell.starts['a']!
+    cell.killAt('a', 'going back')
+    const { code, stderr } = await update('apply', await release('90.1.0', PROGRAMS.crashing))
+    expect(stderr).to.match(/E_UPDATE_HALTED: .* at a: .* ended with exit code 1/)
+    expect(code).to.equal(4)
+    await eventually('the launcher was killed', () => cell.starts['a']! > starts)
+    expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
+    expect((await update('status')).code).to.equal(5)
+  })
+
+  it('goes back from a release that hangs, and halts', async () => {
+    const cid = await release('90.2.0', PROGRAMS.hanging)
+    const { stderr } = await update('apply', cid, '--ready-within', '1s')
+    expect(stderr).to.match(/E_UPDATE_HALTED: .* at a: .* not ready within 1 s/)
+    expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
+  })
+
+  it('tries a release with new formats without using them, so that it can be rolled back', async () => {
+    const cid = await release('91.0.0', PROGRAMS.migrating)
+    expect(steps(await did('apply', cid, '--trial', '1h'))).to.equal('passed,passed,passed')
+    for (const name of cell.names)
+      expect(await cell.call(name, 'later', { body: {} })).to.deep.equal({ ok: false, code: 'E_MEMBER_OUTDATED' })
+    expect((await did('rollback')).rollout?.state).to.equal('rolled back')
+    expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
+    expect(migrated()).to.deep.equal([])
+  })
+
+  it('migrates when it has confirmed that release, and then refuses to go back', async () => {
+    const { cid } = (await cell.get<UpdateDocument>('a', 'update')).rollout!
+    await did('apply', cid)
+    await cell.untilUpdate('a', 'all are up to date', (seen) => steps(seen) === 'done,done,done')
+    expect(migrated()).to.deep.equal(cell.names)
+    await eventually('the new command is used', async () => (await cell.call('b', 'later', { body: {} })).ok)
+    expect((await update('rollback')).stderr).to.match(/E_UPDATE_STATE: release 91.0.0 is confirmed/)
+    expect((await update('apply', good)).stderr).to.match(/E_UPDATE_RELEASE: .* 90.0.0 is older than 91.0.0/)
+    for (const name of cell.names) expect(readdirSync(cell.stage.path(name, 'update/releases'))).to.deep.equal([cid])
+  })
+
+  it('has lost no acknowledged write, and has never run fewer than two nodes', async () => {
+    await writers.stop()
+    expect(writers.fewestRunning).to.equal(2)
+    expect(writers.acknowledged.length).to.be.above(20)
+    for (const name of cell.names) {
+      const stored = new Set((await cell.stage.did(name, ['kv', 'ls', 'written/', '--keys-only'])).split('\n'))
+      expect(writers.acknowledged.filter((key) => !stored.has(key))).to.deep.equal([])
+    }
+  })
+})

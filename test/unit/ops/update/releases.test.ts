@@ -1,0 +1,132 @@
+import { createReadStream, existsSync } from 'node:fs'
+import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'chai'
+import { openKeys, signRelease, type Signers } from '../../../../bootstrap/release/sign.ts'
+import { readRoot } from '../../../../node/ops/update/root.ts'
+import { Releases, type StageRequest } from '../../../../node/ops/update/stage.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { inDays, makeRelease, makeSigners } from '../../../helpers/update-releases.ts'
+
+describe('the releases in a node’s directory', () => {
+  let folder: string
+  let signers: Signers
+  let releases: Releases
+  let anchor: StageRequest['anchor']
+
+  const anchorOf = async ({ directory }: Signers) =>
+    readRoot(await readFile(join(directory, 'root.json'), 'utf8')).anchor
+
+  beforeEach(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'kairos-releases-'))
+    signers = await makeSigners(join(folder, 'keys'))
+    anchor = await anchorOf(signers)
+    releases = new Releases(join(folder, 'node'))
+    await releases.trust(anchor)
+  })
+  afterEach(() => rm(folder, { recursive: true }))
+
+  function stage(release: string, other: Partial<StageRequest> = {}): Promise<string> {
+    async function* read(path: string) {
+      if (!existsSync(join(release, path))) throw new CodedError('E_PATH_NOT_FOUND', path)
+      yield* createReadStream(join(release, path))
+    }
+    const { signal } = new AbortController()
+    return releases.stage({ cid: 'one', read, anchor, image: undefined, accept() {}, signal, ...other })
+  }
+
+  async function refused(release: string, other?: Partial<StageRequest>): Promise<string> {
+    const files = () => readdir(join(folder, 'node'), { recursive: true })
+    const before = await files()
+    const error = await stage(release, other).catch((thrown) => thrown)
+    expect(await files()).to.deep.equal(before)
+    return `${error.code}: ${error.message}`
+  }
+
+  it('unpacks a release that enough keys have signed', async () => {
+    const release = await makeRelease({ ...signers, keys: signers.keys.slice(1) }, '1.2.0', 'program')
+    expect(await stage(release)).to.equal('1.2.0')
+    expect(await readFile(join(folder, 'node/update/releases/one/node/bin.js'), 'utf8')).to.equal('program')
+    await releases.prune(() => ['two'])
+    expect(await readdir(join(folder, 'node/update/releases'))).to.deep.equal([])
+  })
+
+  it('refuses a release that has expired', async () => {
+    expect(await refused(await makeRelease(signers, '1.2.0', '', inDays(-1)))).to.match(
+      /^E_UPDATE_RELEASE.*has expired/,
+    )
+  })
+
+  it('refuses a release that too few keys have signed', async () => {
+    const release = await makeRelease({ ...signers, keys: [signers.keys[0]!, signers.keys[0]!] }, '1.2.0')
+    expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*too few.*1\/2 keys/)
+  })
+
+  it('refuses a release of another root', async () => {
+    const release = await makeRelease(await makeSigners(join(folder, 'other')), '1.2.0')
+    expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*another root/)
+  })
+
+  for (const file of [
+    'targets/kairos.tar.gz',
+    'metadata/targets.json',
+    'metadata/snapshot.json',
+    'metadata/timestamp.json',
+  ])
+    it(`refuses a release whose ${file} is altered, longer or missing`, async () => {
+      const release = await makeRelease(signers, '1.2.0')
+      const [path, bytes] = [join(release, file), await readFile(join(release, file))]
+      const altered = Buffer.from(bytes)
+      altered[file.endsWith('.json') ? bytes.indexOf('"expires": "2') + 12 : 20]! ^= 1
+      await writeFile(path, altered)
+      expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*altered/)
+      await writeFile(path, bytes)
+      await appendFile(path, 'x'.repeat(20_000))
+      expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*altered/)
+      await rm(path)
+      expect(await refused(release)).to.match(/^E_UPDATE_RELEASE.*it has no /)
+    })
+
+  it('does not blame a release whose blocks cannot be fetched', async () => {
+    const read = () => {
+      throw new CodedError('E_CONTENT_NOT_FOUND', 'no peer has it')
+    }
+    expect(await refused('', { read })).to.match(/^E_CONTENT_NOT_FOUND/)
+  })
+
+  it('moves to a root that the earlier keys have signed, and then refuses those keys', async () => {
+    const next = await makeSigners(join(folder, 'next'), signers.directory)
+    expect(await stage(await makeRelease(next, '1.2.0'))).to.equal('1.2.0')
+    expect(await refused(await makeRelease(signers, '1.3.0'), { cid: 'two' })).to.match(/too few/)
+  })
+
+  it('keeps its own root when the cell agrees on another, and installs nothing without a root', async () => {
+    const other = await makeSigners(join(folder, 'other'))
+    const release = await makeRelease(other, '1.2.0')
+    expect(await refused(release, { anchor: await anchorOf(other) })).to.match(
+      /^E_UPDATE_UNTRUSTED: this node has another/,
+    )
+    expect(await refused(release, { anchor: undefined })).to.match(/^E_UPDATE_UNTRUSTED: no root/)
+  })
+
+  it('stores the image of an appliance as it is, and names an image that the release lacks', async () => {
+    const [image, out] = [join(folder, 'system-x64.tar'), join(folder, 'release')]
+    await writeFile(image, 'system')
+    await signRelease({ signers, version: '1.2.0', files: [image], expires: inDays(1), out })
+    expect(await refused(out, { image: 'system-arm64.tar' })).to.include('it has no system-arm64.tar')
+    await stage(out, { image: 'system-x64.tar' })
+    expect(await readFile(join(folder, 'node/update/releases/one/system-x64.tar'), 'utf8')).to.equal('system')
+  })
+
+  it('is not signed with fewer keys than the root demands', async () => {
+    for (const name of ['key-1.pem', 'key-3.pem']) await rm(join(signers.directory, name))
+    expect((await openKeys(signers.directory).catch((error) => error)).message).to.include('has 1 of the root’s keys')
+  })
+
+  it('takes no file for a root that its own keys have not signed', async () => {
+    const text = await readFile(join(signers.directory, 'root.json'), 'utf8')
+    for (const bad of ['', 'null', '{}', text.replaceAll('"threshold": 2', '"threshold": 1')])
+      expect(() => readRoot(bad)).to.throw('not a root of trust')
+  })
+})
