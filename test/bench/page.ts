@@ -1,9 +1,10 @@
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import type { CDPSession, Page } from 'playwright-core'
 import { buildPage } from '../../bootstrap/page.js'
 import type { CoherenceDocument } from '../../node/sensing/coherence/schemas.ts'
 import { findChromium, startChromium } from '../browser/chromium.ts'
+import { firstLoadBytes, MAX_FIRST_LOAD_BYTES } from '../helpers/first-load.ts'
 import { hourOfEvents } from '../helpers/hour-of-events.ts'
 import { manyPeers, OVERVIEW, overviewAt } from '../helpers/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
@@ -59,8 +60,6 @@ async function sizes(): Promise<Figure[]> {
   const names = (await readdir(BUILT)).filter((name) => name.endsWith('.gz'))
   const sizeOf = async (wanted: string[]) =>
     (await Promise.all(wanted.map(async (name) => (await stat(BUILT + name)).size))).reduce((a, b) => a + b, 0) / 1000
-  const index = await readFile(`${BUILT}index.html`, 'utf8')
-  const first = names.filter((name) => name === 'index.html.gz' || index.includes(`page/${name.replace('.gz', '')}"`))
   return [
     {
       name: 'the page, compressed',
@@ -68,7 +67,12 @@ async function sizes(): Promise<Figure[]> {
       unit: 'kB',
       target: '≤ 200',
     },
-    { name: 'of that, what the first room needs', value: await sizeOf(first), unit: 'kB' },
+    {
+      name: 'of that, what the first room needs',
+      value: (await firstLoadBytes()) / 1000,
+      unit: 'kB',
+      target: `≤ ${MAX_FIRST_LOAD_BYTES / 1000}`,
+    },
     { name: 'the light node, compressed', value: await sizeOf(['light.js.gz']), unit: 'kB', target: '≤ 340' },
   ]
 }

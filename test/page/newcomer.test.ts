@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { assert } from 'chai'
 import { readTar } from '../../node/files/content/tar/read.ts'
+import { firstLoadBytes, MAX_FIRST_LOAD_BYTES } from '../helpers/first-load.ts'
 import { writeTree } from '../helpers/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking } from './browser.ts'
@@ -45,6 +46,10 @@ describe('the page of a new mesh (short)', function () {
   const press = (name: string) => looking.page.getByRole('button', { name }).first().click()
   const download = async (name: string) =>
     (await Promise.all([looking.page.waitForEvent('download'), link(name).click()]))[0]
+
+  it('needs few bytes for its first screen', async () => {
+    assert.isAtMost(await firstLoadBytes(), MAX_FIRST_LOAD_BYTES)
+  })
 
   it('offers the first steps in plain words, and shows every room in a phone’s menu', async () => {
     const { page } = looking
@@ -111,6 +116,7 @@ describe('the page of a new mesh (short)', function () {
 
   it('invites a machine to the folder by a link', async () => {
     await press('Share…')
+    await press('Invite a machine')
     await press('Make a link')
     await sees(/^kairos:\/\/join\//)
     await looking.check('phone', 'light')
@@ -136,5 +142,25 @@ describe('the page of a new mesh (short)', function () {
     await page.reload()
     await sees('A zebra restores the backup.')
     await looking.check('phone', 'dark')
+  })
+
+  it('finds words in pinned files, private files and the journal with one box, and opens the hits', async () => {
+    const { page } = looking
+    const search = async (words: string) => {
+      await page.getByRole('searchbox', { name: 'Search the mesh' }).fill(words)
+      await page.keyboard.press('Enter')
+    }
+    await search('"zebra (restore')
+    await page.locator('mark').getByText('zebra').waitFor()
+    await looking.check('phone', 'light')
+    await link(ODD).click()
+    await page.locator('content-view').getByText('A zebra restores the backup.').waitFor()
+    await search('butter')
+    await link('list.txt').click()
+    await page.locator('content-view').getByText('butter').waitFor()
+    await search('started')
+    await link('Events').click()
+    await page.locator('.hits a[href^="#/journal/"]').first().click()
+    await page.getByRole('dialog', { name: /^Entry \d+$/ }).waitFor()
   })
 })

@@ -7,7 +7,7 @@ import { events } from './events.ts'
 import { forgetAll, keep, recall, startKeeping } from './kept.ts'
 import './light/link.ts'
 import { problem, type Room } from './room.ts'
-import { ROOMS } from './rooms.ts'
+import { ROOMS, SEARCH } from './rooms.ts'
 import { locale, t } from './words.ts'
 
 const AGAIN_MS = 2000
@@ -110,6 +110,7 @@ class KairosPage extends LitElement {
     const { subpath } = partsOfAddress()
     if (this.room === undefined || this.#shownPath !== this.#path || this.room.subpath === subpath) return
     this.room.subpath = subpath
+    this.requestUpdate()
     this.#arrive()
   }
 
@@ -130,6 +131,16 @@ class KairosPage extends LitElement {
               html`<a href="#/${path}" aria-current=${path === this.#path ? 'page' : nothing}>${title}</a>`,
           )}
         </nav>
+        <form role="search" @submit=${this.#search}>
+          <input
+            type="search"
+            name="q"
+            maxlength="2000"
+            aria-label=${t('Search the mesh')}
+            placeholder=${t('Search the mesh')}
+            .value=${this.#path === SEARCH.path ? (new URLSearchParams(partsOfAddress().subpath).get('q') ?? '') : ''}
+          />
+        </form>
       </header>
       <away-notice></away-notice>
       <main id="main" tabindex="-1">${problem(this.error)}${this.room}</main>
@@ -159,6 +170,14 @@ class KairosPage extends LitElement {
     </main>`
   }
 
+  /** A new query keeps the filters of the last one. */
+  #search(event: SubmitEvent): void {
+    event.preventDefault()
+    const params = new URLSearchParams(this.#path === SEARCH.path ? partsOfAddress().subpath : '')
+    params.set('q', String(new FormData(event.target as HTMLFormElement).get('q')))
+    location.hash = `#/${SEARCH.path}?${params}`
+  }
+
   #skip(event: Event): void {
     event.preventDefault()
     this.querySelector('main')?.focus()
@@ -179,7 +198,7 @@ function partsOfAddress(): { path: string; subpath: string } {
 /** The room that the address names. */
 function here(): (typeof ROOMS)[number] {
   const { path } = partsOfAddress()
-  return ROOMS.find((room) => room.path === path) ?? ROOMS[0]!
+  return [...ROOMS, SEARCH].find((room) => room.path === path) ?? ROOMS[0]!
 }
 
 /** The image of icon.svg, inlined to save a request. */

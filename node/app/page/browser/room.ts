@@ -16,8 +16,17 @@ export abstract class Room extends LitElement {
   }
 }
 
+/** Whether the node's role or the limits of its invitation exclude what was asked for. That is no fault. */
+export function isExcluded(error: ApiError | undefined): boolean {
+  return error?.code === 'E_NOT_IN_ROLE' || (error?.code === 'E_FORBIDDEN' && /\blimited\b/.test(error.message))
+}
+
 /** A placeholder for data that is not known yet. It shows the error, or that the data is loading. */
 export function missing(error: ApiError | undefined): TemplateResult | typeof nothing {
+  if (isExcluded(error))
+    return html`<p class="empty excluded">
+      ${t('This node’s role and rights do not include this part. The page of a full node shows it.')}
+    </p>`
   return error === undefined ? html`<p class="asking">${t('Asking the node…')}</p>` : problem(error)
 }
 
@@ -32,7 +41,7 @@ export function problem(error: ApiError | undefined): TemplateResult | typeof no
 
 /** For a part that is left out while it is empty. A role without that part is no problem, and the frame reports an absent node. */
 export function problemOfPart(error: ApiError | undefined): TemplateResult | typeof nothing {
-  return isAway(error) || error?.code === 'E_NOT_IN_ROLE' ? nothing : problem(error)
+  return isAway(error) || isExcluded(error) ? nothing : problem(error)
 }
 
 /** In place of an empty list: the command with which to begin. */

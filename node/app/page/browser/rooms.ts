@@ -20,3 +20,6 @@ export const ROOMS: readonly RoomEntry[] = [
   { path: 'practice', title: t('Practice'), load: () => import('./rooms/practice/room.ts') },
   { path: 'node', title: t('Node'), load: () => import('./rooms/node/room.ts') },
 ]
+
+/** The search box leads to this room, so it is not in the menu. */
+export const SEARCH: RoomEntry = { path: 'search', title: t('Search'), load: () => import('./rooms/search/room.ts') }

@@ -66,4 +66,12 @@ export const deFolders = {
   'Copies and history': 'Kopien und Verlauf',
   'Resume syncing': 'Abgleich fortsetzen',
   'Share…': 'Teilen …',
+  'Share {0}': '{0} teilen',
+  'The folder is shared. It can now be accepted on the other machine.':
+    'Der Ordner ist geteilt. Er kann jetzt auf dem anderen Rechner angenommen werden.',
+  'A machine that is not in the mesh yet gets the folder with its invitation.':
+    'Ein Rechner, der noch nicht im Mesh ist, bekommt den Ordner mit seiner Einladung.',
+  'Check that `kairos id` on that machine prints `{0}`.': '`kairos id` muss auf jenem Rechner `{0}` ausgeben.',
+  'A node of the mesh': 'Ein Knoten des Mesh',
+  'Share the folder': 'Den Ordner teilen',
 }

@@ -60,4 +60,8 @@ export const deJournal = {
   'The node started': 'Der Knoten ist gestartet',
   'The node stopped': 'Der Knoten hat aufgehört',
   'Checked the journal of {0}: {1} entries': 'Journal von {0} geprüft: {1} Einträge',
+  'An alert is pending: {0}': 'Ein Alarm steht bevor: {0}',
+  'An alert fired: {0}': 'Ein Alarm wurde ausgelöst: {0}',
+  'An alert ended: {0}': 'Ein Alarm ist zu Ende: {0}',
+  'The state of the folder {0} is now: {1}': 'Der Zustand des Ordners {0} ist jetzt: {1}',
 } as const

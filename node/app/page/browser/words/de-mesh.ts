@@ -131,4 +131,6 @@ export const deMesh = {
     'Einen Sensor anschließen und sehen, ob sich die Standorte gemeinsam bewegen.',
   Practise: 'Üben',
   'Breathe with a guide for a few minutes.': 'Ein paar Minuten mit Anleitung atmen.',
+  'This node’s role and rights do not include this part. The page of a full node shows it.':
+    'Rolle und Rechte dieses Knotens umfassen diesen Teil nicht. Die Seite eines vollen Knotens zeigt ihn.',
 } as const

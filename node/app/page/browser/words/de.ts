@@ -10,6 +10,7 @@ import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
 import { dePractice } from './de-practice.ts'
 import { dePrograms } from './de-programs.ts'
+import { deSearch } from './de-search.ts'
 import { deState } from './de-state.ts'
 import { deTokens } from './de-tokens.ts'
 
@@ -18,6 +19,7 @@ export const de = {
   ...deAlerts,
   ...deClock,
   ...deState,
+  ...deSearch,
   ...deModels,
   ...deLearn,
   ...deTokens,

@@ -9,7 +9,7 @@ import { showDialog } from '../../dialog.ts'
 import { icon } from '../../icons.ts'
 import { save } from '../../save.ts'
 import { Action, Live } from '../../live.ts'
-import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import { isExcluded, missing, problem, problemOfPart, Room } from '../../room.ts'
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
 import './forecast.ts'
@@ -100,7 +100,7 @@ export default class CoherenceRoom extends Room {
     return html`<header class="head">
         <h1>${t('Coherence')}</h1>
         <div class="actions">
-          ${this.canChange ? html`<button class=${signals?.length === 0 && !hasRhythm ? 'main' : ''} @click=${add}>${t('Add a signal')}</button>` : nothing}
+          ${this.canChange && !isExcluded(this.#signals.error) ? html`<button class=${signals?.length === 0 && !hasRhythm ? 'main' : ''} @click=${add}>${t('Add a signal')}</button>` : nothing}
           ${hasRows ? html`<button @click=${this.#saveTable}>${t('Save as CSV')}</button> <button @click=${this.#savePicture}>${t('Save the picture')}</button>` : nothing}
         </div>
       </header>
@@ -111,6 +111,7 @@ export default class CoherenceRoom extends Room {
   }
 
   #withoutRhythm(): TemplateResult | typeof nothing {
+    if (isExcluded(this.#signals.error)) return missing(this.#signals.error)
     if (this.#hasRhythm.value === undefined || this.#signals.value?.signals.length !== 0) return nothing
     return html`<div class="empty">
       ${icon('signal')}

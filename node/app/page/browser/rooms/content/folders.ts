@@ -219,8 +219,9 @@ class SyncedFolders extends Room {
       await this.#action.run(() => post(`/api/v1/folders/${encodeURIComponent(name)}/${verb}`, {}))
       this.#folders.refresh()
     }
-    const invite = () => this.#action.run(async () => present(new (await import('../mesh/invite.ts')).default(name)))
-    return html`<button @click=${invite}>${t('Share…')}</button>
+    const share = () =>
+      this.#action.run(async () => present(new (await import('./share-folder.ts')).ShareFolderDialog(name)))
+    return html`<button @click=${share}>${t('Share…')}</button>
       <button ?disabled=${this.#action.isBusy} @click=${run}>${label}</button>`
   }
 

@@ -1,9 +1,9 @@
-import { html, nothing, type TemplateResult } from 'lit'
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
 import type { journalStatus, listJournal } from '../../../../../sensing/journal/routes.ts'
 import type { JournalHead, JournalRow } from '../../../../../sensing/journal/schemas.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
 import type { showId } from '../../../../../ops/status/routes.ts'
-import { get, list } from '../../api.ts'
+import { ApiError, get, list } from '../../api.ts'
 import { count, date } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room, ended } from '../../room.ts'
@@ -27,6 +27,7 @@ export default class JournalRoom extends Room {
   #to: number | undefined
   #proven: Proven | undefined
   readonly #checking = new Action(this)
+  readonly #opening = new Action(this)
   readonly #head = new Live(this, (signal) => get<typeof journalStatus>('/api/v1/journal/head', {}, signal), {
     kept: 'journal',
     everyMs: 5000,
@@ -50,6 +51,19 @@ export default class JournalRoom extends Room {
   async #load(signal: AbortSignal): Promise<JournalRow[]> {
     const params = { kind: this.#kind, limit: PAGE, ...(this.#to === undefined ? {} : { to: this.#to }) }
     return (await list<typeof listJournal>('/api/v1/journal', params, signal)).toReversed()
+  }
+
+  /** The address `#/journal/INDEX` opens that entry. */
+  override updated(changed: PropertyValues<this>): void {
+    const [, digits] = /^\/(\d{1,15})$/.exec(this.subpath) ?? []
+    if (!changed.has('subpath') || digits === undefined) return
+    const index = Number(digits)
+    void this.#opening.run(async () => {
+      const start = index === 0 ? { from: 0 } : { after: index - 1 }
+      const [row] = await list<typeof listJournal>('/api/v1/journal', { ...start, limit: 1 })
+      if (row?.index !== index) throw new ApiError('E_NOT_FOUND', t('This journal has no entry {0}.', count(index)))
+      void this.querySelector<EntryDialog>('entry-dialog')?.show(row)
+    })
   }
 
   override connectedCallback(): void {
@@ -77,6 +91,7 @@ export default class JournalRoom extends Room {
             </label>`,
         )}
       </fieldset>
+      ${problem(this.#opening.error)}
       ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#entries(rows)}`} ${this.#checks()}
       <entry-dialog .named=${this.#named}></entry-dialog>`
   }

@@ -20,6 +20,9 @@ const CHANGES: Readonly<Record<string, (data: Data) => string>> = {
   'cell removed': ({ peerId }) => t('{0} left the cell', peerId),
   'cell recovered': () => t('The cell is working again on this node'),
   'cell problem': ({ message }) => t('The cell is not working on this node: {0}', message),
+  'alert pending': ({ text }) => t('An alert is pending: {0}', text),
+  'alert firing': ({ text }) => t('An alert fired: {0}', text),
+  'alert resolved': ({ text }) => t('An alert ended: {0}', text),
   'name set': ({ name, cid }) => t('The name {0} points to {1}', name, short(cid)),
   'name removed': ({ name }) => t('The name {0} was removed', name),
   'name published': ({ name, ipns }) => t('The name {0} is published as {1}', name, ipns),
@@ -36,6 +39,7 @@ const WORDS: Readonly<Record<string, (data: Data) => string>> = {
     scope === 'mesh'
       ? t(collapsed === true ? 'The mesh came into phase' : 'The mesh fell out of phase')
       : t(collapsed === true ? 'This node’s signal became steady' : 'This node’s signal stopped being steady'),
+  folder: ({ id, state }) => t('The state of the folder {0} is now: {1}', String(id).slice(0, 12), state),
   node: ({ state }) => t(state === 'started' ? 'The node started' : 'The node stopped'),
 }
 

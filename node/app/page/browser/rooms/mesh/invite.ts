@@ -81,14 +81,7 @@ export default class InviteDialog extends Dialog {
             ${names.map((name) => html`<option .selected=${name === this.#folder}>${name}</option>`)}
           </select>
         </label>
-        <label class="field" ?hidden=${!this.#hasFolder}>
-          ${t('The machine may')}
-          <select name="as">
-            <option value="writer">${t('read and change it')}</option>
-            <option value="reader">${t('only read it')}</option>
-            <option value="owner">${t('also share it')}</option>
-          </select>
-        </label>
+        ${this.#hasFolder ? folderRoleField() : nothing}
       </div>
       ${this.#hasFolder ? html`<p class="quiet">${t('The machine gets only the folders that are shared with it. This node must be running when it joins.')}</p>` : nothing}`
   }
@@ -137,6 +130,18 @@ export default class InviteDialog extends Dialog {
     const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer }
     void this.#asking.run(async () => (this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)))
   }
+}
+
+/** The field `as` of a form that shares a folder. */
+export function folderRoleField(): TemplateResult {
+  return html`<label class="field">
+    ${t('The machine may')}
+    <select name="as">
+      <option value="writer">${t('read and change it')}</option>
+      <option value="reader">${t('only read it')}</option>
+      <option value="owner">${t('also share it')}</option>
+    </select>
+  </label>`
 }
 
 function code(link: string): TemplateResult | typeof nothing {

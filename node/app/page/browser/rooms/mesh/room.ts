@@ -11,7 +11,7 @@ import { get, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { chance, count, decimal, milliseconds, shortTime } from '../../format.ts'
 import { Action, Live } from '../../live.ts'
-import { missing, problem, problemOfPart, Room, sentence } from '../../room.ts'
+import { isExcluded, missing, problem, problemOfPart, Room, sentence } from '../../room.ts'
 import '../../light/panel.ts'
 import './alerts.ts'
 import './node.ts'
@@ -119,7 +119,7 @@ export default class MeshRoom extends Room {
       <section>
         <header class="head">
           <h2>${t('Nodes')}</h2>
-          ${this.canChange ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
+          ${this.canChange && status.allow === undefined ? html`<button @click=${this.#invite}>${t('Invite a machine')}</button>` : nothing}
         </header>
         ${problem(this.#inviting.error)} ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
       </section>
@@ -263,7 +263,11 @@ function phase({ status: { global } }: Known): TemplateResult | typeof nothing {
   return figure(t('Signals'), collapsed ? t('In phase') : t('Not in phase'), since ? `${since} ${figures}` : figures)
 }
 
-function held({ status: { pins, cell }, lacking = [] }: Known, error: ApiError | undefined): TemplateResult {
+function held(
+  { status: { pins, cell }, lacking = [] }: Known,
+  error: ApiError | undefined,
+): TemplateResult | typeof nothing {
+  if (pins?.pinned === 0 && isExcluded(error)) return nothing
   if (pins === null) return figure(t('Pins'), t('None'), t('A node with this role stores no pins'))
   if (pins.agreed === null) return figure(t('Pins'), count(pins.pinned), t('Held on this node'))
   if (pins.agreed === 0) return figure(t('Pins held'), t('None yet'), t('Nothing is pinned in the cell {0}', cell))
