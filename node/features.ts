@@ -49,6 +49,7 @@ import { search } from './compute/search/feature.ts'
 import { signals } from './sensing/signals/feature.ts'
 import { stable } from './ops/maintenance/feature.ts'
 import { status } from './ops/status/feature.ts'
+import { suggestions } from './compute/suggestions/feature.ts'
 import { tasks } from './ops/tasks/feature.ts'
 import { tally } from './compute/tally/feature.ts'
 import { tokens } from './state/tokens/feature.ts'
@@ -97,6 +98,7 @@ export const FEATURES: readonly Feature[] = [
   agents,
   functions,
   search,
+  suggestions,
   chain,
   resolutions,
   coherence,

@@ -72,14 +72,19 @@ describe('the page: practice', function () {
   it('shows the glyphs of the mesh, whose text stays text', async () => {
     await looking.page.getByRole('link', { name: 'Practice', exact: true }).click()
     await sees('There are no glyphs here yet.')
+    await looking.inspect('practice-empty')
+    await press('Add the included glyphs')
+    await looking.page.getByRole('button', { name: 'Two sides' }).waitFor()
     await writeFile(stage.path('test.md'), GLYPH)
-    await stage.did('one', ['glyph', 'add', stage.path('test.md'), 'bootstrap/glyphs'])
+    await stage.did('one', ['glyph', 'add', stage.path('test.md')])
     await looking.page.getByLabel('Search glyphs').fill('javascript')
     await looking.page.getByRole('button', { name: 'Resonance' }).waitFor({ state: 'hidden' })
     await looking.page.getByRole('button', { name: 'Test' }).click()
     await sees(`In ${MARKUP}`)
     const links = await looking.page.evaluate<string[]>(LINKS)
     assert.deepEqual(links, ['https://example.org/'])
+    await looking.page.getByLabel('Search glyphs').fill('I cannot fall asleep')
+    await sees(/Four seven eight\. Its author filed it under "sleep"/)
     await looking.page.getByLabel('Search glyphs').fill('')
     await looking.page.getByRole('button', { name: 'Resonance' }).click()
     await sees('Breathe in for five seconds')
@@ -98,6 +103,7 @@ describe('the page: practice', function () {
     await breathe(200)
     await sees(/Chance that noise alone/)
     assert.isAbove(Number(await page.locator('.coherence .value').innerText()), 0.95)
+    await sees(/swings with the pacer by ±[78]\d ms/)
     await looking.inspect('practice-breathing')
   })
 
@@ -165,6 +171,27 @@ describe('the page: practice', function () {
     } finally {
       await other.close()
     }
+  })
+
+  it('counts the people who are in step', async () => {
+    const { page } = looking
+    await page.getByLabel('Taps, one with each breath in').check()
+    await page.getByLabel('See who else in the mesh').check()
+    await press('Begin')
+    await page.getByRole('button', { name: 'I breathe in' }).waitFor()
+    // This person does not tap, and one of three others breathes against the rest.
+    const others = [1, 0.9, -1].map((re, at) => {
+      const phasor = { re, im: 0, cycleS: 10 }
+      return { id: `${at}`.repeat(16), name: `Person ${at}`, glyph: 'Resonance', coherence: 0.9, breaths: 20, phasor }
+    })
+    await page.evaluate((people) => {
+      const request = { method: 'POST', headers: { 'content-type': 'application/json' } }
+      const show = (one) => fetch('api/v1/practice/show', { ...request, body: JSON.stringify(one) })
+      setInterval(() => people.forEach(show), 1000)
+    }, others)
+    await sees('2 of 3 in step')
+    await looking.inspect('practice-in-step')
+    await press('End')
   })
 
   it('counts where nothing may move', async () => {

@@ -47,7 +47,8 @@ function registerAdd(glyph: Command, io: Io): void {
 async function addIncluded(io: Io): Promise<void> {
   const { added } = await createClient(io).ask(addIncludedGlyphs)
   for (const document of added) await io.row(document, () => addedText(io, document))
-  if (added.length === 0) io.note('the included glyphs are already there')
+  const isText = !io.flags.json && !io.flags.quiet
+  if (added.length === 0 && isText) await io.write('unchanged: the included glyphs are already there\n')
 }
 
 /** Adds several glyphs at a time and reports them in order. It continues after a refusal, and says why. */

@@ -33,6 +33,28 @@ describe('glyphs on a node', () => {
     expect(await kairos('ls', 'thumb', 'candle')).to.include({ code: 0, stdout: '', stderr: 'no such glyph\n' })
   })
 
+  it('are suggested with reasons, and the included ones are not added twice', async () => {
+    expect(await did('suggest', 'I cannot fall asleep')).to.match(
+      /^∴ {2}Four seven eight {2}4-7-8\n.*you wrote "asleep"/,
+    )
+    expect(await did('add', '--included')).to.match(/^unchanged/)
+  })
+
+  it('can have a reminder, whose mistakes are refused with the remedy', async () => {
+    const remind = (...args: string[]) =>
+      stage.kairos('node', ['practice', 'remind', 'box', '--zone', 'Asia/Tokyo', ...args])
+    expect((await remind('--at', '24:00')).stderr).to.include('from 00:00 to 23:59')
+    expect((await remind('--at', '7:00', '--zone', 'Mars')).stderr).to.include('such as Europe/Berlin')
+    expect((await remind('--at', '7:00', '--channel', 'none')).stderr).to.include('no channel called none')
+    const { stdout } = await remind('--at', '7:00', '--days', 'sat-mon,Wednesday', '--calendar', stage.path('box.ics'))
+    expect(stdout).to.include('Box, mon,wed,sat,sun at 07:00 Asia/Tokyo')
+    expect(await readFile(stage.path('box.ics'), 'utf8')).to.include('BYDAY=MO,WE,SA,SU')
+    const { reminders } = await stage.json('node', ['practice', 'ls'])
+    expect(reminders.map(({ next }) => next.slice(11, 16))).to.deep.equal(['22:00'])
+    await stage.did('node', ['practice', 'rm', reminders[0].id])
+    expect((await stage.kairos('node', ['practice', 'rm', reminders[0].id])).stderr).to.include('has no reminder')
+  })
+
   it('are shown with their rhythm in words', async () => {
     const text = await did('show', 'four SEVEN eight')
     expect(text)

@@ -23,5 +23,10 @@ export const CASES: Cases = {
   'glyph show': { args: added, says: /box/i, has: 'glyph' },
   'glyph update': { args: async (s) => [...(await added(s, 'ebb')), file('tide')], says: /baf/, has: 'cid' },
   'glyph speak': { args: withVoice, says: /^saved \d+ s of speech/, has: 'seconds' },
+  'glyph suggest': {
+    args: async (s) => (await added(s), ['to concentrate']),
+    says: /under "focus"/,
+    has: 'suggestions',
+  },
   'glyph export': { args: async (s) => [...(await added(s)), '-o', await s.file()], says: /saved to/, has: 'output' },
 }

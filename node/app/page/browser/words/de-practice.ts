@@ -4,6 +4,7 @@ export const dePractice = {
   'A glyph is a short breathing exercise. Twelve come with Kairos.':
     'Eine Glyphe ist eine kurze Atemübung. Zwölf werden mit Kairos geliefert.',
   'Add the included glyphs': 'Mitgelieferte Glyphen hinzufügen',
+  'Suggested:': 'Vorschlag:',
   Voice: 'Stimme',
   'Loading the voice…': 'Die Stimme wird geladen …',
   'Read aloud': 'Vorlesen',

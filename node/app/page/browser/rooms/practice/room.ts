@@ -6,6 +6,7 @@ import type {
   GlyphRow,
   listGlyphs,
 } from '../../../../../sensing/glyphs/routes.ts'
+import type { suggestGlyphs } from '../../../../../compute/suggestions/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { Action, Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
@@ -15,6 +16,9 @@ import './reminders.ts'
 import './session.ts'
 import type { PracticeSession } from './session.ts'
 import { t } from '../../words.ts'
+
+/** A suggested glyph comes with its reasons. */
+type Row = Pick<GlyphRow, 'cid' | 'name' | 'symbol' | 'breath'> & { reasons?: string[] }
 
 /** The glyphs of the mesh, to breathe with. */
 export default class PracticeRoom extends Room {
@@ -36,10 +40,13 @@ export default class PracticeRoom extends Room {
   /** Caches the rendered guidance. */
   #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
 
-  async #find(signal: AbortSignal): Promise<GlyphRow[]> {
+  async #find(signal: AbortSignal): Promise<Row[]> {
     const search = this.#search === '' ? {} : { text: this.#search }
     const found = await list<typeof listGlyphs>('/api/v1/glyphs', search, signal)
-    return found.toSorted((a, b) => a.name.localeCompare(b.name))
+    if (found.length > 0 || search.text === undefined) return found.toSorted((a, b) => a.name.localeCompare(b.name))
+    // A role without a search index has no suggestions.
+    const suggested = await get<typeof suggestGlyphs>('/api/v1/suggestions', search, signal).catch(() => undefined)
+    return suggested?.suggestions ?? []
   }
 
   override connectedCallback(): void {
@@ -58,7 +65,7 @@ export default class PracticeRoom extends Room {
   override updated(): void {
     const rows = this.#glyphs.value ?? []
     const linked = location.hash.split('/')[2]?.toLowerCase()
-    const isLinked = ({ cid, name }: GlyphRow) => cid === linked || encodeURIComponent(name).toLowerCase() === linked
+    const isLinked = ({ cid, name }: Row) => cid === linked || encodeURIComponent(name).toLowerCase() === linked
     const wanted = linked === this.#linked || this.#isPractising ? undefined : rows.find(isLinked)
     if (wanted !== undefined) this.#linked = linked
     const next = wanted ?? (this.#cid === undefined ? rows[0] : undefined)
@@ -98,20 +105,28 @@ export default class PracticeRoom extends Room {
     </div>`
   }
 
-  #glyphList(rows: readonly GlyphRow[]): TemplateResult {
+  #glyphList(rows: readonly Row[]): TemplateResult {
     if (rows.length === 0)
       return this.#search === '' ? this.#empty() : html`<p class="quiet">${t('No glyph matches these words.')}</p>`
     return html`<ul class="glyphs">
-      ${rows.map(
-        ({ cid, name, symbol, breath }) =>
-          html`<li>
-            <button aria-pressed=${cid === this.#cid} @click=${() => this.#choose(cid)}>
-              <bdi class="symbol" aria-hidden="true">${symbol}</bdi> <bdi>${name}</bdi>
-              <span class="quiet">${breath}</span>
-            </button>
-          </li>`,
-      )}
-    </ul>`
+        ${rows.map(
+          ({ cid, name, symbol, breath }) =>
+            html`<li>
+              <button aria-pressed=${cid === this.#cid} @click=${() => this.#choose(cid)}>
+                <bdi class="symbol" aria-hidden="true">${symbol}</bdi> <bdi>${name}</bdi>
+                <span class="quiet">${breath}</span>
+              </button>
+            </li>`,
+        )}
+      </ul>
+      ${rows.map(({ name, reasons }) =>
+        reasons === undefined
+          ? nothing
+          : html`<p class="quiet reasons">
+              ${t('Suggested:')} <bdi><b>${name}</b></bdi
+              >. <span lang="en">${reasons.join(' ')}</span>
+            </p>`,
+      )}`
   }
 
   #empty(): TemplateResult {
