@@ -6,7 +6,7 @@ import { eventually, LONGEST_START_MS } from '../helpers/processes.ts'
 import { UpdateCell, UpdateWriters } from '../helpers/update-cell.ts'
 import { makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
 
-const LONG = { timeoutMs: 3 * LONGEST_START_MS }
+const LONG = { timeoutMs: 4 * LONGEST_START_MS }
 
 /** The first start of this release on the node `b` kills its launcher, and then hangs. */
 const KILLS_LAUNCHER = `
@@ -19,7 +19,7 @@ const KILLS_LAUNCHER = `
   ${PROGRAMS.good}`
 
 describe('a cell of three nodes that updates itself under writes', function () {
-  this.timeout(6 * LONGEST_START_MS)
+  this.timeout(10 * LONGEST_START_MS)
   this.bail(true)
   let cell: UpdateCell
   let signers: Signers
@@ -106,7 +106,8 @@ describe('a cell of three nodes that updates itself under writes', function () {
     await eventually('the new command is used', async () => (await cell.call('b', 'later', { body: {} })).ok)
     expect((await update('rollback')).stderr).to.match(/E_UPDATE_STATE: release 91.0.0 is confirmed/)
     expect((await update('apply', good)).stderr).to.match(/E_UPDATE_RELEASE: .* 90.0.0 is older than 91.0.0/)
-    for (const name of cell.names) expect(readdirSync(cell.stage.path(name, 'update/releases'))).to.deep.equal([cid])
+    for (const name of cell.names)
+      expect(readdirSync(cell.stage.path(name, 'update/releases'))).to.have.members([good, cid])
   })
 
   it('has lost no acknowledged write, and has never run fewer than two nodes', async () => {

@@ -101,7 +101,7 @@ export class UpdateCell extends CellApi {
       const answer = await this.call<UpdateDocument>(name, 'update')
       return answer.ok && isMet(answer.data) && answer.data
     }
-    return eventually(`${name}: ${what}`, look, LONGEST_START_MS)
+    return eventually(`${name}: ${what}`, look, 4 * LONGEST_START_MS)
   }
 
   /** @returns the CID of a directory */

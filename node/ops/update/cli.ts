@@ -136,6 +136,10 @@ async function watch(io: Io, begun: UpdateDocument, isOver: (seen: UpdateDocumen
       // A node that has just restarted may not have applied the latest entries yet.
       if (seen.revision >= last.revision) last = seen
     } catch (error) {
+      if (io.flags.token !== undefined && codeOf(error) === 'E_UNAUTHORIZED')
+        throw new CodedError('E_UNAUTHORIZED', 'the node has restarted with a new token, and the update goes on', {
+          hint: 'watch it with `kairos update status` and the new token',
+        })
       const isTooLong = performance.now() - heardAt > (readyWithinS + GRACE_S) * 1000
       if (io.signal.aborted || isTooLong || !RESTARTING.test(codeOf(error))) throw error
     }

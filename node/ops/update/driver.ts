@@ -182,15 +182,19 @@ export class Driver {
     this.#announce('the release is confirmed', kept)
     // A node whose data are half migrated must not go on. Its next start migrates again.
     await endTrial().catch(this.#node.fatal)
-    await this.#prune()
+    // An earlier program stays until the next update, because verbs may still run from it.
+    if (isImage) await this.#prune()
   }
 
-  #prune(): Promise<void> {
-    return this.releases.prune(() => {
+  async #prune(): Promise<void> {
+    const kept = (): (string | undefined)[] => {
       const { rollout } = this.#board.view()
       const { current, trial } = this.#launch
       return [current?.cid, trial?.cid, rollout?.state === 'confirmed' ? undefined : rollout?.cid]
-    })
+    }
+    await this.releases
+      .prune(kept)
+      .catch((error: unknown) => this.#log.warn('an earlier release was not removed', { reason: messageOf(error) }))
   }
 
   /** Nobody's quorum depends on a node outside the consensus of a cell. */

@@ -20,6 +20,8 @@ import { isOlder } from './versions.ts'
 
 /** This ends the trial of a release that takes its launcher or its machine down with it. */
 const MAX_STARTS = 5
+/** A launcher may outlive the files of its own release. */
+const OWN_VERSION = version().version
 
 /** @returns the exit code of the program that ran instead of this one; undefined if this one is to run the command */
 export async function launch(paths: Paths, isRun: boolean): Promise<number | undefined> {
@@ -57,10 +59,10 @@ async function forwardVerb(root: string): Promise<number | undefined> {
 
 async function enterTrial(root: string, state: LaunchState): Promise<undefined> {
   const { abandoned } = state
-  const isBack = abandoned?.version === version().version
+  const isBack = abandoned?.version === OWN_VERSION
   const { trial } = isBack ? await changeLaunchState(root, { trial: abandoned, abandoned: undefined }) : state
   if (trial === undefined) return
-  if (!trial.isImage || trial.version === version().version) beginTrial(trial.formats)
+  if (!trial.isImage || trial.version === OWN_VERSION) beginTrial(trial.formats)
   else await failTrial(root, trial, 'the machine has started its earlier system again')
 }
 
@@ -96,7 +98,7 @@ async function runTrial({ root, lock }: Paths, children: Children): Promise<End 
     const { trial } = await readLaunchState(root)
     if (trial === undefined) return undefined
     if (trial.starts >= MAX_STARTS) return await goBack(root, trial, `it was started ${MAX_STARTS} times`)
-    if (isOlder(trial.version, version().version)) return await goBack(root, trial, 'a later version was installed')
+    if (isOlder(trial.version, OWN_VERSION)) return await goBack(root, trial, 'a later version was installed')
     await changeLaunchState(root, { trial: { ...trial, starts: trial.starts + 1 } })
     if (children.isStopAsked) return undefined
     const { end, fault } = await watch(programOf(root, trial, true), trial, children)
@@ -135,7 +137,7 @@ async function goBack(root: string, trial: Trial, reason: string): Promise<undef
 
 /** A later version that somebody has installed by hand takes precedence. */
 function currentOf({ current }: LaunchState): LaunchState['current'] {
-  return current === undefined || isOlder(current.version, version().version) ? undefined : current
+  return current === undefined || isOlder(current.version, OWN_VERSION) ? undefined : current
 }
 
 function programOf(root: string, chosen: LaunchState['current'], hasLauncher: boolean): Program {
