@@ -1,0 +1,341 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { text as bodyOf } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { NodeHere } from '../helpers/here.ts'
+import { eventually, pidOf, Stage } from '../helpers/processes.ts'
+import { asRoot, cpuSeconds, DEB, install, megabytes, ofProcess, processes, setBattery } from './machine.ts'
+import { Session } from './session.ts'
+
+const IDLE_S = Number(process.env['BENCH_IDLE_S'] ?? 60)
+/** Longer than the gap in time that a node takes for a sleep. */
+const SLEEP_MS = 20_000
+
+const desk = new Session()
+const data = join(desk.home, '.local/share/kairos')
+const here = (...names: string[]): string => join(desk.home, 'Kairos/photos', ...names)
+const there = (...names: string[]): string => stage.path('Photos', ...names)
+const figures: string[] = []
+let stage: Stage
+let inviter: NodeHere
+
+const invite = async (...flags: string[]): Promise<string> =>
+  (await stage.did('ada', ['invite', '--link', '-q', ...flags])).trim()
+const write = (file: string, text: string) => desk.run('sh', '-c', 'printf %s "$1" > "$2"', 'sh', text, file)
+const arrives = (file: string, text: string) =>
+  eventually(`"${text}" in ${file}`, () => existsSync(file) && readFileSync(file, 'utf8') === text)
+const hasNoWindow = () => eventually('no window', () => processes(/--window|WebKit/).length === 0)
+
+async function syncsBothWays(word: string): Promise<void> {
+  writeFileSync(there('from-ada.txt'), word)
+  await write(here('from-laptop.txt'), word)
+  await Promise.all([arrives(here('from-ada.txt'), word), arrives(there('from-laptop.txt'), word)])
+}
+
+async function quit(): Promise<void> {
+  await desk.choose('Quit')
+  await eventually('the end of the application', () => processes(/kairos-desktop|controller\.js|WebKit/).length === 0)
+}
+
+before(async () => {
+  install()
+  await desk.start()
+  stage = await Stage.open()
+  await stage.did('ada', ['init', '--name', 'ada', '--profile', 'test', '--listen', '/ip4/127.0.0.1/tcp/18790'])
+  inviter = await stage.run('ada')
+  mkdirSync(there())
+  writeFileSync(there('first.txt'), 'hello')
+  await eventually('the folder', async () => (await stage.kairos('ada', ['folder', 'add', there()])).code === 0)
+  figures.push(`the package: ${(statSync(DEB).size / 1e6).toFixed(1)} MB (at most 90)`)
+})
+afterEach(async function () {
+  if (this.currentTest?.isFailed() !== true) return
+  await desk.picture('failed')
+  console.error(desk.output.slice(-3000), desk.notifications)
+})
+after(async () => {
+  console.log(figures.map((figure) => `  ${figure}`).join('\n'))
+  await stage.close()
+})
+
+describe('the first start', () => {
+  it('runs for a user who is not root and has no Node', async () => {
+    await assert.rejects(desk.run('sh', '-c', 'command -v node || test $(id -u) = 0'))
+    desk.spawn('kairos-desktop')
+    await desk.sees(/Welcome to Kairos/)
+    await desk.tray('Not set up yet')
+    await desk.picture('01-welcome')
+  })
+
+  it('explains a link that is cut, has expired, is for a server or is no invitation', async () => {
+    const expired = await invite('--for', '1s')
+    desk.open((await invite()).slice(0, 200))
+    await desk.sees(/incomplete or damaged/)
+    await desk.picture('02-cut-link')
+    desk.open(await invite('--role', 'full'))
+    await desk.sees(/for a server/)
+    desk.open('kairos://something/else')
+    await desk.sees(/not a Kairos invitation/)
+    desk.open(expired)
+    await desk.sees(/has expired/)
+  })
+
+  it('names the inviter, and joins nothing if the folder cannot be written', async () => {
+    await desk.run('mkdir', '-m', '500', 'Kairos')
+    desk.open(await invite('--folder', 'photos'))
+    await desk.sees(/ada invites you to the folder “photos”/)
+    await desk.click('Join')
+    await desk.sees(/cannot save files in this folder/)
+    await desk.picture('03-unwritable')
+    await desk.run('rmdir', 'Kairos')
+    await quit()
+    assert.equal(existsSync(join(data, 'genesis')), false)
+  })
+
+  it('receives the folder after one click on a link and one on Join', async () => {
+    const link = await invite('--folder', 'photos')
+    const [startMs, clicks] = [performance.now(), desk.clicks]
+    desk.open(link)
+    await desk.sees(/^Join$/, 'button')
+    await desk.picture('04-invitation')
+    assert.equal(existsSync(join(data, 'genesis')), false)
+    await desk.click('Join')
+    await arrives(here('first.txt'), 'hello')
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+    figures.push(
+      `from the link to the first file: ${seconds} s, ${desk.clicks - clicks + 1} clicks (at most 15 s and 3)`,
+    )
+    assert.equal(JSON.parse(await desk.run('kairos', 'id', '--json')).role, 'light')
+    await desk.sees(/photos/, 'heading')
+    await desk.tray('In sync')
+    await desk.picture('05-page')
+  })
+})
+
+describe('the application of a member', () => {
+  it('syncs both ways with its window closed', async () => {
+    await desk.closeWindow()
+    await hasNoWindow()
+    await syncsBothWays('one')
+  })
+
+  it('is quiet while idle', async () => {
+    // A node loads its alerts after half a minute.
+    await delay(50_000)
+    const pids = processes()
+    const before = cpuSeconds(pids)
+    await delay(IDLE_S * 1000)
+    const percent = ((100 * (cpuSeconds(pids) - before)) / IDLE_S).toFixed(2)
+    const memory = (field: 'Pss' | 'Rss') => `${megabytes(pids, field).toFixed(0)} MB ${field.toUpperCase()}`
+    figures.push(
+      `idle: ${memory('Pss')} (at most 200), ${memory('Rss')} in ${pids.length} processes, ${percent} % of a core (at most 1)`,
+    )
+    await desk.tray('In sync')
+    assert.deepEqual(desk.notifications, [])
+  })
+
+  it('pauses, and tells of a conflict once', async () => {
+    await desk.choose('Pause syncing')
+    await desk.tray('Paused')
+    await write(here('first.txt'), 'from the laptop')
+    writeFileSync(there('first.txt'), 'from ada')
+    await stage.did('ada', ['folder', 'status', 'photos', '--wait'])
+    assert.equal(readFileSync(here('first.txt'), 'utf8'), 'from the laptop')
+    await desk.choose('Resume syncing')
+    await desk.notified(/Conflict in “photos”: “first.txt” was changed on two devices/)
+    await desk.tray('Needs attention', 'Conflict in “photos”')
+    await desk.picture('06-notification')
+    await desk.choose('Open Kairos')
+    await desk.sees(/conflict/i)
+    await desk.picture('07-conflict')
+    const versions = readdirSync(here()).filter((name) => name.startsWith('first.'))
+    assert.deepEqual(versions.map((name) => readFileSync(here(name), 'utf8')).sort(), ['from ada', 'from the laptop'])
+    rmSync(here(versions.find((name) => name.includes('conflict'))!))
+    await desk.tray('In sync')
+    assert.equal(desk.notifications.length, 1)
+  })
+
+  it('adds a second folder in a place that the person chooses', async () => {
+    mkdirSync(stage.path('Notes'))
+    writeFileSync(stage.path('Notes', 'note.txt'), 'second')
+    await stage.did('ada', ['folder', 'add', stage.path('Notes')])
+    await desk.run('mkdir', 'Documents', 'Documents/private')
+    desk.open(await invite('--folder', 'notes'))
+    await desk.click('Choose…')
+    await desk.run('xdotool', 'search', '--sync', '--onlyvisible', '--name', 'Choose a folder', 'windowfocus', '--sync')
+    await desk.run('xdotool', 'type', join(desk.home, 'Documents/'))
+    await desk.picture('08-chooser')
+    await desk.run('xdotool', 'key', 'Return')
+    await desk.sees(/Documents\/notes/)
+    await desk.click('Add the folder')
+    await arrives(join(desk.home, 'Documents/notes/note.txt'), 'second')
+    await syncsBothWays('two')
+  })
+
+  it('refuses a link to another mesh', async () => {
+    await stage.did('eve', ['init', '--name', 'eve', '--profile', 'test'])
+    const other = await stage.run('eve')
+    desk.open((await stage.did('eve', ['invite', '--link', '-q'])).trim())
+    await desk.sees(/for another mesh. This computer already belongs to “ada”/)
+    await desk.picture('09-foreign')
+    await Promise.all([other.stop(), desk.closeWindow()])
+  })
+
+  it('starts its node again after a kill', async () => {
+    process.kill((await pidOf(data))!, 'SIGKILL')
+    await syncsBothWays('after the kill')
+  })
+
+  it('is offline while the other computer is away, and catches up', async () => {
+    await inviter.stop()
+    await desk.tray('Offline')
+    inviter = await stage.run('ada')
+    await syncsBothWays('after the absence')
+    await desk.tray('In sync')
+  })
+
+  it('uses low power on battery, and is back in sync after a sleep', async () => {
+    setBattery('Discharging')
+    await desk.tray('Saving battery', 'In sync')
+    assert.match(ofProcess((await pidOf(data))!, 'environ'), /KAIROS_POWER=low/)
+    await syncsBothWays('on battery')
+    const pids = processes()
+    for (const pid of pids) process.kill(pid, 'SIGSTOP')
+    await inviter.stop()
+    inviter = await stage.run('ada')
+    await delay(SLEEP_MS)
+    for (const pid of pids) process.kill(pid, 'SIGCONT')
+    await syncsBothWays('after the sleep')
+    const low = await pidOf(data)
+    setBattery('Charging')
+    await eventually('normal power', async () => ![low, undefined].includes(await pidOf(data)))
+    await desk.tray('In sync')
+  })
+
+  it('says that the disk is full, and continues when there is room', async () => {
+    const small = join(desk.home, 'Kairos/small')
+    await desk.run('mkdir', small)
+    asRoot('mount', '-t', 'tmpfs', '-o', 'size=1m,uid=65534', 'tmpfs', small)
+    mkdirSync(stage.path('small'))
+    writeFileSync(stage.path('small', 'large'), 'x'.repeat(3e6))
+    await stage.did('ada', ['folder', 'add', stage.path('small')])
+    desk.open(await invite('--folder', 'small'))
+    await desk.click('Add the folder')
+    await desk.notified(/“small” is not in sync: The disk of this computer is full/)
+    await desk.picture('10-full-disk')
+    asRoot('mount', '-o', 'remount,size=16m', small)
+    await arrives(join(small, 'large'), 'x'.repeat(3e6))
+    await desk.tray('In sync')
+  })
+
+  it('starts at login if asked to', async () => {
+    const entry = join(desk.home, '.config/autostart/Kairos.desktop')
+    assert.equal(existsSync(entry), false)
+    await desk.choose('Start at login')
+    await eventually(
+      'the entry',
+      () => existsSync(entry) && /kairos-desktop.? --hidden/.test(readFileSync(entry, 'utf8')),
+    )
+    await desk.choose('Start at login')
+    await eventually('its removal', () => !existsSync(entry))
+  })
+
+  it('stops its node cleanly when it quits', async () => {
+    await quit()
+    assert.deepEqual(processes(), [])
+    assert.equal(existsSync(join(data, 'api')), false)
+  })
+
+  it('explains a port that is in use, and moves to another', async () => {
+    const squatter = createServer((_, response) => response.end()).listen(3333, '127.0.0.1')
+    await once(squatter, 'listening')
+    desk.spawn('kairos-desktop')
+    await desk.sees(/Another program is using a network port/)
+    await desk.picture('11-port')
+    await desk.click('Use another port')
+    await desk.tray('In sync')
+    await quit()
+    squatter.close()
+  })
+
+  it('attaches to a node that runs already, and leaves it running', async () => {
+    const node = desk.spawn('kairos', 'run')
+    await eventually('the node', () => existsSync(join(data, 'api')))
+    desk.spawn('kairos-desktop', '--hidden')
+    await desk.tray('In sync')
+    assert.deepEqual(processes(/bin\.js .*run/), [node.pid])
+    await quit()
+    await syncsBothWays('without the application')
+    node.kill()
+    await once(node, 'exit')
+  })
+})
+
+describe('the window', () => {
+  it('gives a page the two functions and nothing else', async () => {
+    const calls = ['act', 'plugin:dialog|open', 'plugin:window|close', 'plugin:path|resolve_directory', 'reveal']
+    const script = `const outcome = (name) => __TAURI_INTERNALS__.invoke(name, { action: {}, path: '/none' }).catch(String)
+      Promise.all(${JSON.stringify(calls)}.map(outcome)).then((outcomes) =>
+        fetch('/', { method: 'POST', body: JSON.stringify([Object.keys(kairosDesktop), outcomes]) }))`
+    const report = Promise.withResolvers<string>()
+    const server = createServer((request, response) => {
+      if (request.method === 'POST') report.resolve(bodyOf(request))
+      response.setHeader('content-type', 'text/html').setHeader('content-security-policy', "connect-src 'self'")
+      response.end(`<script>${script}</script>`)
+    }).listen(8080, '127.0.0.1')
+    const window = desk.spawn('kairos-desktop', '--window')
+    window.stdin!.write('http://127.0.0.1:8080/\n')
+    const [functions, outcomes] = JSON.parse(await report.promise)
+    window.stdin!.end()
+    server.close()
+    assert.deepEqual(functions, ['chooseFolder', 'reveal'])
+    assert.deepEqual(
+      outcomes.map((one: string) => /not allowed/.test(one)),
+      [true, true, true, true, false],
+      outcomes.join('\n'),
+    )
+    await hasNoWindow()
+  })
+})
+
+describe('a new mesh', () => {
+  before(() => void (desk.env['KAIROS_PATH'] = join(desk.home, 'second')))
+
+  it('starts on free ports without asking', async () => {
+    const squatters = [3333, 18_789].map((port) => createServer().listen(port, '127.0.0.1'))
+    desk.spawn('kairos-desktop')
+    await desk.click('Start a new mesh')
+    await desk.sees(/^Start the mesh$/, 'button')
+    await desk.picture('12-new-mesh')
+    await desk.click('Start the mesh')
+    await desk.tray('In sync')
+    await desk.sees(/^Mesh$/, 'link')
+    await desk.picture('13-own-page')
+    assert.equal(JSON.parse(await desk.run('kairos', 'id', '--json')).role, 'full')
+    for (const squatter of squatters) squatter.close()
+  })
+
+  it('gives way to an invitation while it is unused', async () => {
+    desk.open(await invite('--folder', 'notes'))
+    await desk.sees(/will leave its unused mesh/)
+    await desk.click('Join')
+    await desk.sees(/already has this name/)
+    await desk.click('Name of this computer', 'entry')
+    await desk.run('xdotool', 'type', '2\n')
+    await arrives(join(desk.home, 'Kairos/notes/note.txt'), 'second')
+  })
+})
+
+describe('removing the package', () => {
+  it('ends the application, and keeps the files and the key', async () => {
+    const key = readFileSync(join(data, 'node.key'))
+    asRoot('dpkg', '--purge', 'kairos-desktop')
+    await eventually('the end of the application', () => processes().length === 0)
+    assert.equal(existsSync('/usr/lib/Kairos'), false)
+    assert.deepEqual(readFileSync(join(data, 'node.key')), key)
+    assert.ok(existsSync(here('first.txt')))
+  })
+})
