@@ -13,6 +13,8 @@ await main('check:wasm', async () => {
   requireTools([...missingCheckTools(), ...(fuzzed.length > 0 ? missingFuzzTools() : [])])
   say('cargo fmt')
   await rust('cargo', ['fmt', '--all', '--check'])
+  // The shell of the desktop application takes minutes to compile, so only its format is checked.
+  await rust('cargo', ['fmt', '--check', '--manifest-path', '../bootstrap/desktop/shell/Cargo.toml'])
   say('clippy for this machine')
   await rust('cargo', ['clippy', '--quiet', '--locked', '--workspace', '--all-targets', ...STRICT])
   for (const { name, variants } of ENGINES) {
