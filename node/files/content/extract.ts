@@ -32,6 +32,7 @@ async function unpack(
   directories: [Below, FileAttributes][],
 ): Promise<void> {
   let root: string | undefined
+  const made = new Set<Below>()
   const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
   for await (const { path, type, content = [], link, size: _size, ...attributes } of readTar(archive)) {
     root ??= path
@@ -40,12 +41,16 @@ async function unpack(
     const below = path.slice(root.length)
     if (sep === '\\' && below.includes(sep))
       throw new CodedError('E_PATH_UNSAFE', `${path} has a backslash, which no name can have on this system`)
+    // A link below another link would be made wherever that one leads.
+    if (below !== '' && !made.has(below.slice(0, below.lastIndexOf('/'))))
+      throw new CodedError('E_TAR', `the entry ${path} is not in a directory of the archive`)
     // readTar gives no path with `..`, and all that is under `place` was made here; links come last, so none is followed.
     const file = encodeName(place + below)
     if (link !== undefined) links.push([file, link, attributes])
     else if (type === 'directory') {
       // A private directory is private from the start.
       await mkdir(file, { mode: ((attributes.mode ?? 0o777) & 0o777) | 0o700 })
+      made.add(below)
       if (Object.keys(attributes).length > 0) directories.push([below, attributes])
     } else {
       await pipeline(content, createWriteStream(file, { flags: 'wx' }))
