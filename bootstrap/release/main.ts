@@ -48,7 +48,7 @@ async function root({ threshold, expires = 730 * DAY_S, ...flags }: RootFlags): 
   console.log(`${flags.keys} has the root and ${flags.signers} private keys, of which ${needed} must sign a release.`)
   if (flags.previous !== undefined) return console.log('Nodes move to this root with the next release that it signs.')
   console.log(
-    `Keep the keys away from the nodes, and run: kairos update trust ${shellWord(join(flags.keys, 'root.json'))}`,
+    `Keep the keys away from the nodes, and run on every node: kairos update trust ${shellWord(join(flags.keys, 'root.json'))}`,
   )
 }
 

@@ -17,7 +17,7 @@ export async function benchUpdate(): Promise<Report> {
     const { stage } = cell
     const signers = await makeSigners(stage.path('keys'))
     const cid = await cell.add(await (isSmall ? makeRelease(signers, VERSION) : wholeRelease(stage, signers)))
-    await stage.did('a', ['update', 'trust', stage.path('keys/root.json')])
+    await cell.trust(signers.directory)
     writers = new UpdateWriters(cell)
     const begunAt = performance.now()
     await stage.did('a', ['update', 'apply', cid], LONG_WORK)

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { expect } from 'chai'
 import type { Signers } from '../../bootstrap/release/sign.ts'
 import type { UpdateDocument } from '../../node/ops/update/routes.ts'
@@ -29,7 +29,6 @@ describe('a cell of three nodes that updates itself under writes', function () {
   before(async () => {
     cell = await UpdateCell.open({ KAIROS_UPDATE_SETTLE_S: '0' })
     signers = await makeSigners(cell.stage.path('keys'))
-    await cell.stage.did('b', ['update', 'trust', cell.stage.path('keys/root.json')])
     writers = new UpdateWriters(cell)
   })
   afterEach(function () {
@@ -50,6 +49,18 @@ describe('a cell of three nodes that updates itself under writes', function () {
     const documents = await Promise.all(cell.names.map((name) => cell.get<UpdateDocument>(name, 'update')))
     return documents.map(({ running: { version, isOnTrial } }) => `${version}${isOnTrial ? ' on trial' : ''}`)
   }
+
+  it('installs nothing until a root of trust has been chosen on each machine', async () => {
+    const root = cell.stage.path('keys/root.json')
+    const cid = await release('89.0.0', PROGRAMS.crashing)
+    expect((await update('apply', cid)).stderr).to.match(/E_UPDATE_UNTRUSTED: .* on this node/)
+    expect((await update('trust', root)).stderr).to.include('run this on b, c too')
+    const byToken = await cell.call('b', 'update/trust', { body: { root: readFileSync(root, 'utf8') } })
+    expect(byToken).to.deep.equal({ ok: false, code: 'E_UPDATE_REMOTE' })
+    expect((await update('apply', cid)).stderr).to.match(/E_UPDATE_UNTRUSTED: .* on b, c/)
+    expect(await cell.get<UpdateDocument>('b', 'update')).to.include({ root: null, rollout: null })
+    await cell.trust(signers.directory)
+  })
 
   it('takes a good release, although `kairos run` is killed at each step', async () => {
     good = await release('90.0.0', KILLS_LAUNCHER)
@@ -93,15 +104,22 @@ describe('a cell of three nodes that updates itself under writes', function () {
     expect(steps(await did('apply', cid, '--trial', '1h'))).to.equal('passed,passed,passed')
     for (const name of cell.names)
       expect(await cell.call(name, 'later', { body: {} })).to.deep.equal({ ok: false, code: 'E_MEMBER_OUTDATED' })
+    const starts = cell.starts['b']!
+    cell.killAt('b', 'going back from the release on trial')
     expect((await did('rollback')).rollout?.state).to.equal('rolled back')
+    expect(cell.starts['b']).to.equal(starts + 1)
     expect(await running()).to.deep.equal(Array(3).fill('90.0.0'))
     expect(migrated()).to.deep.equal([])
   })
 
   it('migrates when it has confirmed that release, and then refuses to go back', async () => {
     const { cid } = (await cell.get<UpdateDocument>('a', 'update')).rollout!
+    const starts = cell.starts['b']!
+    cell.killAt('b', 'the release is confirmed')
     await did('apply', cid)
+    await eventually('the launcher was killed', () => cell.starts['b']! > starts, LONGEST_START_MS)
     await cell.untilUpdate('a', 'all are up to date', (seen) => steps(seen) === 'done,done,done')
+    expect(await running()).to.deep.equal(Array(3).fill('91.0.0'))
     expect(migrated()).to.deep.equal(cell.names)
     await eventually('the new command is used', async () => (await cell.call('b', 'later', { body: {} })).ok)
     expect((await update('rollback')).stderr).to.match(/E_UPDATE_STATE: release 91.0.0 is confirmed/)

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { UpdateDocument } from '../../node/ops/update/routes.ts'
 import { CellApi, type Access } from './cell-api.ts'
@@ -102,6 +103,11 @@ export class UpdateCell extends CellApi {
       return answer.ok && isMet(answer.data) && answer.data
     }
     return eventually(`${name}: ${what}`, look, 4 * LONGEST_START_MS)
+  }
+
+  /** Chooses the root in this directory of keys on every member. */
+  async trust(keys: string): Promise<void> {
+    for (const name of this.names) await this.stage.did(name, ['update', 'trust', join(keys, 'root.json')])
   }
 
   /** @returns the CID of a directory */

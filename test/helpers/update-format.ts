@@ -1,11 +1,11 @@
-// This checkout as a later release might be: it knows a further version of the agreed commands, and migrates a file.
+// This checkout as a later release might be: it knows further versions of the agreed commands and the chain, and migrates a file.
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { defineCommand, requestOf } from '../../consensus/cell-state/index.ts'
 import { registerFeatures } from '../../node/base/host/catalog.ts'
 import { defineFeature } from '../../node/base/host/feature.ts'
-import { afterTrial } from '../../node/base/host/trial.ts'
+import { afterTrial, declareFormat, ownFormats } from '../../node/base/host/trial.ts'
 import { defineRoute } from '../../node/base/http/route.ts'
 import { serve } from '../../node/base/http/serve.ts'
 import { nothing } from '../../node/base/http/shapes.ts'
@@ -30,7 +30,10 @@ const feature = defineFeature({
   commands: async () => ({ COMMANDS: [later] }),
   service: async () => ({
     create: ({ cellState, paths }) => ({
-      start: () => afterTrial(() => writeFile(join(paths.root, 'migrated'), '')),
+      start() {
+        declareFormat('chain', ownFormats()['chain']! + 1)
+        return afterTrial(() => writeFile(join(paths.root, 'migrated'), ''))
+      },
       handlers: [serve(useLater, () => cellState!.submit(requestOf(later, {})).then(() => ({})))],
     }),
   }),

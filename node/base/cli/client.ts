@@ -48,16 +48,30 @@ export function createClient(io: Io): Client {
 
 /** Runs `use` with a client for the Unix socket of the node on this path. @throws {CodedError} E_USAGE */
 export async function* onSocket<T>(io: Io, use: (client: Client) => AsyncIterable<T>): AsyncGenerator<T> {
-  const { token, isOwn } = await findNode(io)
-  const path = join(resolvePaths({ path: io.flags.path, env: io.env }).root, SOCKET_NAME)
-  const isSocket = isOwn && (await stat(path).catch(() => undefined))?.isSocket() === true
-  if (!isSocket) throw new CodedError('E_USAGE', 'the node is not reached through a Unix socket of this machine')
-  const { address, release } = socketAddress(path)
+  const socket = await openSocket(io)
+  if (socket === undefined)
+    throw new CodedError('E_USAGE', 'the node is not reached through a Unix socket of this machine')
   try {
-    yield* use(clientOf(io, Promise.resolve({ url: 'http://localhost', token, isOwn, socketPath: address })))
+    yield* use(socket.client)
   } finally {
-    release()
+    socket.release()
   }
+}
+
+/** Runs `use` with a client for the Unix socket of the node on this path, or else with the usual client. */
+export async function preferSocket<T>(io: Io, use: (client: Client) => Promise<T>): Promise<T> {
+  const socket = await openSocket(io)
+  return use(socket?.client ?? createClient(io)).finally(socket?.release)
+}
+
+async function openSocket(io: Io): Promise<{ client: Client; release: () => void } | undefined> {
+  const { token, isOwn } = await findNode(io)
+  if (!isOwn) return undefined
+  const path = join(resolvePaths({ path: io.flags.path, env: io.env }).root, SOCKET_NAME)
+  if ((await stat(path).catch(() => undefined))?.isSocket() !== true) return undefined
+  const { address, release } = socketAddress(path)
+  const access = { url: 'http://localhost', token, isOwn, socketPath: address }
+  return { client: clientOf(io, Promise.resolve(access)), release }
 }
 
 function clientOf(io: Io, known: Promise<Access> | undefined): Client {

@@ -16,9 +16,13 @@ export function ownFormats(): Formats {
   return { ...own }
 }
 
-/** Returns `version`, or during a trial the newest version that the replaced program reads, if that is lower. */
-export function writableVersion(name: string, version: number): number {
-  return Math.min(version, trial?.earlier[name] ?? version)
+/**
+ * Returns `version`, or during a trial the newest version that the replaced program reads, if that is lower.
+ *
+ * @param usual - the format that counts if the replaced program has not declared this one
+ */
+export function writableVersion(name: string, version: number, usual = name): number {
+  return Math.min(version, trial?.earlier[name] ?? trial?.earlier[usual] ?? version)
 }
 
 /** Runs a migration now, or during a trial when the cell has confirmed the release. Call it at every start. */

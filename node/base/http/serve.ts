@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Caller } from './caller.ts'
+import { OWNER, type Caller } from './caller.ts'
 import type { Reply } from './reply.ts'
 import type { DocumentOf, ParamsOf, Route, RowOf } from './route.ts'
 
@@ -22,6 +22,12 @@ export interface Call<P = Record<string, unknown>> {
   brokenOff(error: unknown): void
   /** Throws if the caller may no longer make this call, because the policy has changed. */
   recheck?(): void
+}
+
+/** Whether the caller has shown that it can reach the node's directory, which the API token alone does not show. */
+export function isOwnerOnSocket({ caller, outgoing }: Pick<Call, 'caller' | 'outgoing'>): boolean {
+  const socket = outgoing?.socket
+  return caller === OWNER && socket?.destroyed === false && socket.remoteAddress === undefined
 }
 
 /** A route and the function that answers it on this node. */

@@ -109,10 +109,10 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     await level.open()
     mark = await SyncMark.open(directory, sequence)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
-    const newest = options.newestVersion ?? DATA_VERSION
-    declareFormat(formatOf(directory), newest)
+    declareFormat(USUAL_FORMAT, DATA_VERSION)
+    if (options.newestVersion !== undefined) declareFormat(formatOf(directory), options.newestVersion)
     FORMATS.set(database, formatOf(directory))
-    await checkVersion(level, database, directory, newest)
+    await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
     opened = true
     OPENED.set(directory, database)
     return database
@@ -228,7 +228,9 @@ class LevelDatabase implements Database {
   }
 }
 
-/** The name under which each open database has declared its format. */
+/** The format of every database without a version of its own, also of one that this process has not opened. */
+const USUAL_FORMAT = 'database'
+/** The name of each open database's format. */
 const FORMATS = new WeakMap<Database, string>()
 const formatOf = (directory: string): string => `database ${basename(directory)}`
 
@@ -240,7 +242,7 @@ const formatOf = (directory: string): string => `database ${basename(directory)}
  */
 export async function setVersion(database: Database, version: number): Promise<void> {
   const format = FORMATS.get(database) ?? ''
-  if (writableVersion(format, version) < version)
+  if (writableVersion(format, version, USUAL_FORMAT) < version)
     throw new CodedError('E_UPDATE_TRIAL', `the ${format} cannot get version ${version} while this release is on trial`)
   const [meta, value] = [database.sublevel(META), Buffer.from(String(version))]
   if (!value.equals((await meta.get(VERSION_KEY))!)) await meta.put(VERSION_KEY, value)
@@ -251,7 +253,7 @@ async function checkVersion(level: Level, database: Database, directory: string,
   const stored = await meta.get(VERSION_KEY)
   if (stored === undefined) {
     if ((await level.keys({ limit: 1 }).all()).length > 0) throw corrupt(directory, 'it is not a store of Kairos')
-    return meta.put(VERSION_KEY, Buffer.from(String(writableVersion(formatOf(directory), DATA_VERSION))))
+    return meta.put(VERSION_KEY, Buffer.from(String(writableVersion(formatOf(directory), DATA_VERSION, USUAL_FORMAT))))
   }
   const version = Number(Buffer.from(stored).toString())
   if (!Number.isInteger(version) || version < 1) throw corrupt(directory, 'its version record is not a number')

@@ -3,8 +3,7 @@ import { open, stat, type FileHandle } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { z } from 'zod'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { OWNER } from '../../base/http/caller.ts'
-import type { Call } from '../../base/http/serve.ts'
+import { isOwnerOnSocket, type Call } from '../../base/http/serve.ts'
 import { takeLeafBuffer } from './chunker.ts'
 
 const MAX_BODY_BYTES = 16_384
@@ -21,8 +20,7 @@ export type HandedFile = z.infer<typeof handedFile>
  * @throws {CodedError} E_BY_PATH_DENIED, E_BY_PATH_UNSEEN, E_BY_PATH_CHANGED, E_PATH_KIND, E_PARAMETER
  */
 export async function* readHandedFile(call: Pick<Call, 'caller' | 'outgoing' | 'upload'>): AsyncGenerator<Uint8Array> {
-  const socket = call.outgoing?.socket
-  if (call.caller !== OWNER || socket?.destroyed !== false || socket.remoteAddress !== undefined)
+  if (!isOwnerOnSocket(call))
     throw new CodedError('E_BY_PATH_DENIED', 'only the owner can hand over a path, and only on the Unix socket', {
       hint: 'send the bytes of the file instead',
     })

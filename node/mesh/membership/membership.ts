@@ -43,6 +43,7 @@ import {
 } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
+import { declareFormat, writableVersion } from '../../base/host/trial.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import type { CellRecord } from './cell-record.ts'
@@ -53,6 +54,10 @@ import { Issuers, type IssuerNetwork } from './issuers.ts'
 import { KnownMembers } from './known-members.ts'
 import type { MeshRevocations, MeshView, Revoked } from './revocations.ts'
 import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
+
+declareFormat('chain', CHAIN_VERSION)
+/** A release on trial counts as the one that it has replaced, because that one may have to follow the chain again. */
+const ownChainVersion = (): number => writableVersion('chain', CHAIN_VERSION)
 
 export interface MembershipInit {
   privateKey: Ed25519PrivateKey
@@ -252,7 +257,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   /** Whether the peer ran a release without this version of the chain when this process last admitted it. */
   isOutdated(peerId: string, chainVersion: number): boolean {
-    return (this.#outdated.get(peerId) ?? CHAIN_VERSION) < chainVersion
+    const known = peerId === this.self.peerId ? ownChainVersion() : this.#outdated.get(peerId)
+    return (known ?? CHAIN_VERSION) < chainVersion
   }
 
   /** An earlier release cannot follow a newer chain, and would ban its peers for reports that it cannot read. */
@@ -271,7 +277,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     return {
       mesh: this.meshId,
       version: ADMISSION_VERSION,
-      chainVersion: CHAIN_VERSION,
+      chainVersion: ownChainVersion(),
       name: this.#name,
       chain: this.#chain,
     }

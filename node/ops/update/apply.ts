@@ -7,6 +7,7 @@ import { updateSet } from './commands.ts'
 import type { Driver } from './driver.ts'
 import { begin, type Terms } from './rollout.ts'
 import { refusal } from './refusal.ts'
+import { membersWhere } from './standing.ts'
 import { isOlder } from './versions.ts'
 import type { View } from './view.ts'
 
@@ -22,6 +23,10 @@ export interface Updates {
 export interface ApplyRequest extends Terms {
   /** `CID[/path]` or a name. */
   path: string
+  /** Is told the signed version, also if the release is then refused. */
+  onVersion?(version: string): void
+  /** Is called when the release has arrived, which may have taken minutes. */
+  isStillDue?(): Promise<boolean>
   /** Decides on the latest state whether the rollout is still wanted. */
   isWanted?(view: View): boolean
 }
@@ -29,18 +34,20 @@ export interface ApplyRequest extends Terms {
 /** Verifies and unpacks a release on this node, and only then pins it and begins its rollout. */
 export async function applyRelease(updates: Updates, request: ApplyRequest, signal: AbortSignal): Promise<void> {
   const { node, board, driver } = updates
-  const { path, isWanted = () => true, ...given } = request
+  const { path, onVersion, isStillDue, isWanted = () => true, ...given } = request
   const obstacle = await driver.obstacle()
   if (obstacle !== undefined) throw obstacle
   const view = await board.read()
-  await driver.releases.adopt(view.root)
+  await driver.trust.require(view.root)
   await node.cellState?.requireKnown(updateSet.type)
+  await requireRoots(node, view, signal)
   // A cell of one has no way to restart without a pause.
   const terms = { ...given, allowPause: given.allowPause || view.members.length === 1 }
   if (!terms.allowPause) await refusePause(node, view, signal)
   const cid = (await node.content.resolve(path, signal)).toV1().toString()
   const version = await driver.stage(cid, view, signal, (signed) => {
     const { running } = driver
+    onVersion?.(signed)
     if (isOlder(signed, running.version)) throw refusal(`${signed} is older than ${running.version}, which runs`)
     // The release that runs here can be applied again, for members that lack it.
     if (!isOlder(running.version, signed) && cid !== running.cid && cid !== view.confirmed?.cid)
@@ -51,7 +58,17 @@ export async function applyRelease(updates: Updates, request: ApplyRequest, sign
     const claim = { by: 'update', name: `kairos ${version}`, expires: node.clock.now() + PINNED_MS }
     await claimUntil({ cell: node.cellState, self: node.membership.self.peerId }, [cid], claim)
   }
+  if ((await isStillDue?.()) === false) return
   await board.change((latest) => (isWanted(latest) ? begin(latest, { cid, version }, terms) : {}))
+}
+
+/** A member that does not answer now halts the rollout later, if it has no root. */
+async function requireRoots(node: NodeContext, { members }: View, signal: AbortSignal): Promise<void> {
+  const names = await membersWhere(node, members, (answer) => answer?.root === null && !answer.wouldAdopt, signal)
+  if (names.length > 0)
+    throw new CodedError('E_UPDATE_UNTRUSTED', `no root of trust has been chosen on ${names.join(', ')}`, {
+      hint: 'run `kairos update trust root.json` there, and apply the release again',
+    })
 }
 
 /** Without this check, the rollout would wait for a lease that it can never get. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { requestOf } from '../../../consensus/cell-state/index.ts'
+import { generationOf, requestOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -30,7 +30,8 @@ function cellBoard({ cellState, membership }: NodeContext): Board {
       const known = peerId === membership.self.peerId ? membership.self : membership.member(peerId)
       return { peerId, name: certifiedName(cell.tree, peerId) || known?.name || peerId }
     })
-  const view = (): View => viewOf(Object.fromEntries(records.entries(cell.tree)), members())
+  const view = (): View =>
+    viewOf(Object.fromEntries(records.entries(cell.tree)), members(), generationOf(cell.tree)?.number)
   const read = (): Promise<View> => cell.read().then(view)
   return {
     view,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
-import { createClient } from '../../base/cli/client.ts'
+import { createClient, preferSocket } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { readText } from '../../base/cli/read-text.ts'
@@ -65,15 +65,16 @@ export const register: Register = (program, io) => {
 function registerTrust(update: Command, io: Io): void {
   const trust = update
     .command('trust <file>')
-    .description('choose the root of trust; whoever holds its keys can make releases for this cell')
+    .description('choose the root of trust; whoever holds its keys can install programs on this node')
     .action(async (file: string) => {
-      const document = await createClient(io).ask(trustRoot, { root: await readText(io, file, MAX_ROOT_CHARS) })
+      const root = await readText(io, file, MAX_ROOT_CHARS)
+      const document = await preferSocket(io, (client) => client.ask(trustRoot, { root }))
       const { digest, keys, threshold, expires, others } = document
       await io.document(document, () =>
         printable(`trusting the root ${digest}: ${threshold} of ${keys} keys sign a release, until ${expires}`),
       )
       if (others.length > 0)
-        io.note(printable(`run this on ${others.join(', ')} too: they keep the earlier root until then`))
+        io.note(printable(`run this on ${others.join(', ')} too, because each member keeps its own root`))
     })
   examples(trust, 'kairos update trust root.json')
 }

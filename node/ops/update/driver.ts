@@ -12,6 +12,7 @@ import { tellLauncher, thisProcess } from './launched.ts'
 import { obstacleOf, runHook, surroundingsOf } from './method.ts'
 import { confirm, hasTurn, nextAction, report, type Action, type Self } from './rollout.ts'
 import { Releases } from './stage.ts'
+import type { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
 import type { Rollout, Step, View } from './view.ts'
 
@@ -22,7 +23,8 @@ const NOTE_EVERY_MS = 10_000
 
 /** Carries out this node's part of a rollout. It writes `launch.json` before it restarts, and before it migrates. */
 export class Driver {
-  readonly releases: Releases
+  readonly trust: Trust
+  readonly #releases: Releases
   readonly #node: NodeContext
   readonly #config: UpdateConfig
   readonly #board: Board
@@ -31,16 +33,16 @@ export class Driver {
   #launch: LaunchState
   #notedAt = -Infinity
   #isRestarting = false
-  #hasRoot = false
 
-  constructor(node: NodeContext, config: UpdateConfig, board: Board, launch: LaunchState) {
+  constructor(node: NodeContext, config: UpdateConfig, board: Board, launch: LaunchState, trust: Trust) {
     this.#node = node
     this.#config = config
     this.#board = board
     this.#launch = launch
     this.#log = node.log.forComponent('kairos:update')
-    this.#health = new Health(node, config.settle_s)
-    this.releases = new Releases(node.paths.root)
+    this.#health = new Health(node, config.settle_s, () => this.#turn())
+    this.trust = trust
+    this.#releases = new Releases(node.paths.root)
   }
 
   get running(): { version: string; cid: string | null; isOnTrial: boolean } {
@@ -67,17 +69,16 @@ export class Driver {
     const obstacle = await this.obstacle()
     if (obstacle !== undefined) throw obstacle
     const read = (path: string) => this.#node.content.cat(`${cid}/${path}`, {}, signal)
-    return this.releases.stage({ cid, read, anchor: view.root, image: this.#config.image, accept, signal })
+    const anchor = await this.trust.require(view.root)
+    return this.#releases.stage({ cid, read, anchor, image: this.#config.image, accept, signal })
   }
 
   /** Does what is due. @returns whether more may be due although the agreed state stays the same */
   async step(signal: AbortSignal): Promise<boolean> {
     if (this.#isRestarting) return false
     // A node that has just joined replays the cell's history, which may begin with a root that was replaced.
-    if (!this.#hasRoot && this.#board.view().root !== undefined) {
-      if ((await this.releases.anchor()) === undefined) await this.releases.adopt((await this.#board.read()).root)
-      this.#hasRoot = true
-    }
+    if (this.trust.wouldAdopt && this.#board.view().root !== undefined)
+      await this.trust.require((await this.#board.read()).root)
     const { failed } = this.#launch
     if (failed !== undefined) {
       // An appliance cannot tell a rollback from a failure.
@@ -169,7 +170,7 @@ export class Driver {
   }
 
   async #keep(): Promise<void> {
-    const { cid, version: kept, isImage } = this.#launch.trial!
+    const { cid, version: kept, isImage, formats } = this.#launch.trial!
     const { hook } = this.#config
     if (hook !== undefined) await runHook(hook, 'confirm')
     await this.#change({
@@ -182,6 +183,10 @@ export class Driver {
     this.#announce('the release is confirmed', kept)
     // A node whose data are half migrated must not go on. Its next start migrates again.
     await endTrial().catch(this.#node.fatal)
+    // Peers learn which version of the chain a node knows only when they admit it.
+    const { libp2p } = this.#node.network
+    if (formats['chain'] !== ownFormats()['chain'])
+      await Promise.allSettled(libp2p.getPeers().map((peer) => libp2p.hangUp(peer)))
     // An earlier program stays until the next update, because verbs may still run from it.
     if (isImage) await this.#prune()
   }
@@ -192,7 +197,7 @@ export class Driver {
       const { current, trial } = this.#launch
       return [current?.cid, trial?.cid, rollout?.state === 'confirmed' ? undefined : rollout?.cid]
     }
-    await this.releases
+    await this.#releases
       .prune(kept)
       .catch((error: unknown) => this.#log.warn('an earlier release was not removed', { reason: messageOf(error) }))
   }
@@ -239,6 +244,10 @@ export class Driver {
 
   async #change(changes: LaunchState): Promise<void> {
     this.#launch = await changeLaunchState(this.#node.paths.root, changes)
+  }
+
+  #turn(): number {
+    return this.#board.view().members.findIndex(({ peerId }) => peerId === this.#node.membership.self.peerId)
   }
 
   #self(): Self {

@@ -1,4 +1,4 @@
-import { invalid, io, refused } from '../../base/host/error-kinds.ts'
+import { denied, invalid, io, refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 import { hasUpdates } from './places.ts'
 
@@ -9,7 +9,9 @@ export const update = defineFeature({
   otherNames: { upgrade: 'update apply CID' },
   errors: {
     E_UPDATE_ROOT: invalid('The file is not a valid root of trust.'),
-    E_UPDATE_UNTRUSTED: refused('No root of trust was chosen, or the node has another one than its cell.'),
+    E_UPDATE_UNTRUSTED: refused('No root of trust was chosen on this node, or on another member of its cell.'),
+    E_UPDATE_REMOTE: denied('A root of trust is chosen only on the node’s Unix socket.'),
+    E_UPDATE_SPACE: io('The disk has too little room for the release.'),
     E_UPDATE_RELEASE: refused('The release is expired, older, altered, incomplete or signed by too few keys.'),
     E_UPDATE_BY_HAND: refused('The node cannot update itself, for example in a container.'),
     E_UPDATE_STATE: refused('The state of the update does not allow this step.'),

@@ -1,23 +1,11 @@
-import { z } from 'zod'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { askPeer } from '../maintenance/index.ts'
-import { applyRelease, type Updates } from './apply.ts'
+import { applyRelease, type ApplyRequest, type Updates } from './apply.ts'
 import { LASTING } from './driver.ts'
 import { stateOf } from './rollout.ts'
 import { READY_WITHIN_S } from './routes.ts'
+import { askStanding, type Standing } from './standing.ts'
+import { isOlder } from './versions.ts'
 import type { View } from './view.ts'
-
-/** A node answers `kairos query update` with this. */
-const standing = z.object({
-  version: z.string(),
-  /** The release and the state of its cell's latest rollout. */
-  cid: z.string().nullable(),
-  state: z.string().nullable(),
-  follows: z.string().nullable(),
-  /** A release that the node will not install. */
-  declined: z.string().nullable(),
-})
-export type Standing = z.output<typeof standing>
 
 export interface Operator {
   cell: string
@@ -54,7 +42,7 @@ export function turnObstacle(
 export class Follower {
   /** Why the release is not being installed. */
   note: string | null = null
-  #declined: { cid: string; root: string | undefined } | undefined
+  #declined: { cid: string; roots: string } | undefined
   #seen: string | undefined
   readonly #updates: Updates
   readonly #resolution: string | undefined
@@ -73,6 +61,8 @@ export class Follower {
       state: stateOf(view) ?? null,
       follows: this.#resolution ?? null,
       declined: this.#declined?.cid ?? null,
+      root: driver.trust.own?.digest ?? null,
+      wouldAdopt: driver.trust.wouldAdopt,
     }
   }
 
@@ -92,7 +82,12 @@ export class Follower {
     const cid = this.#named()
     // A rollout that has halted or was rolled back is begun again only by hand.
     if (cid === view.rollout?.cid || cid === view.confirmed?.cid) return undefined
-    return cid === this.#declined?.cid && view.root?.digest === this.#declined?.root ? undefined : cid
+    return cid === this.#declined?.cid && this.#roots(view) === this.#declined?.roots ? undefined : cid
+  }
+
+  /** A release that was declined gets another chance when a root is chosen here or in the cell. */
+  #roots({ root }: View): string {
+    return `${root?.digest} ${this.#updates.driver.trust.own?.digest}`
   }
 
   /** @returns whether the release is still due */
@@ -102,39 +97,43 @@ export class Follower {
       if (this.#declined?.cid !== this.#named()) this.note = null
       return false
     }
-    const view = await this.#updates.board.read()
+    const roots = this.#roots(await this.#updates.board.read())
+    const isDue = async (): Promise<boolean> => (this.note = (await this.#obstacle(cid, signal)) ?? null) === null
+    let isInstalled = false
     this.#declined = undefined
     try {
-      this.note = (await this.#obstacle(cid, signal)) ?? null
-      if (this.note !== null) return true
-      // Nobody is there to accept a pause, and only one that the size of the mesh makes unavoidable is accepted.
-      const terms = { allowPause: true, readyWithinS: READY_WITHIN_S, trialS: 0 }
-      await applyRelease(this.#updates, { path: cid, ...terms, isWanted: (latest) => this.due(latest) === cid }, signal)
+      if (!(await isDue())) return true
+      const request: ApplyRequest = {
+        path: cid,
+        // Nobody is there to accept a pause, and only one that the size of the mesh makes unavoidable is accepted.
+        allowPause: true,
+        readyWithinS: READY_WITHIN_S,
+        trialS: 0,
+        onVersion: (signed) => (isInstalled = !isOlder(this.#updates.driver.running.version, signed)),
+        isStillDue: isDue,
+        isWanted: (latest) => this.due(latest) === cid,
+      }
+      await applyRelease(this.#updates, request, signal)
     } catch (error) {
       signal.throwIfAborted()
-      this.note = messageOf(error)
-      if (LASTING.test(codeOf(error))) this.#declined = { cid, root: view.root?.digest }
+      this.note = isInstalled ? null : messageOf(error)
+      if (LASTING.test(codeOf(error))) this.#declined = { cid, roots }
     }
     return true
   }
 
   async #obstacle(cid: string, signal: AbortSignal): Promise<string | undefined> {
     const { node } = this.#updates
+    // A node that was away passes resolutions that have been replaced or repealed since.
+    if (!node.mesh.isCurrent || !node.operations.readiness().ready) return 'this node is not ready and caught up'
     const own = node.cellState === undefined ? undefined : node.membership.self.cell
     const { operators } = await node.mesh.validators()
     const others = operators
       .filter(({ cell }) => cell !== own)
       .map(async ({ cell, members }) => {
-        const asked = await Promise.all(members.map(({ peerId }) => this.#ask(peerId, signal)))
+        const asked = await Promise.all(members.map(({ peerId }) => askStanding(node, peerId, signal)))
         return { cell, answers: asked.filter((answer) => answer !== undefined) }
       })
     return turnObstacle(await Promise.all(others), own, this.#resolution!, cid)
-  }
-
-  #ask(peerId: string, signal: AbortSignal): Promise<Standing | null | undefined> {
-    return askPeer(this.#updates.node, peerId, { what: 'update', params: {} }, { signal }).then(
-      (answer) => standing.safeParse(answer).data,
-      (error: unknown) => (/^E_QUERY_(UNKNOWN|UNSUPPORTED)$/.test(codeOf(error)) ? null : undefined),
-    )
   }
 }

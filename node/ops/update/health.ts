@@ -3,15 +3,21 @@ import type { ScheduledTasks } from '../../base/host/scheduler.ts'
 import { tellLauncher } from './launched.ts'
 
 const LOOK_MS = 500
+/** If the chain halts, no member is ready. They then go back this far apart, so that the cell keeps its quorum. */
+const APART_MS = 60_000
 
 /** Watches a release on trial. The launcher goes back if it does not hear in time that the node is ready. */
 export class Health {
   readonly #node: NodeContext
   readonly #settleMs: number
+  readonly #turn: () => number
+  #settledAt = -Infinity
   #tasks: ScheduledTasks | undefined
   #readySince: number | undefined
 
-  constructor(node: NodeContext, settleS: number) {
+  /** @param turn - returns how many members come before this one */
+  constructor(node: NodeContext, settleS: number, turn: () => number) {
+    this.#turn = turn
     this.#node = node
     this.#settleMs = settleS * 1000
   }
@@ -40,6 +46,8 @@ export class Health {
     const isCaughtUp = (await cellState?.read().catch(() => false)) !== false
     const isReady = isCaughtUp && operations.readiness().ready
     this.#readySince = isReady ? (this.#readySince ?? performance.now()) : undefined
-    if (this.isSettled) tellLauncher('ready')
+    if (this.isSettled) this.#settledAt = performance.now()
+    const isSpared = isCaughtUp && performance.now() - this.#settledAt < this.#turn() * APART_MS
+    if (this.isSettled || isSpared) tellLauncher('ready')
   }
 }

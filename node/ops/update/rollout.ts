@@ -62,7 +62,9 @@ function actionOnTrial(view: View, step: Step, { trial, isSettled, now }: Self):
   if (rollout.state === 'confirmed') return 'keep'
   if (rollout.state === 'returning') return 'return'
   if (step !== 'passed') return isSettled ? { report: 'passed' } : 'wait'
-  return rollout.state === 'running' ? confirmOrWait(view, now) : 'rest'
+  if (rollout.state !== 'running') return 'rest'
+  // A release may have passed long ago, and be unwell by the end of its trial.
+  return isSettled ? confirmOrWait(view, now) : 'wait'
 }
 
 /** Nobody restarts before every member has the release, and then only one member at a time. */
@@ -90,13 +92,13 @@ export function confirm(view: View, now: number): Changes {
 
 /** Begins a rollout. For the release of the present rollout, it changes the terms and lets failed members try again. */
 export function begin(view: View, release: Release, terms: Terms): Changes {
-  const { rollout, confirmed, members } = view
+  const { rollout, confirmed, members, generation } = view
   if (confirmed !== undefined && isOlder(release.version, confirmed.version))
     throw new CodedError(
       'E_UPDATE_RELEASE',
       `release ${release.version} is older than ${confirmed.version}, which was confirmed`,
     )
-  const running = { cid: release.cid, version: release.version, ...terms, state: 'running', reason: null }
+  const running = { cid: release.cid, version: release.version, ...terms, generation, state: 'running', reason: null }
   const without = (keys: string[]) => Object.fromEntries(keys.slice(0, MAX_CLEARED).map((key) => [key, null]))
   const state = stateOf(view)
   if (rollout?.cid === release.cid && (state === 'running' || state === 'halted')) {

@@ -15,7 +15,7 @@ const updateDocument = z
       cid: z.string().nullable().describe('null for the installed program'),
       isOnTrial: z.boolean(),
     }),
-    root: z.object({ digest: z.string(), version: count }).nullable().describe('The root of trust'),
+    root: z.object({ digest: z.string(), version: count }).nullable().describe('This node’s root of trust'),
     obstacle: z.string().nullable().describe('Why this node cannot update itself, and what to do instead'),
     follow: z.object({ resolution: z.string(), note: z.string().nullable() }).nullable(),
     rollout: z
@@ -50,7 +50,8 @@ export const trustRoot = defineRoute({
   path: '/api/v1/update/trust',
   policy: 'admin',
   subject: [],
-  summary: 'Chooses the root of trust that releases must be signed under.',
+  summary:
+    'Chooses this node’s root of trust. It is served only on the Unix socket, unless update.remote_trust is set.',
   params: z.strictObject({ root: z.string().max(MAX_ROOT_CHARS).describe('The text of a TUF root.json') }),
   answers: {
     document: z.object({
@@ -59,7 +60,7 @@ export const trustRoot = defineRoute({
       keys: count.describe('How many keys may sign a release'),
       threshold: count.describe('How many of them must'),
       expires: isoTime,
-      others: z.array(z.string()).describe('The members that keep an earlier root until it is replaced there too'),
+      others: z.array(z.string()).describe('The members that are not known to have this root'),
     }),
   },
 })

@@ -4,7 +4,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOnTrial } from '../../base/host/trial.ts'
-import { serve, type Handler } from '../../base/http/serve.ts'
+import { isOwnerOnSocket, serve, type Call, type Handler } from '../../base/http/serve.ts'
 import { applyRelease, type Updates } from './apply.ts'
 import { openBoard } from './board.ts'
 import { updateSet } from './commands.ts'
@@ -15,6 +15,8 @@ import { failTrial, readLaunchState, type LaunchState } from './launch-state.ts'
 import { Loop } from './loop.ts'
 import { confirmsAt, rollBack, stateOf, STATES } from './rollout.ts'
 import { applyUpdate, rollBackUpdate, showUpdate, trustRoot, type UpdateDocument } from './routes.ts'
+import { membersWhere, type Standing } from './standing.ts'
+import { Trust } from './trust.ts'
 import { isOlder } from './versions.ts'
 
 const STEP_MS = 1000
@@ -24,7 +26,8 @@ const WATCHED_KEYS = [featureMapKeys('update'), 'member/']
 
 export async function create(node: NodeContext, config: UpdateConfig): Promise<RunningFeature> {
   const board = await openBoard(node)
-  const driver = new Driver(node, config, board, await launchStateOf(node.paths.root))
+  const { root } = node.paths
+  const driver = new Driver(node, config, board, await launchStateOf(root), await Trust.open(root, config))
   const updates = { node, board, driver }
   const follower = new Follower(updates, config.follow)
   const log = node.log.forComponent('kairos:update')
@@ -65,7 +68,7 @@ export async function create(node: NodeContext, config: UpdateConfig): Promise<R
         { label: 'update', text: `${rollout.version} ${stateOf(board.view())}, on ${passed} of ${members.length}` },
       ]
     },
-    checks: () => checksOf(updates, follower),
+    checks: async () => checksOf(updates, follower),
   }
 }
 
@@ -79,7 +82,7 @@ function handlersOf(updates: Updates, document: () => Promise<UpdateDocument>, w
   const after = async (change: Promise<void>): Promise<UpdateDocument> => change.then(wake).then(document)
   return [
     serve(showUpdate, document),
-    serve(trustRoot, ({ params }) => trust(updates, params.root).finally(wake)),
+    serve(trustRoot, (call) => trust(updates, call).finally(wake)),
     serve(applyUpdate, ({ params: { cid, allowPause, readyWithinSeconds, trialSeconds }, signal }) =>
       after(
         applyRelease(
@@ -93,20 +96,25 @@ function handlersOf(updates: Updates, document: () => Promise<UpdateDocument>, w
   ]
 }
 
-async function trust({ node, board, driver }: Updates, text: string) {
-  const { root, anchor } = (await import('./root.ts')).readRoot(text)
+async function trust({ node, board, driver }: Updates, call: Call<{ root: string }>) {
+  if (!driver.trust.isRemote && !isOwnerOnSocket(call))
+    throw new CodedError('E_UPDATE_REMOTE', 'a root of trust is chosen only on the node’s Unix socket', {
+      hint: 'run the command on the node’s machine without --api, or set update.remote_trust there',
+    })
+  const { root, anchor } = (await import('./root.ts')).readRoot(call.params.root)
   if (root.isExpired(new Date(node.clock.now())))
     throw new CodedError('E_UPDATE_ROOT', `the root of trust expired at ${root.expires}`, {
       hint: 'ask whoever makes your releases for the current root.json',
     })
   await node.cellState?.requireKnown(updateSet.type)
-  const { root: earlier, members } = await board.read()
-  await driver.releases.trust(anchor)
+  const { members } = await board.read()
+  await driver.trust.choose(anchor)
   await board.change((view) => (view.root?.digest === anchor.digest ? {} : { root: anchor }))
-  const isReplaced = earlier !== undefined && earlier.digest !== anchor.digest
-  const others = members.filter(({ peerId }) => isReplaced && peerId !== node.membership.self.peerId)
+  const lacksIt = (answer: Standing | undefined): boolean =>
+    answer?.root !== anchor.digest && answer?.wouldAdopt !== true
+  const others = await membersWhere(node, members, lacksIt, call.signal)
   const { keyIDs = [], threshold = 0 } = root.roles['targets'] ?? {}
-  return { ...anchor, keys: keyIDs.length, threshold, expires: root.expires, others: others.map(({ name }) => name) }
+  return { ...anchor, keys: keyIDs.length, threshold, expires: root.expires, others }
 }
 
 async function documentOf(
@@ -116,7 +124,7 @@ async function documentOf(
 ): Promise<UpdateDocument> {
   const obstacle = await driver.obstacle()
   const view = board.view()
-  const { root, rollout, members } = view
+  const [{ rollout, members }, root] = [view, driver.trust.own]
   const at = confirmsAt(view)
   return {
     revision: view.revision,
@@ -138,9 +146,9 @@ async function documentOf(
   }
 }
 
-async function checksOf({ board, driver }: Updates, follower: Follower): Promise<Finding[]> {
+function checksOf({ board, driver }: Updates, follower: Follower): Finding[] {
   const { root, rollout, confirmed } = board.view()
-  const [own, { version }] = [await driver.releases.anchor(), driver.running]
+  const [own, { version }] = [driver.trust.own, driver.running]
   const finding = (message: string, remedy: string, kind = warning): Finding[] => [kind('update', message, remedy)]
   if (rollout?.state === 'halted')
     return finding(
@@ -148,8 +156,11 @@ async function checksOf({ board, driver }: Updates, follower: Follower): Promise
       'run `kairos update rollback`, or apply it again',
       bad,
     )
-  if (root !== undefined && own !== undefined && own.digest !== root.digest)
-    return finding('this node has another root of trust than its cell', 'run `kairos update trust root.json` here')
+  if (root !== undefined && own?.digest !== root.digest)
+    return finding(
+      'this node lacks the root of trust that was chosen last in its cell',
+      'run `kairos update trust root.json` here',
+    )
   if (confirmed !== undefined && isOlder(version, confirmed.version))
     return finding(
       `this node runs ${version}, and its cell ${confirmed.version}`,

@@ -1,30 +1,34 @@
 import { createReadStream, createWriteStream, existsSync } from 'node:fs'
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { humanSize } from '../../base/cli/text.ts'
 import { ensureDirectory, syncDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { storageError } from '../../base/storage/storage-error.ts'
 import { extractTar } from '../../files/content/index.ts'
-import { readJson, writeJson } from './json-file.ts'
 import { PROGRAM_BIN, releasePath } from './launch-state.ts'
 import { updatePath } from './places.ts'
 import { refusal } from './refusal.ts'
 import type { ReadRelease, Verified } from './verify.ts'
-import { anchor as anchorSchema, type Anchor } from './view.ts'
+import type { Anchor } from './view.ts'
 
 /** The target that holds the program with its libraries, for every system. */
 export const PROGRAM_TARGET = 'kairos.tar.gz'
 /** Syncs run in the pool of threads that the node's databases need as well. */
 const SYNCS_AT_ONCE = 2
+/** All members unpack at the same time, so a release that filled their disks would stop the whole cell. */
+const RESERVE_BYTES = 256 * 2 ** 20
+/** An archive may grow to this many times its size, plus the allowance. The program grows about four times. */
+const MAX_GROWTH = 10
+const ALLOWANCE_BYTES = 4 * 2 ** 20
 
 export interface StageRequest {
   cid: string
   read: ReadRelease
-  /** The root of trust that the cell has agreed on. */
-  anchor: Anchor | undefined
+  anchor: Anchor
   /** The target of an appliance; undefined for the program. */
   image: string | undefined
   /** Throws to refuse the verified version, before anything is written. */
@@ -32,7 +36,7 @@ export interface StageRequest {
   signal: AbortSignal
 }
 
-/** The releases in a node's directory, and the root of trust that they must verify against. */
+/** The releases in a node's directory. */
 export class Releases {
   readonly #root: string
   readonly #turns = new Semaphore(1)
@@ -41,39 +45,10 @@ export class Releases {
     this.#root = root
   }
 
-  anchor(): Promise<Anchor | undefined> {
-    return readJson(updatePath(this.#root, 'trust.json'), anchorSchema)
-  }
-
-  trust(anchor: Anchor): Promise<void> {
-    return writeJson(updatePath(this.#root, 'trust.json'), anchor)
-  }
-
-  /**
-   * A node adopts the first root that its cell agrees on. Only its own owner can replace that root, so whoever takes over
-   * one member cannot make the others run a program.
-   *
-   * @throws {CodedError} E_UPDATE_UNTRUSTED
-   */
-  async adopt(agreed: Anchor | undefined): Promise<Anchor> {
-    if (agreed === undefined)
-      throw new CodedError('E_UPDATE_UNTRUSTED', 'no root of trust has been chosen', {
-        hint: 'run `kairos update trust root.json` first',
-      })
-    const own = await this.anchor()
-    if (own === undefined) await this.trust(agreed)
-    else if (own.digest !== agreed.digest)
-      throw new CodedError('E_UPDATE_UNTRUSTED', 'this node has another root of trust than its cell', {
-        hint: 'run `kairos update trust root.json` on this node',
-      })
-    return agreed
-  }
-
   /** Verifies a release, and puts it beside the running one. @returns its version */
   stage(request: StageRequest): Promise<string> {
     return this.#turns.run(async () => {
-      const { cid, read, image } = request
-      const anchor = await this.adopt(request.anchor)
+      const { cid, read, image, anchor } = request
       const [scratch, place] = [updatePath(this.#root, 'incoming'), releasePath(this.#root, cid)]
       const rootFile = updatePath(this.#root, `root-${anchor.digest.slice(0, 16)}.json`)
       try {
@@ -120,20 +95,40 @@ export class Releases {
 async function unpack(verified: Verified, scratch: string, { image, signal }: StageRequest): Promise<string> {
   const unpacked = join(scratch, 'release')
   const file = image === undefined ? join(scratch, PROGRAM_TARGET) : join(unpacked, image)
+  const maxBytes = image === undefined ? verified.length * MAX_GROWTH + ALLOWANCE_BYTES : 0
+  await requireRoom(scratch, verified.length + maxBytes)
   if (image !== undefined) await mkdir(unpacked)
   await pipeline(verified.content(), createWriteStream(file), { signal })
   if (image !== undefined) return unpacked
   const archive = createGunzip()
   // A failure also destroys the archive, and so reaches its reader.
   pipeline(createReadStream(file), archive, { signal }).catch(() => undefined)
-  await extractTar(archive, unpacked)
+  await extractTar(atMost(archive, maxBytes), unpacked)
     .catch((error: unknown) => {
-      const isBroken = /^(Z_|E_TAR$)/.test(codeOf(error))
+      const isBroken = /^(Z_.*|E_TAR|E_PATH_UNSAFE|EEXIST|ENOENT|ENOTDIR)$/.test(codeOf(error))
       throw isBroken ? refusal(`${PROGRAM_TARGET} cannot be unpacked: ${messageOf(error)}`) : error
     })
     .finally(() => archive.destroy())
   if (!existsSync(join(unpacked, PROGRAM_BIN))) throw refusal(`${PROGRAM_TARGET} has no ${PROGRAM_BIN}`)
   return unpacked
+}
+
+async function requireRoom(directory: string, bytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory)
+  const [free, needed] = [bavail * bsize, bytes + RESERVE_BYTES]
+  if (free < needed)
+    throw new CodedError('E_UPDATE_SPACE', `the release needs ${humanSize(needed)}, and ${humanSize(free)} are free`, {
+      hint: 'make room on the disk of the node’s directory',
+    })
+}
+
+async function* atMost(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncIterable<Uint8Array> {
+  let left = maxBytes
+  for await (const chunk of chunks) {
+    left -= chunk.length
+    if (left < 0) throw refusal(`${PROGRAM_TARGET} unpacks to more than ${humanSize(maxBytes)}`)
+    yield chunk
+  }
 }
 
 /** After a power cut, the node must find the program that it has confirmed. */

@@ -22,6 +22,8 @@ export interface Verified {
   version: string
   /** The newest root, which the release may have replaced. */
   root: Buffer
+  /** The signed size of the target in bytes. */
+  length: number
   /** Yields the bytes of the target, and throws at their end if they are not those that were signed. */
   content(): AsyncIterable<Uint8Array>
 }
@@ -59,7 +61,7 @@ export async function verifyRelease({ read, anchor, rootFile, scratch, target }:
   if (typeof version !== 'string' || !VERSION.test(version)) throw refusal(`${target} has no valid version`)
   const root = await readFile(trusted)
   const prefix = readRoot(root.toString()).root.consistentSnapshot ? `${Object.values(info.hashes)[0]}.` : ''
-  return { version, root, content: () => checked(read(`targets/${prefix}${target}`), info) }
+  return { version, root, length: info.length, content: () => checked(read(`targets/${prefix}${target}`), info) }
 }
 
 async function chosenRoot(fetcher: BlockFetcher, anchor: Anchor): Promise<Buffer> {

@@ -11,6 +11,8 @@ export const anchor = z.looseObject({ digest: z.string().regex(/^[\da-f]{64}$/),
 const rollout = release.extend({
   id: z.int(),
   state: z.enum(['running', 'halted', 'returning', 'confirmed']),
+  /** The generation of the cell in which it was asked for. */
+  generation: z.int().default(0),
   /** Why it has halted. */
   reason: z.string().nullable(),
   allowPause: z.boolean(),
@@ -37,6 +39,8 @@ export interface Member {
 
 export interface View {
   revision: number
+  generation: number
+  /** The root of trust that was chosen last on any member. */
   root: Anchor | undefined
   rollout: Rollout | undefined
   /** The last release that was confirmed. It outlasts its rollout, for a member that was away at that moment. */
@@ -52,7 +56,7 @@ export type Changes = Record<string, object | null>
 
 export const reportKey = (peerId: string): string => `member/${peerId}`
 
-export function viewOf(stored: Record<string, string | null>, members: readonly Member[]): View {
+export function viewOf(stored: Record<string, string | null>, members: readonly Member[], generation = 0): View {
   function read<T>(key: string, schema: z.ZodType<T>): T | undefined {
     try {
       return schema.parse(JSON.parse(stored[key] ?? ''))
@@ -60,7 +64,10 @@ export function viewOf(stored: Record<string, string | null>, members: readonly 
       return undefined
     }
   }
-  const current = read('rollout', rollout)
+  let current = read('rollout', rollout)
+  // The operator may have restored the cell to be rid of this very release.
+  if (current?.state === 'running' && current.generation !== generation)
+    current = { ...current, state: 'halted', reason: 'the cell: it was restored or recovered meanwhile' }
   const reportOf = (peerId: string): Pick<Report, 'step' | 'note' | 'atMs'> => {
     const found = read(reportKey(peerId), report)
     if (found === undefined || found.id !== current?.id) return { step: 'fetching', note: null, atMs: 0 }
@@ -69,6 +76,7 @@ export function viewOf(stored: Record<string, string | null>, members: readonly 
   const keys = new Set(members.map(({ peerId }) => reportKey(peerId)))
   return {
     revision: Number(stored[REVISION] ?? 0),
+    generation,
     root: read('root', anchor),
     rollout: current,
     confirmed: read('confirmed', release),

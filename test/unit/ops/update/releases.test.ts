@@ -1,11 +1,17 @@
 import { createReadStream, existsSync } from 'node:fs'
-import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { openKeys, signRelease, type Signers } from '../../../../bootstrap/release/sign.ts'
+import { writeTar, type TarEntry } from '../../../../node/files/content/tar/write.ts'
+import { section } from '../../../../node/ops/update/config.ts'
 import { readRoot } from '../../../../node/ops/update/root.ts'
 import { Releases, type StageRequest } from '../../../../node/ops/update/stage.ts'
+import { Trust } from '../../../../node/ops/update/trust.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { inDays, makeRelease, makeSigners } from '../../../helpers/update-releases.ts'
 
@@ -23,7 +29,7 @@ describe('the releases in a node’s directory', () => {
     signers = await makeSigners(join(folder, 'keys'))
     anchor = await anchorOf(signers)
     releases = new Releases(join(folder, 'node'))
-    await releases.trust(anchor)
+    await mkdir(join(folder, 'node/update'), { recursive: true, mode: 0o700 })
   })
   afterEach(() => rm(folder, { recursive: true }))
 
@@ -101,13 +107,40 @@ describe('the releases in a node’s directory', () => {
     expect(await refused(await makeRelease(signers, '1.3.0'), { cid: 'two' })).to.match(/too few/)
   })
 
-  it('keeps its own root when the cell agrees on another, and installs nothing without a root', async () => {
-    const other = await makeSigners(join(folder, 'other'))
-    const release = await makeRelease(other, '1.2.0')
-    expect(await refused(release, { anchor: await anchorOf(other) })).to.match(
-      /^E_UPDATE_UNTRUSTED: this node has another/,
-    )
-    expect(await refused(release, { anchor: undefined })).to.match(/^E_UPDATE_UNTRUSTED: no root/)
+  it('takes the root of its cell only if its owner allows that, and then only the first one', async () => {
+    const other = await anchorOf(await makeSigners(join(folder, 'other')))
+    const open = (config: object) => Trust.open(join(folder, 'node'), section.parse(config))
+    for (const config of [{}, { hook: '/hook', remote_trust: false }])
+      expect((await (await open(config)).require(anchor).catch((error) => error)).code).to.equal('E_UPDATE_UNTRUSTED')
+    expect(await (await open({ hook: '/hook' })).require(anchor)).to.deep.equal(anchor)
+    expect(await (await open({ remote_trust: true })).require(other)).to.deep.equal(anchor)
+  })
+
+  it('refuses a signed archive that leads out of its directory, is damaged or grows too much', async () => {
+    const outside = join(folder, 'outside')
+    await mkdir(outside)
+    const file = (path: string, size = 0): TarEntry => ({
+      path,
+      type: 'file',
+      size,
+      content: Readable.from([new Uint8Array(size)]),
+    })
+    const link = (path: string): TarEntry => ({ path, type: 'symlink', size: 0, link: outside })
+    const archives = [
+      [file('kairos/../../escaped')],
+      [link('kairos/out'), file('kairos/out/escaped')],
+      [link('kairos/out'), link('kairos/out/escaped')],
+      [file('kairos/twice'), file('kairos/twice')],
+      [file('kairos/large', 5 * 2 ** 20)],
+    ]
+    for (const [at, entries] of archives.entries()) {
+      const [archive, out] = [join(folder, 'kairos.tar.gz'), join(folder, `release-${at}`)]
+      const top: TarEntry = { path: 'kairos', type: 'directory', size: 0 }
+      await writeFile(archive, gzipSync(await buffer(writeTar(Readable.from([top, ...entries])))))
+      await signRelease({ signers, version: '1.2.0', files: [archive], expires: inDays(1), out })
+      expect(await refused(out)).to.match(/^E_UPDATE_RELEASE.*(cannot be unpacked|unpacks to more than)/)
+      expect(await readdir(outside)).to.deep.equal([])
+    }
   })
 
   it('stores the image of an appliance as it is, and names an image that the release lacks', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { turnObstacle, type Standing } from '../../../../node/ops/update/follow.ts'
+import { turnObstacle } from '../../../../node/ops/update/follow.ts'
 import {
   begin,
   confirm,
@@ -9,6 +9,7 @@ import {
   stateOf,
   type Self,
 } from '../../../../node/ops/update/rollout.ts'
+import type { Standing } from '../../../../node/ops/update/standing.ts'
 import { isOlder } from '../../../../node/ops/update/versions.ts'
 import { viewOf, type Changes, type Step } from '../../../../node/ops/update/view.ts'
 
@@ -20,10 +21,12 @@ const ON_TRIAL = { version: NEW.version, trial: NEW.cid }
 describe('a rollout', () => {
   let stored: Record<string, string | null>
   let names: string[]
+  let generation: number
   const view = () =>
     viewOf(
       stored,
       names.map((name) => ({ peerId: name, name })),
+      generation,
     )
   function agree(changes: Changes): void {
     for (const [key, value] of Object.entries(changes)) stored[key] = value && JSON.stringify(value)
@@ -39,6 +42,7 @@ describe('a rollout', () => {
   beforeEach(() => {
     stored = {}
     names = ['c', 'a', 'b']
+    generation = 0
     agree(begin(view(), NEW, TERMS))
   })
 
@@ -65,7 +69,8 @@ describe('a rollout', () => {
     reach('passed', 'a', 'b')
     expect(confirm(view(), 1e9)).to.deep.equal({})
     names = ['a', 'b']
-    expect([action('a', ON_TRIAL), action('a', { ...ON_TRIAL, now: 61_000 })]).to.deep.equal(['wait', 'confirm'])
+    const at = (now: number, isSettled: boolean) => action('a', { ...ON_TRIAL, now, isSettled })
+    expect([at(1000, true), at(61_000, false), at(61_000, true)]).to.deep.equal(['wait', 'wait', 'confirm'])
     agree(confirm(view(), 61_000))
     expect(action('a', ON_TRIAL)).to.equal('keep')
     expect(() => rollBack(view())).to.throw('is confirmed')
@@ -104,6 +109,14 @@ describe('a rollout', () => {
     expect(action('a', ON_TRIAL)).to.equal('return')
   })
 
+  it('halts when the cell is restored, until somebody applies the release again', () => {
+    reach('staged', 'a', 'b', 'c')
+    generation = 1
+    expect([stateOf(view()), action('a')]).to.deep.equal(['halted', 'rest'])
+    agree(begin(view(), NEW, TERMS))
+    expect([stateOf(view()), action('a')]).to.deep.equal(['running', 'try'])
+  })
+
   it('does not restart a member that has the version already', () => {
     expect(action('a', { version: '2.0.1' })).to.deep.equal({ report: 'done' })
   })
@@ -123,6 +136,8 @@ describe('operators that follow a resolution', () => {
     state: null,
     follows: 'release',
     declined: null,
+    root: null,
+    wouldAdopt: false,
     ...given,
   })
   const beta = (cell: string, ...answers: (Standing | null)[]) =>

@@ -7,11 +7,25 @@ import { afterTrial, beginTrial, endTrial, ownFormats } from '../../../../node/b
 import { openDatabase, setVersion } from '../../../../node/base/storage/database.ts'
 import { section } from '../../../../node/ops/update/config.ts'
 import { obstacleOf, packageAdvice, type Surroundings } from '../../../../node/ops/update/method.ts'
+import { membership, mesh } from '../../protocols/admission/fixtures.ts'
 
 describe('a release on trial', () => {
+  it('announces the version of the chain that the replaced program follows, until it is confirmed', async () => {
+    const founded = await mesh()
+    const node = membership(founded, founded.alpha)
+    const newest = ownFormats()['chain']!
+    const told = () => [node.host.hello().chainVersion, node.isOutdated(founded.alpha.id, newest)]
+    beginTrial({ chain: newest - 1 })
+    const onTrial = told()
+    await endTrial()
+    expect(onTrial).to.deep.equal([newest - 1, true])
+    expect(told()).to.deep.equal([newest, false])
+  })
+
   it('cannot raise the version of a database above what the replaced program reads, until it is confirmed', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'kairos-trial-'))
-    const open = (newestVersion: number) => openDatabase(directory, { onFatal() {}, newestVersion })
+    const open = (newestVersion: number, name = 'state') =>
+      openDatabase(join(directory, name), { onFatal() {}, newestVersion })
     try {
       await (await open(2)).close()
       beginTrial(ownFormats())
@@ -19,6 +33,9 @@ describe('a release on trial', () => {
       await afterTrial(() => setVersion(database, 3))
       await setVersion(database, 2)
       expect((await setVersion(database, 3).catch((error) => error)).code).to.equal('E_UPDATE_TRIAL')
+      const unopened = await open(2, 'unopened')
+      expect((await setVersion(unopened, 2).catch((error) => error)).code).to.equal('E_UPDATE_TRIAL')
+      await unopened.close()
       await endTrial()
       await database.close()
       expect((await open(2).catch((error) => error)).code).to.equal('E_DATA_VERSION')

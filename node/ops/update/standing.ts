@@ -1,0 +1,45 @@
+import { z } from 'zod'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { askPeer } from '../maintenance/index.ts'
+import type { Member } from './view.ts'
+
+/** A node answers `kairos query update` with this. */
+const standing = z.object({
+  version: z.string(),
+  /** The release and the state of its cell's latest rollout. */
+  cid: z.string().nullable(),
+  state: z.string().nullable(),
+  follows: z.string().nullable(),
+  /** A release that the node will not install. */
+  declined: z.string().nullable(),
+  /** The digest of the node's root of trust. */
+  root: z.string().nullable(),
+  /** The node has no root yet, and will take that of its cell. */
+  wouldAdopt: z.boolean(),
+})
+export type Standing = z.output<typeof standing>
+
+/** @returns null for a release that cannot update itself, and undefined if the peer does not answer */
+export function askStanding(
+  node: NodeContext,
+  peerId: string,
+  signal: AbortSignal,
+): Promise<Standing | null | undefined> {
+  return askPeer(node, peerId, { what: 'update', params: {} }, { signal }).then(
+    (answer) => standing.safeParse(answer).data,
+    (error: unknown) => (/^E_QUERY_(UNKNOWN|UNSUPPORTED)$/.test(codeOf(error)) ? null : undefined),
+  )
+}
+
+/** Asks the other members at the same time. @returns the names of those whose answer is a match */
+export async function membersWhere(
+  node: NodeContext,
+  members: readonly Member[],
+  isMatch: (answer: Standing | undefined) => boolean,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const others = members.filter(({ peerId }) => peerId !== node.membership.self.peerId)
+  const answers = await Promise.all(others.map(({ peerId }) => askStanding(node, peerId, signal)))
+  return others.filter((_, at) => isMatch(answers[at] ?? undefined)).map(({ name }) => name)
+}
