@@ -7,6 +7,7 @@ import { quantile, type Figure } from './figure.ts'
 const STARTS = 5
 const QUESTIONS = 20
 const IDLE_MS = 20_000
+const READING_MS = 200
 const KIB_PER_MB = 1e6 / 1024
 
 /** One node as a person runs it: `node node/bin.js run`, a full one in a mesh of one, a light one beside it. */
@@ -16,11 +17,13 @@ export async function benchNode(): Promise<Figure[]> {
     const first = await startTimes(stage, 1, { NODE_COMPILE_CACHE: stage.path('compiled') })
     const later = await startTimes(stage, STARTS)
     const full = await stage.runApart('full')
-    const light = await joined(stage)
+    const light = await joined(stage, 'light', 'test')
     await delay(IDLE_MS)
     const [fullMb, lightMb] = await Promise.all([residentMb(full.child.pid), residentMb(light.child.pid)])
     const answers = await statusTimes(stage)
-    await Promise.all([light.stop(), full.stop()])
+    await light.stop()
+    const small = await smallNode(stage)
+    await full.stop()
     return [
       { name: 'process start to ready, median', value: quantile(later, 0.5), unit: 'ms', target: '≤ 2000' },
       { name: 'process start to ready, worst', value: Math.max(...later), unit: 'ms' },
@@ -34,6 +37,7 @@ export async function benchNode(): Promise<Figure[]> {
       { name: '`kairos status`, the whole process, worst', value: Math.max(...answers), unit: 'ms' },
       { name: 'idle full node, RSS 20 s after its start', value: fullMb, unit: 'MB', target: '≤ 100' },
       { name: 'idle light node, RSS 20 s after its start', value: lightMb, unit: 'MB', target: '≤ 130' },
+      ...small,
     ]
   } finally {
     await stage.close()
@@ -63,16 +67,40 @@ async function statusTimes(stage: Stage): Promise<number[]> {
 }
 
 /** A light node that the running full one has invited. */
-async function joined(stage: Stage): ReturnType<Stage['runApart']> {
-  await stage.did('light', ['init', '--name', 'light', '--role', 'light', '--profile', 'test'])
+async function joined(stage: Stage, name: string, profile: string): ReturnType<Stage['runApart']> {
+  await stage.did(name, ['init', '--name', name, '--role', 'light', '--profile', profile])
   const ticket = await stage.did('full', ['invite', '--role', 'light', '-q'])
-  await stage.did('light', ['join', ticket.trim()])
-  return stage.runApart('light')
+  await stage.did(name, ['join', ticket.trim()])
+  return stage.runApart(name)
+}
+
+/** A light node in the small profile takes five readings a second. */
+async function smallNode(stage: Stage): Promise<Figure[]> {
+  const node = await joined(stage, 'small', 'test,small')
+  const { url, token } = await stage.json<{ url: string; token: string }>('small', [
+    'signal',
+    'add',
+    'heat',
+    '--push',
+    '--level',
+  ])
+  for (let reading = 0; reading < IDLE_MS / READING_MS; reading++) {
+    const body = `room value=${20 + Math.sin(reading)}`
+    const { ok } = await fetch(url, { method: 'POST', headers: { authorization: `Token ${token}` }, body })
+    if (!ok) throw new Error('the small node refused a reading')
+    await delay(READING_MS)
+  }
+  const [all, own] = await Promise.all([residentMb(node.child.pid), residentMb(node.child.pid, 'RssAnon')])
+  await node.stop()
+  return [
+    { name: 'light node with one signal in the small profile, RSS', value: all, unit: 'MB', target: '≤ 100' },
+    { name: 'of that, memory that is not mapped from files', value: own, unit: 'MB' },
+  ]
 }
 
 /** @returns MB (10⁶ bytes) of memory that the process holds now */
-async function residentMb(pid: number | undefined): Promise<number> {
+async function residentMb(pid: number | undefined, field = 'VmRSS'): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'latin1')
-  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]
+  const kib = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1]
   return Number(kib) / KIB_PER_MB
 }

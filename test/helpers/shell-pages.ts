@@ -1,17 +1,28 @@
 import { spawn } from 'node:child_process'
-import { cp, mkdir, symlink, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { BIN, cleanEnv, ROOT, type Ended } from './kairos.ts'
 import type { Stage } from './processes.ts'
 
+/** @returns the commands of the README's tour */
+export async function readTour(): Promise<string> {
+  const marked = /<!-- tour:start -->\s*```sh\n([\s\S]*?)```\s*<!-- tour:end -->/
+  const script = marked.exec(await readFile(join(ROOT, 'README.md'), 'utf8'))?.[1]
+  if (script === undefined)
+    throw new Error('README.md has no ```sh block between <!-- tour:start --> and <!-- tour:end -->')
+  return script
+}
+
 /**
  * Runs the commands of a page in bash, in a fresh project that has the command `kairos`, the client and the README. The
  * first command that fails ends the script. Otherwise it ends when all its background processes have ended.
+ *
+ * @param bin - the program that the command `kairos` starts
  */
-export async function runAsTyped(stage: Stage, script: string): Promise<Ended> {
+export async function runAsTyped(stage: Stage, script: string, bin = BIN): Promise<Ended> {
   const project = stage.path('project')
-  await install(project)
+  await install(project, bin)
   // The real npx takes as long as the command that it starts.
   const npx = `#!/bin/sh\nname=$1\nshift\nexec "${project}/node_modules/.bin/$name" "$@"\n`
   await writeFile(stage.path('npx'), npx, { mode: 0o755 })
@@ -23,13 +34,13 @@ export async function runAsTyped(stage: Stage, script: string): Promise<Ended> {
   return stage.watch(child).end
 }
 
-async function install(project: string): Promise<void> {
+async function install(project: string, program: string): Promise<void> {
   const [bin, library] = [join(project, 'node_modules', '.bin'), join(project, 'node_modules', 'kairos-mesh')]
   await mkdir(bin, { recursive: true })
   await mkdir(library)
   await cp(join(ROOT, 'README.md'), join(project, 'README.md'))
   await writeFile(join(project, 'package.json'), '{"private":true}')
-  await symlink(BIN, join(bin, 'kairos'))
+  await symlink(program, join(bin, 'kairos'))
   const client = pathToFileURL(join(ROOT, 'node/app/library/client-node.ts'))
   await writeFile(join(library, 'package.json'), '{"type":"module","exports":{"./client":"./client.js"}}')
   await writeFile(join(library, 'client.js'), `export * from '${client.href}'\n`)

@@ -20,6 +20,10 @@ await main('check:wasm', async () => {
   for (const { name, variants } of ENGINES) {
     for (const variant of variants) await lintModule(name, variant)
   }
+  say('clippy for the kernels without std')
+  const bare = ['--target', TARGET, '--package', 'kairos-coherence', '--no-default-features']
+  await rust('cargo', ['clippy', '--quiet', '--locked', ...bare, ...STRICT])
+  await rust('cargo', ['fmt', '--check', '--manifest-path', '../bootstrap/firmware/Cargo.toml'])
   say('cargo test')
   await rust('cargo', ['test', '--quiet', '--locked', '--workspace', '--exclude', 'kairos-bindgen'])
   if (fuzzed.length === 0) say('fuzz: no targets; cargo test mutates what the decoders are given')

@@ -17,13 +17,18 @@ export function pinnedRust(): string {
 }
 
 /**
- * Runs a Rust command in `wasm/`; what it prints goes to stderr.
+ * Runs a Rust command, by default in `wasm/`; what it prints goes to stderr.
  *
  * @throws {BuildError} when it ends with anything but 0
  */
-export async function rust(command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<void> {
+export async function rust(
+  command: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+  cwd = WASM,
+): Promise<void> {
   const PROTOC = bundledProtoc()
-  await run(command, args, { ...rustEnvironment(), ...(PROTOC === undefined ? {} : { PROTOC }), ...env })
+  await run(command, args, { ...rustEnvironment(), ...(PROTOC === undefined ? {} : { PROTOC }), ...env }, cwd)
 }
 
 /** @returns what it prints, `undefined` when it is not there or fails */
@@ -32,8 +37,8 @@ export function ask(command: string, args: readonly string[], env = rustEnvironm
   return status === 0 ? stdout.trim() : undefined
 }
 
-export async function run(command: string, args: readonly string[], env = process.env): Promise<void> {
-  const child = spawn(command, args, { cwd: WASM, env, stdio: ['ignore', 2, 2] })
+export async function run(command: string, args: readonly string[], env = process.env, cwd = WASM): Promise<void> {
+  const child = spawn(command, args, { cwd, env, stdio: ['ignore', 2, 2] })
   const ended = await new Promise<string>((resolve) => {
     child.once('error', ({ message }) => resolve(message))
     child.once('exit', (code, signal) => resolve(code === 0 ? '' : `ended with ${code ?? signal}, see above`))

@@ -1,7 +1,8 @@
 import type { RunningNode } from '../../node.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import { shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
+import type { Config } from '../../base/config/schema.ts'
+import { keepHeapSmall, shrinkHeap, tuneHeap } from '../../base/host/heap.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { whenLeftBehind } from '../../base/cli/termination.ts'
@@ -18,9 +19,12 @@ export const register: Register = (program, io) => {
     .option('--log-level <level>', 'lowest level that is logged (logging.level)')
     .action(async (flags: { insecureListen?: true; logLevel?: string }) => {
       const stopAsked = stopRequest(io.env)
-      const node = await start(io, { 'api.insecure_listen': flags.insecureListen, 'logging.level': flags.logLevel })
+      const { node, config } = await start(io, {
+        'api.insecure_listen': flags.insecureListen,
+        'logging.level': flags.logLevel,
+      })
       await announce(io, node)
-      endLoading()
+      endLoading(config)
       await Promise.race([stopAsked, node.stopped])
       await node.stop()
       await node.stopped
@@ -28,7 +32,10 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos run', 'kairos run --log-level debug')
 }
 
-async function start({ flags, env }: Io, overrides: Record<string, unknown>): Promise<RunningNode> {
+async function start(
+  { flags, env }: Io,
+  overrides: Record<string, unknown>,
+): Promise<{ node: RunningNode; config: Config }> {
   const [{ loadConfig }, { resolvePaths }, { createLog }, { startNode }] = await Promise.all([
     import('../../base/config/node-config.ts'),
     import('../../base/config/paths.ts'),
@@ -41,17 +48,18 @@ async function start({ flags, env }: Io, overrides: Record<string, unknown>): Pr
   const { config } = await loadConfig({ path: paths.config, env, flags: overrides })
   checkConfig(config)
   cachePublicKeys()
-  return startNode({ paths, config, log: createLog(config.logging) })
+  return { node: await startNode({ paths, config, log: createLog(config.logging) }), config }
 }
 
 /**
  * Saves the compile cache for the next start, and releases the memory that loading the modules used. V8
  * would otherwise keep 40 MB of empty heap, which a running node does not need.
  */
-function endLoading(): void {
+function endLoading({ footprint }: Config): void {
   saveCode()
   // The flags change only now, because V8 ignores a compile cache that was made under other flags.
   tuneHeap()
+  if (footprint === 'small') keepHeapSmall()
   shrinkHeap()
 }
 

@@ -11,6 +11,10 @@ const own = z.strictObject({
     .enum(['normal', 'low'])
     .default('normal')
     .describe('With low, a light node keeps two peers and wakes once a minute.'),
+  footprint: z
+    .enum(['normal', 'small'])
+    .default('normal')
+    .describe('With small, the node gives up speed to use less memory.'),
   node,
   kairos,
   master,

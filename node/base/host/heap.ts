@@ -16,6 +16,20 @@ export function tuneHeap(): void {
   if (!isGiven('allocation-site-pretenuring')) v8.setFlagsFromString('--no-allocation-site-pretenuring')
 }
 
+/**
+ * Makes V8 use less memory and more time, for `footprint: small`. The young generation stays small, the heap is
+ * collected sooner, and the optimising compilers stay unloaded.
+ */
+export function keepHeapSmall(): void {
+  for (const flag of [
+    '--semi-space-growth-factor=1',
+    '--heap-growing-percent=20',
+    '--max-optimized-bytecode-size=0',
+    '--no-maglev',
+  ])
+    v8.setFlagsFromString(flag)
+}
+
 function collect(options: NodeJS.GCOptions): void {
   gc ??= globalThis.gc ?? exposeGc()
   gc(options)

@@ -1,6 +1,6 @@
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
-import { profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
+import { choosesAddresses, profileOption, profileSettings, type ProfileFlags } from './profiles.ts'
 import { list } from '../../base/cli/text.ts'
 
 interface Flags extends ProfileFlags {
@@ -61,12 +61,11 @@ async function join(io: Io, pasted: string, flags: Flags): Promise<void> {
   const at = (flags.at ?? []).map(readPeerAddress)
   await atWorkplace(io, async (place) => {
     await setup.requireFree(place, (files) => meshIdOf(files.genesis) === mesh)
-    const isChosen =
-      (flags.profile ?? flags.listen) !== undefined || (await setup.isConfigured(place, 'network.listen'))
+    const isChosen = choosesAddresses(flags) || (await setup.isConfigured(place, 'network.listen'))
     // A node whose mesh spans machines must listen beyond loopback, or its neighbours could not dial it.
     const opensUp = !isChosen && !isLoopbackOnly(parsed, at)
     const wanted = {
-      ...profileSettings(opensUp ? { profile: 'server' } : flags),
+      ...profileSettings(opensUp ? { profile: [...(flags.profile ?? []), 'server'] } : flags),
       name: flags.name,
       'node.role': role,
       'node.cell': cell,

@@ -1,4 +1,4 @@
-import { Option } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { SERVER_LISTEN } from './listen-addresses.ts'
 
 /** Settings for a purpose, as in kubo. */
@@ -6,19 +6,38 @@ const PROFILES = {
   local: {},
   server: { 'network.listen': SERVER_LISTEN },
   test: { 'network.listen': '/ip4/127.0.0.1/tcp/0', 'api.port': '0' },
+  small: {
+    footprint: 'small',
+    'network.max_connections': '100',
+    'jobs.max_memory_mib': '128',
+    'search.max_passages': '20000',
+  },
 } satisfies Record<string, Record<string, string>>
 
+type Profile = keyof typeof PROFILES
+
 export interface ProfileFlags {
-  profile?: keyof typeof PROFILES
+  profile?: readonly Profile[]
   listen?: string[]
 }
 
 export function profileOption(): Option {
-  const purposes = 'local: loopback; server: all addresses; test: free ports'
-  return new Option('--profile <profile>', purposes).choices(Object.keys(PROFILES))
+  const purposes =
+    'local: loopback; server: all addresses; test: free ports; small: 512 MB of memory, and combines with the others, as in server,small'
+  return new Option('--profile <profile>', purposes).argParser((text) => {
+    const names = text.split(',')
+    if (names.every((name) => Object.hasOwn(PROFILES, name))) return names
+    throw new InvalidArgumentError(`Allowed choices are ${Object.keys(PROFILES).join(', ')}.`)
+  })
+}
+
+/** Whether the flags say where the node listens. */
+export function choosesAddresses({ profile = [], listen }: ProfileFlags): boolean {
+  return listen !== undefined || profile.some((name) => name !== 'small')
 }
 
 /** @returns the values of the profile, by dotted key; an address that was given overrides the profile's */
-export function profileSettings({ profile = 'local', listen }: ProfileFlags): Record<string, string> {
-  return { ...PROFILES[profile], ...(listen === undefined ? {} : { 'network.listen': listen.join(',') }) }
+export function profileSettings({ profile = [], listen }: ProfileFlags): Record<string, string> {
+  const settings: Record<string, string> = Object.assign({}, ...profile.map((name) => PROFILES[name]))
+  return { ...settings, ...(listen === undefined ? {} : { 'network.listen': listen.join(',') }) }
 }

@@ -3,6 +3,7 @@ import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import {
+  countArgument,
   durationArgument,
   examples,
   limitArgument,
@@ -70,6 +71,8 @@ function registerAdd(signal: Command, io: Io): void {
     .description('add a signal to this node, without a restart')
     .argument('<name>', 'the same name means the same quantity at every site')
     .option('--mqtt <url>', 'subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
+    .option('--serial <device>', 'read lines from a serial port, such as /dev/ttyUSB0')
+    .option('--baud <n>', 'the speed of the serial port; by default 115200', countArgument(50, 4_000_000))
     .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
     .option('--rhythm <frequency>', 'the frequency or the period of the rhythm, such as 50Hz or 24h', rhythmArgument)
     .option('--level', 'compare the changes of a level, such as a temperature, instead of a rhythm')

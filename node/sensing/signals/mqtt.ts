@@ -2,10 +2,9 @@ import type { IClientOptions, MqttClient } from 'mqtt'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { Zone } from '../coherence/index.ts'
 import type { NamedSignal } from './own-signal.ts'
-import { parsePayload } from './payload.ts'
+import { MAX_MESSAGE_BYTES, receive } from './payload.ts'
 import { brokerOf } from './settings.ts'
 
-const MAX_MESSAGE_BYTES = 65_536
 /** A packet also holds the topic and properties. */
 const MAX_PACKET_BYTES = MAX_MESSAGE_BYTES + 4096
 /** MQTT 3.1.1 cannot limit the size of a packet, so the connection is closed when one grows beyond this. */
@@ -51,7 +50,7 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
       }),
     )
     // A retained message is old, although it arrives as if it were new.
-    current.on('message', (_topic, payload, { retain }) => retain || receive(signal, payload, zone))
+    current.on('message', (_topic, payload, { retain }) => retain || receivePacket(signal, payload, zone))
     current.once('close', () => {
       signal.connectionProblem = `cannot reach the broker ${url}: ${reason}`
       current.end(true)
@@ -67,16 +66,8 @@ export async function subscribe(signal: NamedSignal): Promise<() => void> {
   }
 }
 
-function receive(signal: NamedSignal, payload: Buffer, zone: Zone | undefined): void {
+function receivePacket(signal: NamedSignal, payload: Buffer, zone: Zone | undefined): void {
   if (payload.length > MAX_MESSAGE_BYTES) return signal.noteBad(`a message is larger than ${MAX_MESSAGE_BYTES} bytes`)
   // An empty message only deletes a retained one.
-  if (payload.length === 0) return
-  const { problems, lacksField, ...batch } = parsePayload(payload.toString(), {
-    ...signal.settings,
-    zone,
-    arrivedMs: signal.meshTimeMs,
-  })
-  if (lacksField && batch.values.length === 0) signal.noteSkipped()
-  if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
-  signal.take(batch)
+  if (payload.length > 0) receive(signal, payload.toString(), zone)
 }

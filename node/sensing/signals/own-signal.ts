@@ -58,7 +58,7 @@ export class NamedSignal implements OwnSignal {
   readonly series: SlotSeries
   readonly unsent: Slot[] = []
   readonly isLive = true
-  /** Why the broker cannot be reached. */
+  /** Why the broker or the serial port cannot be reached. */
   connectionProblem: string | undefined
   readonly #init: NamedSignalInit
   readonly #maker: SlotMaker
@@ -107,7 +107,7 @@ export class NamedSignal implements OwnSignal {
       ? `messages arrive, but have no field "${this.settings.field ?? 'value'}"; see --field`
       : null
     return {
-      source: broker === undefined ? 'push' : `${broker.url}/${broker.topic}`,
+      source: broker === undefined ? (this.settings.serial ?? 'push') : `${broker.url}/${broker.topic}`,
       times: this.#times,
       ...this.#counts,
       problem: this.connectionProblem ?? recent ?? missed,

@@ -1,6 +1,6 @@
 import type { Zone } from '../coherence/index.ts'
 import { quoted } from './line-protocol.ts'
-import type { Batch } from './own-signal.ts'
+import type { Batch, NamedSignal } from './own-signal.ts'
 import { MAX_READING, type SignalSettings } from './routes.ts'
 
 interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz' | 'level'> {
@@ -9,6 +9,8 @@ interface Selection extends Pick<SignalSettings, 'field' | 'timeField' | 'rateHz
   /** When the message arrived. It decides between the two meanings of a local time in the hour that occurs twice. */
   arrivedMs?: number
 }
+
+export const MAX_MESSAGE_BYTES = 65_536
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
 const SWITCH = /^(?:(on|true)|off|false)$/i
@@ -21,7 +23,19 @@ export interface ParsedPayload extends Batch {
   lacksField?: true
 }
 
-/** Reads an MQTT message: a number, a JSON object with a number or an array of samples, or an array of either. */
+/** Gives the readings of an MQTT message or of a serial line to the signal, and counts what is wrong with it. */
+export function receive(signal: NamedSignal, message: string, zone: Zone | undefined): void {
+  const { problems, lacksField, ...batch } = parsePayload(message, {
+    ...signal.settings,
+    zone,
+    arrivedMs: signal.meshTimeMs,
+  })
+  if (lacksField && batch.values.length === 0) signal.noteSkipped()
+  if (problems.length > 0) signal.noteBad(problems[0]!, problems.length)
+  signal.take(batch)
+}
+
+/** Reads a message: a number, a JSON object with a number or an array of samples, or an array of either. */
 export function parsePayload(payload: string, selection: Selection): ParsedPayload {
   const parsed: ParsedPayload = { values: [], times: [], problems: [] }
   const text = payload.trim()

@@ -64,6 +64,7 @@ export class Registry {
         throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
           hint: 'remove one with `kairos signal rm`, or add this one to another node',
         })
+      this.#requireFreePort(settings)
       const secret = settings.push === true ? `${SECRET_PREFIX}${randomBytes(24).toString('base64url')}` : null
       const stored: Stored = { settings, ...(secret !== null && { secretHash: hash('sha256', secret) }) }
       await this.#store.put(name, Buffer.from(JSON.stringify(stored)))
@@ -99,6 +100,16 @@ export class Registry {
     return [...this.#inputs].find(([, { secretHash }]) => secretHash === given)?.[0]
   }
 
+  /** Two readers of one port would each get some of its bytes. */
+  #requireFreePort({ serial }: SignalSettings): void {
+    if (serial === undefined) return
+    const [reader] = [...this.own].find(([, one]) => one instanceof NamedSignal && one.settings.serial === serial) ?? []
+    if (reader !== undefined)
+      throw new CodedError('E_SIGNAL_EXISTS', `the signal ${reader} already reads ${serial}`, {
+        hint: `a port feeds one signal; to change it, first run \`kairos signal rm ${reader}\``,
+      })
+  }
+
   async #run({ settings, secretHash }: Stored, isNew = false): Promise<void> {
     const { name } = settings
     const signal = new NamedSignal(settings, {
@@ -107,7 +118,7 @@ export class Registry {
       isNew,
       onSlot: (slot) => this.#announce(name, slot),
     })
-    const disconnect = settings.mqtt === undefined ? undefined : await subscribe(signal)
+    const disconnect = await connect(signal)
     this.own.set(name, signal)
     this.#inputs.set(name, { secretHash, disconnect })
   }
@@ -118,6 +129,12 @@ export class Registry {
     const { omega, slotUs } = series
     this.#onSlot({ signal, peerId: this.#node.membership.self.peerId, isOwn: true, omega, slotUs, slot })
   }
+}
+
+/** @returns a function that closes the signal's input, unless its readings are pushed */
+async function connect(signal: NamedSignal): Promise<(() => void) | undefined> {
+  if (signal.settings.serial !== undefined) return (await import('./serial.ts')).readSerial(signal)
+  return signal.settings.mqtt === undefined ? undefined : subscribe(signal)
 }
 
 export function noSignal(message: string): CodedError {

@@ -17,6 +17,8 @@ const flag = (description: string) => z.boolean().exactOptional().describe(descr
 const settings = z.strictObject({
   name,
   mqtt: z.string().max(2048).exactOptional().describe('Subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC'),
+  serial: text('Read lines from this serial port, such as /dev/ttyUSB0. Only the node’s owner may set it'),
+  baud: z.number().int().min(50).max(4_000_000).exactOptional().describe('The speed of the port; by default 115200'),
   push: flag('Accept InfluxDB line protocol, with a secret of the signal’s own'),
   rhythmHz: z.number().min(1e-8).max(1e5).exactOptional().describe('The frequency of the rhythm'),
   level: flag('Compare the changes of a level, such as a temperature, instead of a rhythm'),
@@ -35,7 +37,9 @@ export type SignalSettings = z.output<typeof settings>
 
 const ownInput = z
   .object({
-    source: z.string().describe('`push`, the broker’s URL without credentials, or the source in the configuration'),
+    source: z
+      .string()
+      .describe('`push`, the broker’s URL without credentials, the serial port, or the source in the configuration'),
     times: z.enum(['host', 'utc', 'count', 'recorded']),
     readings: count.describe('Readings that were accepted since the node started'),
     dropped: count.describe('Readings with a repeated, backward or future time'),

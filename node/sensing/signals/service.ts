@@ -1,6 +1,8 @@
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { mayAccess } from '../../base/http/rights.ts'
+import { OWNER } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { createAuthorLookup } from '../../mesh/network/index.ts'
 import { rollups } from '../rollups/index.ts'
@@ -110,11 +112,14 @@ function handlersOf(signals: Signals, registry: Registry): Handler[] {
       if (comparison === undefined) throw noSignal(`no node that this one hears has a signal ${name}`)
       return comparison
     }),
-    serve(addSignal, async ({ params }) => ({
-      name: params.name,
-      slotS: shapeOf(params).slotUs / 1e6,
-      token: await registry.add(params),
-    })),
+    serve(addSignal, async ({ params, caller }) => {
+      // The node opens the port with its own rights, and a terminal looks like any other port.
+      if (params.serial !== undefined && caller !== OWNER)
+        throw new CodedError('E_SIGNAL_SERIAL', 'only the owner of the node can choose a serial port', {
+          hint: 'run the command on the node’s machine, without a token',
+        })
+      return { name: params.name, slotS: shapeOf(params).slotUs / 1e6, token: await registry.add(params) }
+    }),
     serve(removeSignal, async ({ params: { name } }) => {
       await registry.remove(name)
       return { name }

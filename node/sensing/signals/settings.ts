@@ -26,10 +26,13 @@ export function shapeOf({ rhythmHz, rateHz, slotS }: Pick<SignalSettings, 'rhyth
 
 /** @throws {CodedError} E_INVALID_INPUT with the flag to change */
 export function checkSettings(settings: SignalSettings): void {
-  const { name, mqtt, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
+  const { name, mqtt, serial, push = false, rhythmHz, level = false, phases = false, rateHz, slotS, times } = settings
   need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
   need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
-  need((mqtt !== undefined) !== push, 'a signal needs exactly one input', 'give either --mqtt URL or --push')
+  const inputs = [mqtt !== undefined, serial !== undefined, push].filter(Boolean)
+  need(inputs.length === 1, 'a signal needs exactly one input', 'give either --mqtt URL, --serial DEVICE or --push')
+  need(serial?.startsWith('/') ?? true, 'the serial port needs its full path', 'give a device such as /dev/ttyUSB0')
+  need(serial !== undefined || settings.baud === undefined, 'only a serial port has a speed', 'leave out --baud')
   need((rhythmHz !== undefined) !== level, 'a signal is a rhythm or a level', 'give either --rhythm 50Hz or --level')
   need(!(phases && level), 'a level has no phases', 'leave out --phases, or give --rhythm')
   need(times !== 'count' || rateHz !== undefined, 'counted readings need a rate', 'give --rate')
@@ -40,10 +43,8 @@ export function checkSettings(settings: SignalSettings): void {
   }
   const selects = settings.measurement !== undefined || settings.tag !== undefined
   need(push || !selects, 'only line protocol has measurements and tags', 'leave out --measurement and --tag')
-  if (mqtt !== undefined) {
-    brokerOf(mqtt)
-    need(times !== 'utc' || settings.timeField !== undefined, 'the messages have no times', 'give --time-field')
-  }
+  if (mqtt !== undefined) brokerOf(mqtt)
+  need(push || times !== 'utc' || settings.timeField !== undefined, 'the messages have no times', 'give --time-field')
   if (rhythmHz === undefined) return
   need((slotS ?? Infinity) * rhythmHz >= 0.999, 'a slot must hold at least one cycle', 'raise --slot, or leave it out')
   if (phases || rateHz === undefined) return

@@ -5,7 +5,7 @@
 
 use crate::fault::{Fault, require};
 use crate::memory::{F64Array, I32Array};
-use wasm_bindgen::prelude::wasm_bindgen;
+use crate::prelude::*;
 
 /// One in Q1.30.
 const ONE: f64 = 1_073_741_824.0;
@@ -30,7 +30,7 @@ fn q30(value: f64) -> Result<i32, Fault> {
 ///
 /// Errors: E_QUANTISE_RANGE when a value is not a number or clearly outside (nothing after it is written),
 /// E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn quantise(values: &F64Array, quantised: &mut I32Array, length: usize) -> Result<(), Fault> {
     require(length <= values.values.len().min(quantised.values.len()), Fault::Length)?;
     for (value, quantised) in values.values[..length].iter().zip(&mut quantised.values) {
@@ -122,7 +122,7 @@ fn write<const N: usize>(result: &mut I32Array, values: [i32; N]) -> Result<(), 
 /// * `result` - re, im, written; 0 when nobody of weight reports
 ///
 /// Errors: E_REPORT_RANGE, E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn weighted_sum(
     weights: &F64Array,
     re: &I32Array,
@@ -136,7 +136,7 @@ pub fn weighted_sum(
 /// Weighted geometric median of the first `length` reports, by 64 Weiszfeld steps from the weighted mean, in Q1.30.
 ///
 /// Arguments and errors as [`weighted_sum`]; the order of the reports is part of the result.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn geometric_median(
     weights: &F64Array,
     re: &I32Array,
@@ -155,7 +155,7 @@ pub fn geometric_median(
 /// * `result` - the median's re, im, written
 ///
 /// Returns the weight of the reports of standing 2. Errors as [`weighted_sum`], E_KERNEL_RANGE.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn decision(
     weights: &F64Array,
     re: &I32Array,

@@ -1,7 +1,5 @@
 //! What a kernel refuses, as a code that crosses the boundary. A bad argument is never a trap.
 
-use wasm_bindgen::JsValue;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// Arrays that do not fit each other, or a length beyond what was allocated.
@@ -28,7 +26,8 @@ impl Fault {
     }
 }
 
-impl From<Fault> for JsValue {
+#[cfg(feature = "wasm")]
+impl From<Fault> for wasm_bindgen::JsValue {
     fn from(fault: Fault) -> Self {
         Self::from_str(fault.code())
     }

@@ -4,8 +4,8 @@ use crate::fault::{Fault, require};
 use crate::lanes::F64x2;
 use crate::memory::F64Array;
 use crate::phasors;
+use crate::prelude::*;
 use core::f64::consts::PI;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 const BREATH_S: f64 = 10.0;
 const INHALE_S: f64 = 4.0;
@@ -21,7 +21,7 @@ const STRETCH: usize = 256;
 /// * `times` - seconds, any sign; `depths` - 0 empty to 1 full, written; 0 for a time that is not finite
 ///
 /// Errors: E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn breathing(times: &F64Array, depths: &mut F64Array, length: usize) -> Result<(), Fault> {
     require(length <= times.values.len().min(depths.values.len()), Fault::Length)?;
     let (mut angles, mut re, mut im) = ([0.0; STRETCH], [0.0; STRETCH], [0.0; STRETCH]);
@@ -48,7 +48,7 @@ pub fn breathing(times: &F64Array, depths: &mut F64Array, length: usize) -> Resu
 /// * `frequencies` - Hz; `scores` - in [0, 1], written; 0 for a frequency that is not finite
 ///
 /// Errors: E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn harmonic_resonance(frequencies: &F64Array, scores: &mut F64Array, length: usize) -> Result<(), Fault> {
     require(length <= frequencies.values.len().min(scores.values.len()), Fault::Length)?;
     for (frequency, score) in frequencies.values[..length].iter().zip(&mut scores.values) {
@@ -62,7 +62,7 @@ pub fn harmonic_resonance(frequencies: &F64Array, scores: &mut F64Array, length:
 /// Field coherence, a variance score: 1/(1 + population variance) of the first `length` values.
 ///
 /// Returns it in [0, 1]; 1 of one value or none. Errors: E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn field_coherence(values: &F64Array, length: usize) -> Result<f64, Fault> {
     require(length <= values.values.len(), Fault::Length)?;
     let values = &values.values[..length];
@@ -79,7 +79,7 @@ pub fn field_coherence(values: &F64Array, length: usize) -> Result<f64, Fault> {
 /// * `x`, `y` - coordinates of the first `length` points, written
 ///
 /// Errors: E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn golden_lattice(x: &mut F64Array, y: &mut F64Array, length: usize) -> Result<(), Fault> {
     require(length <= x.values.len().min(y.values.len()), Fault::Length)?;
     let (x, y) = (&mut x.values[..length], &mut y.values[..length]);

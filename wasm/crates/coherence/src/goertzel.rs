@@ -8,8 +8,8 @@
 use crate::fault::{Fault, require};
 use crate::lanes::{F32x4, F64x2, Lanes};
 use crate::memory::{F64Array, filled};
+use crate::prelude::*;
 use crate::trig::AT_ONCE;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 const GROUP: usize = 16;
 /// Pairs of samples equally far from the middle of a group.
@@ -144,29 +144,29 @@ fn sum_stretch<L: Lanes>(values: &[L::Scalar], powers: &[Row<L>; PAIRS + 1], par
 macro_rules! bank {
     ($name:ident, $scalar:ty, $lanes:ty) => {
         /// Coefficients of one block of real samples at many frequencies.
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub struct $name(Bank<$lanes>);
 
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         impl $name {
             /// * `angles` - ω·h of each frequency, rad a sample, 1 to 2^16 of them; copied
             /// * `max_values` - samples of the longest block, 1 or more
             ///
             /// Errors: E_KERNEL_RANGE, E_KERNEL_MEMORY.
-            #[wasm_bindgen(constructor)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(constructor))]
             pub fn new(angles: &F64Array, max_values: usize) -> Result<$name, Fault> {
                 Ok(Self(Bank::new(&angles.values, max_values)?))
             }
             /// The block, written by the caller.
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn values(&self) -> *const $scalar {
                 self.0.values.as_ptr()
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn re(&self) -> *const f64 {
                 self.0.re[..self.0.count].as_ptr()
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn im(&self) -> *const f64 {
                 self.0.im[..self.0.count].as_ptr()
             }
@@ -175,6 +175,17 @@ macro_rules! bank {
             /// Errors: E_KERNEL_LENGTH when the block is shorter.
             pub fn transform(&mut self, length: usize) -> Result<(), Fault> {
                 self.0.transform(length)
+            }
+        }
+
+        /// Callers in Rust use slices instead of the pointers.
+        impl $name {
+            pub fn values_mut(&mut self) -> &mut [$scalar] {
+                &mut self.0.values
+            }
+            /// The real and the imaginary part of each frequency's coefficient.
+            pub fn coefficients(&self) -> (&[f64], &[f64]) {
+                (&self.0.re[..self.0.count], &self.0.im[..self.0.count])
             }
         }
     };

@@ -11,9 +11,9 @@
 use crate::fault::{Fault, require};
 use crate::lanes::{F32x4, F64x2};
 use crate::memory::filled;
+use crate::prelude::*;
 use crate::trig::{AT_ONCE, Angles, within_turn};
 use core::array::from_fn;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 pub const RUN: usize = 16;
 pub const MAX_STREAMS: usize = 1 << 20;
@@ -159,17 +159,17 @@ macro_rules! bank {
         /// `phases` and `past` hold one row a time step, of all streams side by side; `t` and `sums` a row of real and
         /// one of imaginary parts. The caller writes `phases`, and after a call brings `past` up to date and reads
         /// T = a^m·t + (1-a)·sums, m = count mod 16.
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub struct $name(Bank<$lanes>);
 
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         impl $name {
             /// * `form` - 0 REF, 1 AUTO, 2 CYCLIC
             /// * `streams` - 1 to 2^20; `max_steps` - rows of `phases`, 1 or more; `lag` - L in samples, 0 for REF
             /// * `omega` - rad/s; `step` - h and `tau` in seconds, above 0
             ///
             /// Errors: E_KERNEL_RANGE, E_KERNEL_MEMORY.
-            #[wasm_bindgen(constructor)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(constructor))]
             pub fn new(
                 form: u32,
                 streams: usize,
@@ -181,19 +181,19 @@ macro_rules! bank {
             ) -> Result<$name, Fault> {
                 Ok(Self(Bank::new(form, [streams, max_steps, lag], omega, step, tau)?))
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn phases(&self) -> *const $scalar {
                 self.0.phases.as_ptr()
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn past(&self) -> *const $scalar {
                 self.0.past.as_ptr()
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn t(&self) -> *const f64 {
                 self.0.t.as_ptr()
             }
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn sums(&self) -> *const $scalar {
                 self.0.sums.as_ptr()
             }
@@ -204,6 +204,20 @@ macro_rules! bank {
             /// Errors: E_KERNEL_LENGTH when there are fewer rows, E_KERNEL_RANGE.
             pub fn advance(&mut self, steps: usize, count: f64) -> Result<(), Fault> {
                 self.0.advance(steps, count)
+            }
+        }
+
+        /// Callers in Rust use slices instead of the pointers.
+        impl $name {
+            pub fn phases_mut(&mut self) -> &mut [$scalar] {
+                &mut self.0.phases
+            }
+            pub fn past_mut(&mut self) -> &mut [$scalar] {
+                &mut self.0.past
+            }
+            /// `t` and `sums`.
+            pub fn state(&self) -> (&[f64], &[$scalar]) {
+                (&self.0.t, &self.0.sums)
             }
         }
     };

@@ -1,8 +1,8 @@
 //! Memory that the caller writes into and the kernels work on: no copy per call.
 
 use crate::fault::{Fault, require};
+use crate::prelude::*;
 use core::hint::black_box;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Values in one allocation; a peer of 2^31 bytes of memory cannot be asked for more.
 pub const MAX_VALUES: usize = 1 << 27;
@@ -25,22 +25,35 @@ pub fn filled<T: Clone>(length: usize, value: T) -> Result<Vec<T>, Fault> {
 
 macro_rules! array {
     ($name:ident, $scalar:ty) => {
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub struct $name {
             pub(crate) values: Vec<$scalar>,
         }
 
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         impl $name {
             /// `length` zeros.
-            #[wasm_bindgen(constructor)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(constructor))]
             pub fn new(length: usize) -> Result<$name, Fault> {
                 Ok(Self { values: filled(length, Default::default())? })
             }
             /// Where the values are; the memory may grow, and views of it must then be made anew.
-            #[wasm_bindgen(getter)]
+            #[cfg_attr(feature = "wasm", wasm_bindgen(getter))]
             pub fn pointer(&self) -> *const $scalar {
                 self.values.as_ptr()
+            }
+        }
+
+        impl core::ops::Deref for $name {
+            type Target = [$scalar];
+            fn deref(&self) -> &[$scalar] {
+                &self.values
+            }
+        }
+
+        impl core::ops::DerefMut for $name {
+            fn deref_mut(&mut self) -> &mut [$scalar] {
+                &mut self.values
             }
         }
     };

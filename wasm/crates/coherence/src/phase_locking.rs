@@ -6,9 +6,9 @@ use crate::fault::{Fault, require};
 use crate::lanes::{F32x4, F64x2};
 use crate::memory::{F32Array, F64Array, filled};
 use crate::phasors;
+use crate::prelude::*;
 use crate::trig::{AT_ONCE, Angles};
 use core::array::from_fn;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 // Floats are summed over no more than this many before they go on in doubles.
 const STRETCH: usize = 512;
@@ -49,7 +49,7 @@ macro_rules! value {
         /// * `a`, `b` - phases, rad
         ///
         /// Returns it in [0, 1]; 0 of no samples. Errors: E_KERNEL_LENGTH when a series is shorter than `length`.
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub fn $name(a: &$array, b: &$array, length: usize) -> Result<f64, Fault> {
             require(length <= a.values.len().min(b.values.len()), Fault::Length)?;
             Ok(if length == 0 { 0.0 } else { value_of::<$lanes>(&a.values[..length], &b.values[..length]).min(1.0) })
@@ -146,7 +146,7 @@ macro_rules! matrix {
         /// * `values` - channels² values by rows, written; symmetric, the share of finite samples on the diagonal
         ///
         /// Errors: E_KERNEL_LENGTH when an array is too short, E_KERNEL_RANGE, E_KERNEL_MEMORY.
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub fn $name(phases: &$array, channels: usize, length: usize, values: &mut F64Array) -> Result<(), Fault> {
             require((1..=MAX_CHANNELS).contains(&channels), Fault::Range)?;
             let samples = channels.checked_mul(length).ok_or(Fault::Length)?;

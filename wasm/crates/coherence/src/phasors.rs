@@ -3,9 +3,9 @@
 use crate::fault::{Fault, require};
 use crate::lanes::{F32x4, F64x2};
 use crate::memory::{F32Array, F64Array};
+use crate::prelude::*;
 use crate::trig::{AT_ONCE, Angles};
 use core::array::from_fn;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Cosines and sines of as many phases as there are.
 #[inline(always)]
@@ -37,7 +37,7 @@ macro_rules! phasors {
         /// * `re`, `im` - cosines and sines, written
         ///
         /// Errors: E_KERNEL_LENGTH when an array is shorter than `length`.
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub fn $name(phases: &$array, re: &mut $array, im: &mut $array, length: usize) -> Result<(), Fault> {
             let shortest = phases.values.len().min(re.values.len()).min(im.values.len());
             require(length <= shortest, Fault::Length)?;

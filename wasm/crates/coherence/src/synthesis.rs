@@ -3,9 +3,9 @@
 use crate::fault::{Fault, require};
 use crate::lanes::{F32x4, F64x2};
 use crate::memory::{F32Array, F64Array};
+use crate::prelude::*;
 use crate::trig::Angles;
 use core::f64::consts::PI;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 const TURN: f64 = 4_294_967_296.0;
 
@@ -15,7 +15,7 @@ const TURN: f64 = 4_294_967_296.0;
 /// * `phases` - rad, in [0, 2π), written
 ///
 /// Returns the accumulator after the last sample: what the next call starts from. Errors: E_KERNEL_LENGTH.
-#[wasm_bindgen]
+#[cfg_attr(feature = "wasm", wasm_bindgen)]
 pub fn synthesise_phases(step: u32, start: u32, phases: &mut F64Array, length: usize) -> Result<u32, Fault> {
     require(length <= phases.values.len(), Fault::Length)?;
     let mut accumulator = start;
@@ -49,7 +49,7 @@ macro_rules! tone {
         /// A cosine of amplitude 1: the first `length` samples.
         ///
         /// Arguments, result and errors as [`synthesise_phases`].
-        #[wasm_bindgen]
+        #[cfg_attr(feature = "wasm", wasm_bindgen)]
         pub fn $name(step: u32, start: u32, values: &mut $array, length: usize) -> Result<u32, Fault> {
             require(length <= values.values.len(), Fault::Length)?;
             Ok(tone::<$lanes>(step, start, &mut values.values[..length]))
