@@ -77,7 +77,7 @@ async function scoring(cell: RealCell, folder: string, report: Report): Promise<
     if (meaning !== needsMeaning || !complete) throw new Error(notice ?? 'the index is not complete')
     let sum = 0
     for (const { text, relevant } of queries) {
-      const { hits } = await search(cell, 'a', { query: text.slice(0, 2000), kind: 'file' })
+      const { hits } = await search(cell, 'a', { query: text.slice(0, 1500), kind: 'file' })
       const found = hits.map(({ name }) => idOf.get(name))
       sum += ndcgAt10(found, relevant)
     }

@@ -100,7 +100,7 @@ async function hitOf({ part, item, row, score, matched }: Ranked<ViewedPart>, qu
     place: door.place,
     path: kind === 'event' ? '' : path,
     cid,
-    size,
+    size: door.hidesText === true && door.place.kind === 'pin' ? null : size,
     time: door.hidesLabel === true ? null : (new Date(item.time).toJSON() as string | null),
     score: Math.round(score * 10_000) / 10_000,
     matched,
@@ -166,7 +166,8 @@ function noticeFor(caller: Caller, index: SearchIndex, aboutModel: string | null
   const needs = ['name.read', 'content.read', 'glyph.read', 'journal.read', 'folder.read']
   if (needs.every((action) => caller.refusal?.(action) !== undefined))
     return `a token finds only what it may read; it needs some of ${needs.join(', ')}`
-  return aboutModel && 'only words were searched; `kairos search --status` tells the operator why'
+  if (aboutModel === null || index.meaning.model === undefined) return aboutModel
+  return 'only words were searched; `kairos search --status` tells the operator why'
 }
 
 export async function find(index: SearchIndex, request: Request): Promise<SearchDocument> {

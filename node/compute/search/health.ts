@@ -4,6 +4,8 @@ import type { Metrics } from '../../base/telemetry/metrics.ts'
 import type { IndexDocument } from './routes.ts'
 import type { SearchIndex } from './search-index.ts'
 
+const PRIVATE = 'private folders are'
+
 export function describeIndex(index: SearchIndex | undefined, maxPassages: number): IndexDocument {
   const indexers = index?.indexers ?? []
   const model = index?.meaning.model
@@ -20,10 +22,11 @@ export function describeIndex(index: SearchIndex | undefined, maxPassages: numbe
   }
   const reason = indexers.map(({ failure, source }) => failure ?? source.problem).find(Boolean) ?? null
   const isFull = indexers.some(({ source }) => source.isFull)
-  const isBusy = indexers.some(({ running }) => running !== undefined)
+  const isBusy = indexers.some(({ stages }) => stages.length > 0)
   const state = index === undefined ? 'none' : reason ? 'failed' : isBusy ? 'indexing' : isFull ? 'full' : 'ready'
+  // The pins come first, so a private folder is named only if nothing else lacks an engine.
   const refused = indexers.find(({ unembeddable }) => unembeddable !== undefined && unembeddable.model === model?.id)
-  const what = refused?.source.embedding === 'here' ? 'private folders are' : 'some content is'
+  const what = refused?.source.embedding === 'here' ? PRIVATE : 'some content is'
   const notice = refused ? `${what} searched only by words: ${refused.unembeddable!.reason}` : index?.meaning.notice
   return { state, reason, ...sums, maxPassages, skipped, model: model?.name ?? null, notice: notice ?? null }
 }
@@ -40,7 +43,8 @@ export function checkIndex({ state, reason, items, bytes, skipped, model, notice
     ]
   if (state === 'full')
     return [warning('search', 'the index is full, so some content is not searched', 'raise search.max_passages')]
-  if (model !== null && notice !== null)
+  // A device without an engine of its own is usual, and no fault.
+  if (model !== null && notice?.startsWith(PRIVATE) === false)
     return [warning('search', notice, 'give the model an engine, or set search.model to none')]
   const unread = Object.values(skipped).reduce((sum, count) => sum + count)
   return [good('search', `${counted(items, 'item')} in ${humanSize(bytes)}, ${unread} of them only by name`)]

@@ -16,6 +16,11 @@ export interface Shared extends Pick<Work, 'maxFileBytes' | 'room'> {
   engine: Semaphore
 }
 
+interface Stage {
+  begunAt: number
+  ended: Promise<void>
+}
+
 function textOf({ item, texts }: Entry, slot: number): string {
   return item.passages > 0 ? texts[slot + 1]!.toString() : (JSON.parse(texts[0]!.toString()) as Details).label
 }
@@ -27,19 +32,21 @@ export class Indexer {
   failure: string | undefined
   /** Why the text could not be embedded. */
   unembeddable: { model: string; reason: string; at: number } | undefined
-  /** When the running work began. */
-  begunAt = 0
   readonly #shared: Shared
   readonly #stop = new AbortController()
-  #running: Promise<void> | undefined
+  #running: Stage | undefined
+  /** Ends when the words are indexed, which may be long before the vectors are. */
+  #updating: Stage | undefined
+  #endUpdating = (): void => {}
 
   constructor(source: Source, shared: Shared) {
     this.source = source
     this.#shared = shared
   }
 
-  get running(): Promise<void> | undefined {
-    return this.#running
+  /** The work that is under way. */
+  get stages(): Stage[] {
+    return [this.#running, this.#updating].filter((stage) => stage !== undefined)
   }
 
   async look(occasion: 'timer' | 'search' | 'wait'): Promise<void> {
@@ -48,6 +55,7 @@ export class Indexer {
     try {
       await this.source.shelf.open()
       await this.source.look(occasion, this.#stop.signal)
+      if (!this.source.isDue() && this.#unembedded() === undefined) this.failure = undefined
     } catch (error) {
       this.failure = reasonOf(error)
     }
@@ -55,15 +63,23 @@ export class Indexer {
 
   /** Starts the work that is due. */
   wake(): void {
-    if (this.#running !== undefined || this.#stop.signal.aborted) return
-    if (!this.source.isDue() && this.#unembedded() === undefined) return
-    this.begunAt = performance.now()
-    this.#running = this.#run().finally(() => (this.#running = undefined))
+    const isDue = this.source.isDue()
+    if (this.#stop.signal.aborted || (!isDue && this.#unembedded() === undefined)) return
+    const begunAt = performance.now()
+    if (isDue && this.#updating === undefined) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.#updating = { begunAt, ended: promise }
+      this.#endUpdating = () => {
+        this.#updating = undefined
+        resolve()
+      }
+    }
+    this.#running ??= { begunAt, ended: this.#run() }
   }
 
   async stop(): Promise<void> {
     this.#stop.abort()
-    await this.#running
+    await this.#running?.ended
   }
 
   /** The model for which this shelf can get vectors. */
@@ -80,15 +96,20 @@ export class Indexer {
       await this.source.shelf.open()
       for (;;) {
         await work.slice()
-        const segment = this.#unembedded()
         if (this.source.isDue()) await this.source.update(work)
-        else if (segment !== undefined) await this.#embed(segment, this.model!, work)
-        else break
+        else {
+          this.#endUpdating()
+          const segment = this.#unembedded()
+          if (segment === undefined) break
+          await this.#embed(segment, this.model!, work)
+        }
       }
       this.failure = undefined
     } catch (error) {
       if (!signal.aborted) this.failure = reasonOf(error)
     }
+    this.#endUpdating()
+    this.#running = undefined
   }
 
   #unembedded(): Segment | undefined {

@@ -113,7 +113,7 @@ export class Ranking<P extends Part> {
       if (sight === 'none') this.#scratch[length++] = HIDDEN
       else {
         this.counts.searched += 1
-        if (item.skipped !== null) this.counts.skipped += 1
+        if (item.skipped !== null && sight !== 'label') this.counts.skipped += 1
         if (this.#numbers.size === 0) this.#list(part, item, sight)
         else length = this.#scanTerms(columns, row, item.passages, sight, length)
         if (sight !== (item.passages > 0 ? 'label' : 'text')) this.#scanVectors(part, item, slot)

@@ -52,11 +52,14 @@ export const findContent = defineRoute({
   path: '/api/v1/search',
   policy: 'read',
   action: 'search.read',
+  // A policy that closes one area must not refuse the whole search. Each item needs the rights of its own kind.
+  resources: () => [],
+  takesNoPrefix: true,
   summary: 'Searches the names, files, glyphs and journal events that the caller may read.',
   params: z.strictObject({
     query: z
       .string()
-      .max(2000)
+      .max(1500)
       .default('')
       .describe('Plain text, without syntax; if empty, the newest items are listed'),
     kind: z

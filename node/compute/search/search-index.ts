@@ -89,10 +89,8 @@ export class SearchIndex {
     const after = (ms: number): Promise<void> => (wait ? new Promise(() => {}) : rest(Math.max(0, ms), ended))
     const settle = async (): Promise<void> => {
       await this.#look(wait ? 'wait' : 'search')
-      const works = this.indexers.flatMap(({ running, begunAt }) => (running ? [{ running, begunAt }] : []))
-      await Promise.all(
-        works.map(({ running, begunAt }) => Promise.race([running, after(begunAt + PATIENCE_MS - performance.now())])),
-      )
+      for (const stage of this.indexers.flatMap(({ stages }) => stages))
+        await Promise.race([stage.ended, after(stage.begunAt + PATIENCE_MS - performance.now())])
     }
     await this.#shared.pace
       .hurrying(() => unlessAborted(Promise.race([settle(), after(PATIENCE_MS)]), signal))

@@ -1,9 +1,11 @@
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { RealCell } from '../../helpers/cell.ts'
 import { ROOT } from '../../helpers/kairos.ts'
+import { listen } from '../../helpers/model-servers.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 // test/unit/compute/search has the encodings, the ranking and the files of the index.
@@ -85,6 +87,15 @@ describe('search on a node', () => {
     expect(await found('payroll', '--token', wide)).to.deep.equal([])
     expect(await found('restored', '--token', wide)).to.have.length(1)
 
+    await writeFile(path('rules'), 'forbid (principal, action, resource == Area::"@hr");')
+    await did('policy', 'set', path('rules'))
+    expect(await found('payroll restored', '--token', wide)).to.deep.equal(['@handbook/ops/recovery.md'])
+    await writeFile(path('rules'), 'forbid (principal == App::"wide", action == Action::"search.read", resource);')
+    await did('policy', 'set', path('rules'))
+    expect((await cell.stage.kairos('a', ['search', 'restored', '--token', wide])).code).to.equal(8)
+    const lister = await token('lister', 'pin.read')
+    expect(await found('secret payroll', '--token', lister)).to.deep.equal([secret])
+
     await did('pin', 'rm', secret)
     expect(await found('payroll')).to.deep.equal([])
     expect(filesWith('payroll', 'search')).to.deep.equal([])
@@ -110,16 +121,57 @@ describe('search on a node', () => {
     expect(await found('otter')).to.deep.equal([])
   })
 
+  it('lets a light node search the texts that only its cell holds', async () => {
+    const { stage } = cell
+    await stage.did('phone', ['join', await did('invite', '--role', 'light', '-q'), '--profile', 'test'])
+    await stage.run('phone')
+    const names = async (query: string) =>
+      (await stage.json('phone', ['search', query, '--wait', '--kind', 'file'])).hits.map(({ name }) => name)
+    const trip = await pin('trip', { 'plan.txt': 'We cross the glacier.' })
+    await eventually('the light node reaches its cell', async () => (await names('glacier')).includes('plan.txt'))
+    await did('pin', 'rm', trip)
+    expect(await names('glacier restored')).to.deep.equal(['recovery.md'])
+    await stage.did('phone', ['stop'])
+  })
+
   it('builds the index again after it was deleted or damaged', async () => {
     expect((await search('--delete-index')).freedBytes).to.be.above(0)
     expect(existsSync(path('a', 'search'))).to.equal(false)
     await eventually('a new index', async () => (await cell.stage.json('a', ['search', 'restored'])).hits.length === 1)
     await search('restored')
+    await rm(path('a', 'search'), { recursive: true })
+    expect(await found('restored')).to.have.length(1)
     await cell.end('a')
     for (const file of globSync(path('a', 'search', 'pins', '*')))
       await writeFile(file, readFileSync(file).subarray(0, -900))
     await cell.run('a')
     expect(await found('restored')).to.deep.equal(['@handbook/ops/recovery.md'])
     expect((await cell.stage.kairos('a', ['doctor'])).stdout).to.match(/search: .*only by name/)
+  })
+
+  it('embeds with a server of the cell, but not the text of a private folder', async () => {
+    const seen: string[] = []
+    const server = await listen(async (request, response) => {
+      const input = request.method === 'POST' ? [(await json(request)).input].flat() : []
+      seen.push(...input)
+      const embeddings = input.map((text) => (/restore|calamity/.test(text) ? [1, 0] : [0, 1]))
+      response.end(JSON.stringify({ data: [{ id: 'topics' }], embeddings, prompt_eval_count: 1 }))
+    })
+    try {
+      await cell.end('a')
+      await cell.run('a', { env: { KAIROS_MODELS_OLLAMA_URL: server.url, KAIROS_SEARCH_MODEL: 'topics' } })
+      await did('folder', 'add', await directory('letters', { 'anna.txt': 'I miss the marmots.' }))
+      const answer = await search('calamity')
+      expect(answer).to.include({ meaning: true, complete: true })
+      expect(answer.hits.map(({ name, matched }) => `${name} ${matched}`)).to.deep.equal(['recovery.md meaning'])
+      expect(await found('marmot', '--words')).to.deep.equal(['folder:letters/anna.txt'])
+      expect(seen.join()).not.to.match(/marmot|anna|letters/)
+      expect(await did('search', '--status')).to.include('private folders are searched only by words')
+    } finally {
+      await server.close()
+    }
+    const without = await search('restored')
+    expect(without).to.include({ meaning: false })
+    expect(without.hits).to.have.length(1)
   })
 })

@@ -47,6 +47,8 @@ export class Catalog {
   readonly #maxPins: number
   readonly #queue = new Semaphore(1)
   readonly #stale = { pins: true, names: true, cids: new Set<string>() }
+  /** The pins of a light node itself. */
+  #own: string[] = []
   #listed = { at: -Infinity, tookMs: 0 }
 
   constructor(node: NodeContext, maxPins: number) {
@@ -133,7 +135,12 @@ export class Catalog {
       }
     }
     this.isCut = false
-    if (isLight) await list(true)
+    if (isLight) {
+      await list(true)
+      // The node's own pins go even if the cell cannot be asked.
+      for (const cid of this.#own) if (gone.has(cid)) this.#set(cid, undefined)
+      this.#own = [...this.pins.keys()].filter((cid) => !gone.has(cid))
+    }
     await list(false).catch(unlessForbidden)
     for (const cid of gone) this.#set(cid, undefined)
   }

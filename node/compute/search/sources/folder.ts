@@ -8,6 +8,7 @@ import { put, type Door, type Draft, type Source, type Work } from './source.ts'
 
 /** A search waits for a scan that has just begun, but not for a long transfer. */
 const YOUNG_SYNC_MS = 3000
+const RETRY_MS = 600_000
 const GROUP = ''
 
 /** One private folder of this device. Its text is read from the person's directory, and never leaves the device. */
@@ -16,7 +17,9 @@ export class FolderSource implements Source {
   readonly shelf: Shelf
   isFull = false
   readonly #folder: FolderContents
+  #hasUnread = false
   #indexed = ''
+  #indexedAt = 0
   #staleHits = 0
 
   constructor(folder: FolderContents, shelf: Shelf) {
@@ -27,8 +30,8 @@ export class FolderSource implements Source {
   async look(occasion: 'timer' | 'search' | 'wait'): Promise<void> {
     if (occasion === 'wait') await this.#folder.scan()
     else if (occasion === 'search' && this.#folder.syncingForMs() < YOUNG_SYNC_MS) await this.#folder.settle()
-    // Other content may have made room.
-    if (this.isFull && occasion === 'wait') this.#indexed = ''
+    // Other content may have made room, and an unreadable file may have been mended.
+    if ((this.isFull || this.#hasUnread) && performance.now() - this.#indexedAt > RETRY_MS) this.#indexed = ''
   }
 
   isDue(caller?: Caller): boolean {
@@ -54,7 +57,9 @@ export class FolderSource implements Source {
     }
     await shelf.flush(work.slice)
     this.isFull = isFull
+    this.#hasUnread = shelf.groups.get(GROUP)?.values().some(({ skipped }) => skipped === 'unavailable') ?? false
     this.#indexed = revision
+    this.#indexedAt = performance.now()
   }
 
   doorsOf(caller: Caller): Door[] {

@@ -7,7 +7,7 @@ import type { Pinned } from './catalog.ts'
 import type { Draft, Work } from './source.ts'
 
 const FETCH_TIMEOUT_MS = 10_000
-const MAX_PATH_CHARS = 4096
+const MAX_PATH_CHARS = 1024
 /** Blocks can be linked many times, so a small DAG can take for ever to read. These limits end such a walk. */
 const MAX_FILE_BLOCKS = 16_384
 const MAX_SHARD_DEPTH = 8
@@ -15,6 +15,9 @@ const MAX_SHARD_PARTS = 65_536
 const [RAW, DAG_PB] = [0x55, 0x70]
 
 class Unavailable extends Error {}
+
+export const fetchPatience = (signal: AbortSignal): AbortSignal =>
+  AbortSignal.any([signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
 
 type Reading = Pick<Draft, 'kind' | 'size' | 'skipped' | 'bytes'>
 
@@ -67,10 +70,13 @@ export class PinReader {
     if (typeof node === 'string') return { kind: 'file', size: null, skipped: node }
     if (node.type !== 'directory' && node.type !== 'shard') return this.#file(cid, node, path)
     const faults: NonNullable<Draft['skipped']>[] = []
+    const names = new Set<string>()
     for await (const link of this.#linksOf(node, faults, 0)) {
       await this.#work.slice()
       const below = path === '' ? link.name : `${path}/${link.name}`
-      if (below.length > MAX_PATH_CHARS || !isUsable(link.name)) faults[0] ??= 'malformed'
+      // Each path is visited once, so the limit of the index also ends a walk.
+      const isRepeated = names.size === names.add(link.name).size
+      if (isRepeated || below.length > MAX_PATH_CHARS || !isUsable(link.name)) faults[0] ??= 'malformed'
       else if (!isIndexed(below)) {
         const reading = yield* this.#visit(link.cid, below, isIndexed)
         const text = link.cid.toString()
@@ -132,8 +138,7 @@ export class PinReader {
 
   async #get(cid: CID): Promise<Uint8Array> {
     try {
-      const patience = () => AbortSignal.any([this.#work.signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])
-      const bytes = (await this.#content.stored(cid).catch(() => undefined)) ?? (await this.#fetch?.(cid, patience()))
+      const bytes = (await this.#content.stored(cid).catch(() => undefined)) ?? (await this.#fetch?.(cid, fetchPatience(this.#work.signal)))
       if (bytes !== undefined) return bytes
     } catch {
       this.#fetch = undefined

@@ -4,11 +4,12 @@ import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, type Resource } from '../../../base/http/rights.ts'
 import type { Shelf } from '../store/shelf.ts'
 import type { Catalog, Pinned } from './catalog.ts'
-import { PinReader } from './pin-reader.ts'
+import { fetchPatience, PinReader } from './pin-reader.ts'
 import { put, stampOf, type Door, type Source, type Work } from './source.ts'
 
-/** A pin of which a part could not be fetched is read again after this time, or when this node has pinned it. */
+/** A pin that found no room or lacked a block is read again after this time, or when this node has pinned it. */
 const RETRY_MS = 600_000
+const BATCH = 32
 const NAMES = { kind: 'names', id: 'names', name: 'Names' } as const
 const GLYPHS = { kind: 'glyphs', id: 'glyphs', name: 'Glyphs' } as const
 
@@ -22,8 +23,9 @@ export class PinSource implements Source {
   readonly #node: NodeContext
   readonly #catalog: Catalog
   readonly #fetches: boolean
-  /** The groups that found no room, and those with unavailable blocks, by the time of their next attempt. */
+  /** The groups that found no room. */
   readonly #crowdedOut = new Set<string>()
+  /** The time of the next attempt, by group. */
   readonly #retries = new Map<string, number>()
   /** The groups that the running update has yet to finish. */
   #working = new Set<string>()
@@ -48,7 +50,7 @@ export class PinSource implements Source {
     const { changed, pins, names } = this.#catalog
     await this.#catalog.refresh(occasion, signal)
     for (const [cid, at] of this.#retries) {
-      if (at > performance.now() && occasion !== 'wait') continue
+      if (at > performance.now()) continue
       this.#retries.delete(cid)
       changed.add(cid)
     }
@@ -62,7 +64,10 @@ export class PinSource implements Source {
     const due = [this.#catalog.changed, this.#working]
     if (caller !== undefined && !this.#catalog.isWhole && this.problem === undefined) return true
     if (caller?.may === undefined) return due.some(({ size }) => size > 0)
-    const isKnown = (group: string) => this.doorsOf(caller, group).some(({ allows }) => allows === undefined)
+    // A token may learn that a pin has changed if it may read the pin's top, or a name that points to it.
+    const isTold = ({ address, allows }: Door): boolean =>
+      (allows?.('') ?? true) || (address.startsWith('@') && may(caller, 'name.read', address.slice(1)))
+    const isKnown = (group: string): boolean => this.doorsOf(caller, group).some(isTold)
     return due.some((groups) => groups.values().some(isKnown))
   }
 
@@ -86,32 +91,53 @@ export class PinSource implements Source {
     }
   }
 
-  /** Content that must be fetched comes last, and gives way to later changes. */
+  /** Content that must be fetched comes last. The work gives way to later changes, which may be removals. */
   async #indexAll(groups: Set<string>, work: Work): Promise<void> {
+    const { content } = this.#node
+    const { pins, changed } = this.#catalog
     const done: string[] = []
     const remote: string[] = []
+    const goesOn = (): boolean => changed.size === 0 || done.length < BATCH
     for (const group of groups) {
-      const isHere = group.startsWith('@') || (await this.#node.content.has(CID.parse(group)))
-      if (isHere) await this.#index(group, work)
-      ;(isHere ? done : remote).push(group)
+      if (!goesOn()) break
+      const isRead = ['content', 'glyph'].includes(pins.get(group)?.sort ?? '')
+      if (this.#fetches && isRead && !this.#isCurrent(group, work) && !(await content.has(CID.parse(group))))
+        remote.push(group)
+      else done.push(await this.#index(group, this.#fetches, work))
     }
-    for (const group of remote) {
+    for (let at = 0; at < remote.length && goesOn(); at += BATCH) {
       await this.shelf.flush(work.slice)
-      for (const finished of done.splice(0)) groups.delete(finished)
-      await this.#index(group, work)
-      done.push(group)
-      if (this.#catalog.changed.size > 0) break
+      // Pins that nobody has then cost one time-out together.
+      const batch = remote.slice(at, at + BATCH)
+      const fetch = (cid: string) => content.fetching()(CID.parse(cid), fetchPatience(work.signal))
+      const roots = work.room() > 0 ? await Promise.allSettled(batch.map(fetch)) : []
+      for (const [index, cid] of batch.entries())
+        done.push(await this.#index(cid, roots[index]?.status === 'fulfilled', work))
     }
     await this.shelf.flush(work.slice)
     for (const finished of done) groups.delete(finished)
   }
 
-  async #index(group: string, work: Work): Promise<void> {
+  async #index(group: string, fetches: boolean, work: Work): Promise<string> {
     const pin = this.#catalog.pins.get(group)
-    const fits = await (pin === undefined ? this.#indexName(group, work) : this.#indexPin(group, pin, work))
+    const fits = await (pin === undefined ? this.#indexName(group, work) : this.#indexPin(group, pin, fetches, work))
     if (fits) this.#crowdedOut.delete(group)
-    else this.#crowdedOut.add(group)
+    else {
+      this.#crowdedOut.add(group)
+      this.#retries.set(group, performance.now() + RETRY_MS)
+    }
     await work.slice()
+    return group
+  }
+
+  /** The stamp of a pin's top counts the items below it, so that a lost segment or a kill cannot leave a gap. */
+  #stampOf(cid: string, { maxFileBytes }: Work, isPartial = false): string {
+    const count = (this.shelf.groups.get(cid)?.size ?? 0) - Number(this.shelf.get(cid, '') !== undefined)
+    return stampOf(JSON.stringify([this.#catalog.pins.get(cid), maxFileBytes, isPartial || count]))
+  }
+
+  #isCurrent(cid: string, work: Work): boolean {
+    return this.shelf.get(cid, '')?.stamp === this.#stampOf(cid, work)
   }
 
   async #indexName(group: string, work: Work): Promise<boolean> {
@@ -122,25 +148,25 @@ export class PinSource implements Source {
     return put(this.shelf, { ...facts, ...value, name, label: name }, work)
   }
 
-  async #indexPin(cid: string, pin: Pinned, work: Work): Promise<boolean> {
+  async #indexPin(cid: string, pin: Pinned, fetches: boolean, work: Work): Promise<boolean> {
     const { shelf } = this
-    const facts = stampOf(JSON.stringify([pin, work.maxFileBytes]))
-    // The top's stamp counts the items below it, so that a lost segment or a kill cannot leave a gap.
-    const stampNow = (): string => `${facts} ${(shelf.groups.get(cid)?.size ?? 0) - Number(!!shelf.get(cid, ''))}`
-    if (shelf.get(cid, '')?.stamp === stampNow()) return true
+    if (this.#isCurrent(cid, work)) return true
+    if (work.room() <= 0 && !shelf.groups.has(cid)) return false
     for (const item of shelf.groups.get(cid)?.values() ?? [])
       if (item.path !== '' && (item.time !== pin.time || pin.sort !== 'content')) shelf.remove(item)
     const isIndexed = (path: string): boolean => {
       const item = shelf.get(cid, path)
       return item?.kind === 'file' && item.skipped !== 'unavailable' && item.skipped !== 'huge'
     }
-    const reader = new PinReader(cid, pin, this.#node.content, { ...work, fetches: this.#fetches })
+    const reader = new PinReader(cid, pin, this.#node.content, { ...work, fetches })
     for await (const draft of reader.drafts(isIndexed)) {
-      if (!this.#catalog.pins.has(cid)) return true
-      const isKnown =
-        draft.path !== '' && draft.kind === 'directory' && shelf.get(cid, draft.path)?.kind === 'directory'
-      if (isKnown && shelf.get(cid, draft.path)!.skipped === (draft.skipped ?? null)) continue
-      const stamp = draft.path === '' && !reader.isPartial ? stampNow() : draft.stamp
+      // A pin that has changed meanwhile is due again.
+      if (this.#catalog.pins.get(cid) !== pin) return true
+      const stamp = draft.path === '' ? this.#stampOf(cid, work, reader.isPartial) : draft.stamp
+      const old = shelf.get(cid, draft.path)
+      const hasText = draft.bytes !== undefined || draft.markdown !== undefined
+      const isSame = old?.stamp === stamp && old.kind === draft.kind && old.skipped === (draft.skipped ?? null)
+      if (isSame && !hasText) continue
       if (!(await put(shelf, { ...draft, stamp }, work))) return false
     }
     if (reader.isPartial) this.#retries.set(cid, performance.now() + RETRY_MS)
@@ -174,6 +200,8 @@ export class PinSource implements Source {
     const isGrantedByCid = !may(caller, 'content.read', { prefix: group.slice(0, -1) })
     // Where the policy closes a name, the CID must not open the same content.
     const isClosed = names.some((name) => !may(caller, 'content.read', { prefix: `@${name}/` }))
-    return isGrantedByCid || (!hidesLabel && !isClosed) ? [...doors, byCid] : doors
+    if (isGrantedByCid || (!hidesLabel && !isClosed)) doors.push(byCid)
+    // The list of pins shows a pin's name to a token that may not read the content.
+    return hidesLabel ? doors : [...doors, { ...byCid, hidesText: true, allows: (path) => path === '' }]
   }
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Semaphore } from '../../../../protocols/shared/semaphore.ts'
@@ -88,8 +89,11 @@ export class Shelf {
 
   /** Drops a damaged segment, whose items the source then adds again. */
   lose(segment: Segment): void {
-    for (const item of segment.items) this.remove(item)
-    this.segments.delete(segment)
+    // Somebody may have deleted the whole directory.
+    for (const lost of [segment, ...this.segments.values().filter(({ file }) => !existsSync(file))]) {
+      for (const item of lost.items) this.remove(item)
+      this.segments.delete(lost)
+    }
     this.losses += 1
     void rm(segment.file, { force: true }).catch(() => undefined)
   }

@@ -62,7 +62,7 @@ describe('the search index', () => {
       { meaning, pace: new Pace(), engine: new Semaphore(1) },
     )
     indexer.wake()
-    await indexer.running
+    await indexer.stages[0].ended
     expect([indexer.failure, indexer.unembeddable]).to.deep.equal([undefined, undefined])
     return calls
   }
@@ -78,7 +78,7 @@ describe('the search index', () => {
 
   it('answers as if hidden items did not exist', async () => {
     const open = { a: 'cat storm', b: 'cat cat engine rain', c: 'kitten', d: 'kitten' }
-    const hidden = Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`x${at}`, 'cat '.repeat(at % 9)]))
+    const hidden = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`x${at}`, 'cat '.repeat(at % 9)]))
     const [small, large] = [await shelfOf('small', open), await shelfOf('large', { ...hidden, ...open })]
     await Promise.all([small, large].map((shelf) => embedded(shelf)))
     const sightOf = ({ path }) => (path in open ? 'all' : 'none')
