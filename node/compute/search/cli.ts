@@ -73,7 +73,9 @@ export const register: Register = (program, io) => {
     }
     const asked = { ...flagsOf([given]), query: words.join(' '), from: given.from, to: given.to }
     const found = await client.ask(findContent, asked)
-    await io.document(found, () => found.hits.map((hit) => hitText(hit, colours(io, io.stdout))).join('\n'))
+    const textOf = (hit: Hit): string =>
+      io.flags.quiet ? printable(hit.address) : hitText(hit, colours(io, io.stdout))
+    await io.document(found, () => found.hits.map(textOf).join('\n'))
     if (!io.flags.json) explain(io, found, asked.offset ?? 0)
   })
   examples(

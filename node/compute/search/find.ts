@@ -156,13 +156,15 @@ function troubleOf({ indexers }: SearchIndex): string | undefined {
   const failure = indexers.find((indexer) => indexer.failure !== undefined)?.failure
   if (failure !== undefined) return `indexing has failed: ${failure}`
   const problem = indexers.find(({ source }) => source.problem !== undefined)?.source.problem
-  if (problem !== undefined) return `some content could not be listed: ${problem}`
-  const isFull = indexers.some(({ source }) => source.isFull)
-  return isFull ? 'the index is full, so some content is not searched; raise search.max_passages' : undefined
+  return problem && `some content could not be listed: ${problem}`
 }
 
 function noticeFor(caller: Caller, index: SearchIndex, aboutModel: string | null): string | null {
-  if (caller.may === undefined) return troubleOf(index) ?? aboutModel
+  const trouble = caller.may === undefined ? troubleOf(index) : undefined
+  if (trouble) return trouble
+  if (index.indexers.some(({ source }) => source.isFull(caller)))
+    return 'the index is full, so some content is not searched; raise search.max_passages'
+  if (caller.may === undefined) return aboutModel
   const needs = ['name.read', 'content.read', 'glyph.read', 'journal.read', 'folder.read']
   if (needs.every((action) => caller.refusal?.(action) !== undefined))
     return `a token finds only what it may read; it needs some of ${needs.join(', ')}`

@@ -21,7 +21,7 @@ export function describeIndex(index: SearchIndex | undefined, maxPassages: numbe
     }
   }
   const reason = indexers.map(({ failure, source }) => failure ?? source.problem).find(Boolean) ?? null
-  const isFull = indexers.some(({ source }) => source.isFull)
+  const isFull = indexers.some(({ source }) => source.isFull())
   const isBusy = indexers.some(({ stages }) => stages.length > 0)
   const state = index === undefined ? 'none' : reason ? 'failed' : isBusy ? 'indexing' : isFull ? 'full' : 'ready'
   // The pins come first, so a private folder is named only if nothing else lacks an engine.

@@ -1,2 +1,2 @@
 // What other features may import from this one.
-export { findContent, type Hit } from './routes.ts'
+export { findContent, queryText, type Hit } from './routes.ts'

@@ -55,7 +55,7 @@ export class Meaning {
   async #choose(signal: AbortSignal): Promise<void> {
     const { models: pinned, namesByCid } = this.#catalog
     const wanted = this.#wanted
-    const among = [...pinned].map((cid) => `${cid} ${namesByCid.get(cid)}`).join() + (wanted ?? '')
+    const among = [...pinned].map((cid) => `${cid} ${[...(namesByCid.get(cid) ?? [])]}`).join() + (wanted ?? '')
     if (wanted === 'none' || (among === this.#chosen.among && performance.now() < this.#chosen.until)) return
     this.#chosen = { among, until: performance.now() + RELIST_MS }
     try {

@@ -2,6 +2,9 @@ import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, nothing } from '../../base/http/shapes.ts'
 
+/** In any script, a query of this length fits into the first line of a request. */
+export const queryText = z.string().max(1500).default('')
+
 const KINDS = ['file', 'directory', 'pin', 'name', 'glyph', 'event'] as const
 export type Kind = (typeof KINDS)[number]
 
@@ -57,11 +60,7 @@ export const findContent = defineRoute({
   takesNoPrefix: true,
   summary: 'Searches the names, files, glyphs and journal events that the caller may read.',
   params: z.strictObject({
-    query: z
-      .string()
-      .max(1500)
-      .default('')
-      .describe('Plain text, without syntax; if empty, the newest items are listed'),
+    query: queryText.describe('Plain text, without syntax; if empty, the newest items are listed'),
     kind: z
       .array(z.enum(KINDS))
       .max(16)

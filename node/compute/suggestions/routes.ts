@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { defineRoute } from '../../base/http/route.ts'
+import { queryText } from '../search/index.ts'
 
 const suggestion = z
   .object({
@@ -22,7 +23,7 @@ export const suggestGlyphs = defineRoute({
   resources: () => [ALL_RESOURCES, { action: 'search.read', resource: ALL_RESOURCES }],
   summary: 'Suggests glyphs for a wish in plain words, and by the sessions that were kept on this node.',
   params: z.strictObject({
-    text: z.string().max(2000).default('').describe('What the person wants, in plain words'),
+    text: queryText.describe('What the person wants, in plain words'),
     limit: z.int().min(1).max(100).default(3).describe('The most suggestions'),
   }),
   answers: {

@@ -25,7 +25,7 @@ describe('search on a node', () => {
     return path(name)
   }
   const pin = async (name: string, files: Record<string, string | Buffer>) =>
-    (await did('add', '-r', await directory(name, files), '--pin', '-q')).split('\n').at(-1)
+    (await did('add', '-r', await directory(name, files), '--pin', '--name', name, '-q')).split('\n').at(-1)
   const filesWith = (word: string, ...below: string[]) =>
     globSync(path('a', ...below, '**')).filter((file) => statSync(file).isFile() && readFileSync(file).includes(word))
 
@@ -101,6 +101,17 @@ describe('search on a node', () => {
     expect(filesWith('payroll', 'search')).to.deep.equal([])
   })
 
+  it('is a tool for assistants and a skill for agents, which finds only what the agent may read', async () => {
+    expect(await did('mcp', '--list', '--token', await token('assistant', 'name.read'))).to.match(/^search /m)
+    await writeFile(path('finder.js'), `export default { find: (query, me) => me.call('search', { query }) }`)
+    const allowed = ['search.read', 'name.read:handbook', 'content.read:@handbook/ops/']
+    await did('agent', 'start', 'finder', path('finder.js'), ...allowed.flatMap((one) => ['--allow', one]))
+    const { hits } = JSON.parse(await did('agent', 'ask', 'finder', 'find', '"restored grusse"'))
+    expect(hits.map(({ address }) => address)).to.deep.equal(['@handbook/ops/recovery.md'])
+    await did('agent', 'rm', 'finder')
+    expect(await did('search', 'restored', '-q')).to.equal('@handbook/ops/recovery.md')
+  })
+
   it('searches a private folder with its right, follows its files, and erases its index with it', async () => {
     await did('folder', 'add', await directory('diary', { 'may.txt': 'We saw a kingfisher.', 'june.txt': 'A heron.' }))
     expect(await found('kingfishers')).to.deep.equal(['folder:diary/may.txt'])
@@ -173,5 +184,20 @@ describe('search on a node', () => {
     const without = await search('restored')
     expect(without).to.include({ meaning: false })
     expect(without.hits).to.have.length(1)
+  })
+
+  it('follows the names and pins that another member changes', async () => {
+    const reader = await token('news', 'content.read:@news/', 'name.read:news')
+    const [old, fresh] = [await pin('old', { 'a.txt': 'A comet.' }), await pin('fresh', { 'b.txt': 'A comet!' })]
+    const comets = (...flags: string[]) => found('comet', '--words', ...flags)
+    await cell.join('b', 'a')
+    expect(await comets('--token', reader)).to.deep.equal([])
+    await cell.stage.did('b', ['name', 'set', 'news', old])
+    expect(await comets('--token', reader)).to.deep.equal(['@news/a.txt'])
+    await cell.stage.did('b', ['name', 'set', 'news', fresh])
+    expect(await comets('--token', reader)).to.deep.equal(['@news/b.txt'])
+    await cell.stage.did('b', ['name', 'rm', 'news'])
+    await cell.stage.did('b', ['pin', 'rm', old])
+    expect(await comets()).to.deep.equal([`${fresh}/b.txt`])
   })
 })

@@ -1,8 +1,10 @@
+import type { Tree } from '../../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
-import { listNames } from '../../../files/names/index.ts'
+import { agreedNames, listNames } from '../../../files/names/index.ts'
 import { readsOf, type PinDocument } from '../../../files/pins/index.ts'
 
 const PAGE = 500
@@ -21,6 +23,11 @@ export interface Pinned {
   sort: 'content' | 'glyph' | 'model' | 'opaque'
 }
 
+interface Named {
+  cid: string
+  time: number
+}
+
 /** Encrypted folders and the copies of guests are not this cell's to read. */
 function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinned | undefined {
   if (claims?.every(({ kind }) => kind === 'folder' || kind === 'host') === true) return undefined
@@ -32,8 +39,8 @@ function pinnedOf({ name, created, metadata, mode, claims }: PinDocument): Pinne
 /** The current pins and names of the cell. A search shows only what is listed here, whatever the index still holds. */
 export class Catalog {
   readonly pins = new Map<string, Pinned>()
-  readonly names = new Map<string, { cid: string; time: number }>()
-  namesByCid = new Map<string, string[]>()
+  readonly names = new Map<string, Named>()
+  readonly namesByCid = new Map<string, Set<string>>()
   /** The CIDs and `@NAME`s that the index has yet to look at. */
   readonly changed = new Set<string>()
   /** The CIDs of the pinned models. */
@@ -46,7 +53,7 @@ export class Catalog {
   readonly #node: NodeContext
   readonly #maxPins: number
   readonly #queue = new Semaphore(1)
-  readonly #stale = { pins: true, names: true, cids: new Set<string>() }
+  readonly #stale = { allPins: true, allNames: true, cids: new Set<string>(), names: new Set<string>() }
   /** The pins of a light node itself. */
   #own: string[] = []
   #listed = { at: -Infinity, tookMs: 0 }
@@ -58,29 +65,38 @@ export class Catalog {
 
   async follow(signal: AbortSignal): Promise<void> {
     const stale = this.#stale
+    // Only the member that changes a name publishes an event, so the names are followed in the agreed state.
+    const prefix = agreedNames.keyOf('')
+    const noteNames = (keys: readonly string[]): void => {
+      for (const key of keys) if (key.startsWith(prefix)) stale.names.add(key.slice(prefix.length))
+    }
+    const unsubscribe = this.#node.cellState?.subscribe(noteNames, () => (stale.allNames = true))
     for await (const { type, data } of this.#node.events.watch(undefined, signal)) {
-      if (type === 'name' || type === 'gap') stale.names = true
       if (type !== 'pin' && type !== 'gap') continue
       if (typeof data['cid'] === 'string' && stale.cids.size < MAX_CHANGES) stale.cids.add(data['cid'])
-      else stale.pins = stale.names = true
+      else stale.allPins = true
     }
+    unsubscribe?.()
   }
 
-  refresh(occasion: 'timer' | 'search' | 'wait', signal: AbortSignal): Promise<void> {
+  async refresh(occasion: 'timer' | 'search' | 'wait', signal: AbortSignal): Promise<void> {
+    const { cellState } = this.#node
+    // A member without a quorum searches what it knows.
+    if (occasion === 'wait' && cellState) await unlessAborted(cellState.read(), signal).catch(() => undefined)
     if (this.#queue.waiting > 0 && occasion !== 'wait') return this.#queue.settled()
     return this.#queue.run(async () => {
       const { at, tookMs } = this.#listed
       const restMs = { timer: TIMER_RELIST_MS, search: tookMs < MIN_RESTED_MS ? 0 : REST_FACTOR * tookMs, wait: 0 }
       const began = performance.now()
-      const isPolled = this.#node.cellState === undefined && began - at >= restMs[occasion]
-      if (isPolled) this.#stale.pins = this.#stale.names = true
-      if (this.#node.cellState === undefined && !isPolled) return
+      const isPolled = cellState === undefined && began - at >= restMs[occasion]
+      if (isPolled) this.#stale.allPins = true
+      if (cellState === undefined && !isPolled) return
       try {
         await this.#read(signal)
         this.isWhole = true
         this.problem = undefined
       } catch (error) {
-        this.#stale.pins = this.#stale.names = true
+        this.#stale.allPins = true
         this.problem = messageOf(error)
       }
       if (isPolled) this.#listed = { at: performance.now(), tookMs: performance.now() - began }
@@ -88,15 +104,17 @@ export class Catalog {
   }
 
   async #read(signal: AbortSignal): Promise<void> {
-    const { pins, names } = this.#stale
+    const { cellState } = this.#node
+    if (cellState !== undefined) this.#readNames(cellState.tree)
+    const { allPins } = this.#stale
     const cids = [...this.#stale.cids]
     this.#stale.cids.clear()
-    this.#stale.pins = this.#stale.names = false
-    if (pins) await this.#listPins(signal)
+    this.#stale.allPins = false
+    if (allPins) await this.#listPins(signal)
     else for (const cid of cids) this.#set(cid, await this.#lookUp(cid, signal))
     // The event may say that the content has arrived.
     for (const cid of cids) this.changed.add(cid)
-    if (names) await this.#listNames(signal).catch(unlessForbidden)
+    if (cellState === undefined) await this.#askForNames(signal).catch(unlessForbidden)
   }
 
   async #lookUp(cid: string, signal: AbortSignal): Promise<Pinned | undefined> {
@@ -117,7 +135,7 @@ export class Catalog {
     if (pin?.sort === 'model') this.models.add(cid)
     else this.models.delete(cid)
     this.changed.add(cid)
-    if (pin === undefined && this.isCut) this.#stale.pins = true
+    if (pin === undefined && this.isCut) this.#stale.allPins = true
   }
 
   async #listPins(signal: AbortSignal): Promise<void> {
@@ -145,22 +163,41 @@ export class Catalog {
     for (const cid of gone) this.#set(cid, undefined)
   }
 
-  async #listNames(signal: AbortSignal): Promise<void> {
-    const { api, cellState } = this.#node
-    const found: Catalog['names'] = new Map()
+  #readNames(tree: Tree): void {
+    const stale = this.#stale
+    const changed = stale.allNames ? new Set([...this.names.keys(), ...agreedNames.keys(tree)]) : stale.names
+    for (const name of changed) {
+      const [newest] = agreedNames.get(tree, name) ?? []
+      this.#setName(name, newest && { cid: newest[0], time: newest[2] })
+    }
+    stale.names.clear()
+    stale.allNames = false
+  }
+
+  async #askForNames(signal: AbortSignal): Promise<void> {
+    const gone = new Set(this.names.keys())
     for (let after: string | null | undefined; after !== null;) {
-      const params = { limit: PAGE, ...(after && { after }), ...(cellState && { stale: true }) }
-      const { document } = await api.call(listNames, params, { caller: OWNER, signal: briefly(signal) })
-      for (const { name, cid, time } of document.entries) found.set(name, { cid, time: Date.parse(time) })
+      const params = { limit: PAGE, ...(after && { after }) }
+      const { document } = await this.#node.api.call(listNames, params, { caller: OWNER, signal: briefly(signal) })
+      for (const { name, cid, time } of document.entries) {
+        gone.delete(name)
+        this.#setName(name, { cid, time: Date.parse(time) })
+      }
       after = document.next
     }
-    for (const name of new Set([...this.names.keys(), ...found.keys()])) {
-      const now = found.get(name)
-      if (now?.cid !== this.names.get(name)?.cid) this.changed.add(`@${name}`)
-      if (now === undefined) this.names.delete(name)
-      else this.names.set(name, now)
-    }
-    this.namesByCid = Map.groupBy(found.keys(), (name) => found.get(name)!.cid)
+    for (const name of gone) this.#setName(name, undefined)
+  }
+
+  #setName(name: string, value: Named | undefined): void {
+    const { names, namesByCid } = this
+    const old = names.get(name)
+    if (old?.cid === value?.cid) return
+    this.changed.add(`@${name}`)
+    if (old !== undefined && namesByCid.get(old.cid)!.size === 1) namesByCid.delete(old.cid)
+    else if (old !== undefined) namesByCid.get(old.cid)!.delete(name)
+    if (value === undefined) return void names.delete(name)
+    names.set(name, value)
+    namesByCid.set(value.cid, (namesByCid.get(value.cid) ?? new Set<string>()).add(name))
   }
 }
 

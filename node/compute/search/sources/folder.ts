@@ -15,8 +15,8 @@ const GROUP = ''
 export class FolderSource implements Source {
   readonly embedding = 'here'
   readonly shelf: Shelf
-  isFull = false
   readonly #folder: FolderContents
+  #isFull = false
   #hasUnread = false
   #indexed = ''
   #indexedAt = 0
@@ -31,11 +31,15 @@ export class FolderSource implements Source {
     if (occasion === 'wait') await this.#folder.scan()
     else if (occasion === 'search' && this.#folder.syncingForMs() < YOUNG_SYNC_MS) await this.#folder.settle()
     // Other content may have made room, and an unreadable file may have been mended.
-    if ((this.isFull || this.#hasUnread) && performance.now() - this.#indexedAt > RETRY_MS) this.#indexed = ''
+    if ((this.#isFull || this.#hasUnread) && performance.now() - this.#indexedAt > RETRY_MS) this.#indexed = ''
   }
 
   isDue(caller?: Caller): boolean {
     return this.#indexed !== this.#revision() && (caller === undefined || this.doorsOf(caller).length > 0)
+  }
+
+  isFull(caller?: Caller): boolean {
+    return this.#isFull && (caller === undefined || this.doorsOf(caller).length > 0)
   }
 
   async update(work: Work): Promise<void> {
@@ -56,8 +60,12 @@ export class FolderSource implements Source {
       else if (old !== undefined) shelf.remove(old)
     }
     await shelf.flush(work.slice)
-    this.isFull = isFull
-    this.#hasUnread = shelf.groups.get(GROUP)?.values().some(({ skipped }) => skipped === 'unavailable') ?? false
+    this.#isFull = isFull
+    this.#hasUnread =
+      shelf.groups
+        .get(GROUP)
+        ?.values()
+        .some(({ skipped }) => skipped === 'unavailable') ?? false
     this.#indexed = revision
     this.#indexedAt = performance.now()
   }

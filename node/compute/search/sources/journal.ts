@@ -24,7 +24,6 @@ function valuesIn(value: unknown): string[] {
 /** The events and calls in this node's journal. A group is the journal's origin, and a path is the index of an entry. */
 export class JournalSource implements Source {
   readonly embedding = 'nowhere'
-  readonly isFull = false
   readonly shelf: Shelf
   problem: string | undefined
   readonly #node: NodeContext
@@ -52,6 +51,10 @@ export class JournalSource implements Source {
     const [now, before] = [this.#head, this.#indexed]
     if (now === undefined || (caller !== undefined && !mayRead(caller))) return false
     return now.root !== before?.head.root || now.from !== before.head.from || before.losses !== this.shelf.losses
+  }
+
+  isFull(): boolean {
+    return false
   }
 
   async update(work: Work): Promise<void> {

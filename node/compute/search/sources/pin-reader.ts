@@ -138,7 +138,9 @@ export class PinReader {
 
   async #get(cid: CID): Promise<Uint8Array> {
     try {
-      const bytes = (await this.#content.stored(cid).catch(() => undefined)) ?? (await this.#fetch?.(cid, fetchPatience(this.#work.signal)))
+      const bytes =
+        (await this.#content.stored(cid).catch(() => undefined)) ??
+        (await this.#fetch?.(cid, fetchPatience(this.#work.signal)))
       if (bytes !== undefined) return bytes
     } catch {
       this.#fetch = undefined

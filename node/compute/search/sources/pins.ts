@@ -38,8 +38,8 @@ export class PinSource implements Source {
     this.#fetches = fetches
   }
 
-  get isFull(): boolean {
-    return this.#crowdedOut.size > 0 || this.#catalog.isCut
+  isFull(caller?: Caller): boolean {
+    return this.#knowsOneOf(this.#crowdedOut, caller) || (this.#catalog.isCut && caller?.may === undefined)
   }
 
   get problem(): string | undefined {
@@ -47,28 +47,35 @@ export class PinSource implements Source {
   }
 
   async look(occasion: 'timer' | 'search' | 'wait', signal: AbortSignal): Promise<void> {
-    const { changed, pins, names } = this.#catalog
     await this.#catalog.refresh(occasion, signal)
     for (const [cid, at] of this.#retries) {
       if (at > performance.now()) continue
       this.#retries.delete(cid)
-      changed.add(cid)
+      this.#catalog.changed.add(cid)
     }
-    if (this.#losses === this.shelf.losses || !this.#catalog.isWhole) return
+  }
+
+  isDue(caller?: Caller): boolean {
+    if (caller !== undefined && !this.#catalog.isWhole && this.problem === undefined) return true
+    this.#noteLosses()
+    return [this.#catalog.changed, this.#working].some((groups) => this.#knowsOneOf(groups, caller))
+  }
+
+  /** After a start, and whenever a segment turns out to be damaged, every group is compared with the catalog. */
+  #noteLosses(): void {
+    const { changed, pins, names, isWhole } = this.#catalog
+    if (this.#losses === this.shelf.losses || !isWhole) return
     this.#losses = this.shelf.losses
     for (const group of [...this.shelf.groups.keys(), ...pins.keys()]) changed.add(group)
     for (const name of names.keys()) changed.add(`@${name}`)
   }
 
-  isDue(caller?: Caller): boolean {
-    const due = [this.#catalog.changed, this.#working]
-    if (caller !== undefined && !this.#catalog.isWhole && this.problem === undefined) return true
-    if (caller?.may === undefined) return due.some(({ size }) => size > 0)
-    // A token may learn that a pin has changed if it may read the pin's top, or a name that points to it.
+  /** A token may learn the state of a pin if it may read the pin's top, or a name that points to it. */
+  #knowsOneOf(groups: ReadonlySet<string>, caller: Caller | undefined): boolean {
+    if (caller?.may === undefined) return groups.size > 0
     const isTold = ({ address, allows }: Door): boolean =>
       (allows?.('') ?? true) || (address.startsWith('@') && may(caller, 'name.read', address.slice(1)))
-    const isKnown = (group: string): boolean => this.doorsOf(caller, group).some(isTold)
-    return due.some((groups) => groups.values().some(isKnown))
+    return groups.values().some((group) => this.doorsOf(caller, group).some(isTold))
   }
 
   async update(work: Work): Promise<void> {
@@ -91,14 +98,20 @@ export class PinSource implements Source {
     }
   }
 
-  /** Content that must be fetched comes last. The work gives way to later changes, which may be removals. */
+  /**
+   * Names and glyphs come first, because they are small, and content that must be fetched comes last. The work gives way to
+   * later changes, which may be removals.
+   */
   async #indexAll(groups: Set<string>, work: Work): Promise<void> {
     const { content } = this.#node
     const { pins, changed } = this.#catalog
     const done: string[] = []
     const remote: string[] = []
     const goesOn = (): boolean => changed.size === 0 || done.length < BATCH
-    for (const group of groups) {
+    const { small = [], large = [] } = Object.groupBy(groups, (group) =>
+      pins.get(group)?.sort === 'content' ? 'large' : 'small',
+    )
+    for (const group of [...small, ...large]) {
       if (!goesOn()) break
       const isRead = ['content', 'glyph'].includes(pins.get(group)?.sort ?? '')
       if (this.#fetches && isRead && !this.#isCurrent(group, work) && !(await content.has(CID.parse(group))))
@@ -189,7 +202,7 @@ export class PinSource implements Source {
         isWhole || needs.every(([action, top]) => may(caller, action, below(top, path)))
       return { address, place: { kind: 'pin', id: address, name }, hidesLabel, allows: isWhole ? undefined : allows }
     }
-    const names = this.#catalog.namesByCid.get(group) ?? []
+    const names = [...(this.#catalog.namesByCid.get(group) ?? [])].sort()
     const doors = names.map((name) =>
       doorAt(`@${name}`, name, [
         ['content.read', `@${name}`],

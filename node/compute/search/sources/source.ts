@@ -38,14 +38,14 @@ export interface Source {
   readonly shelf: Shelf
   /** Where its text may be embedded. */
   readonly embedding: 'anywhere' | 'here' | 'nowhere'
-  /** Whether the last update left something out because the index was full. */
-  readonly isFull: boolean
   /** Why its content could not be listed. */
   readonly problem?: string | undefined
   /** Learns what has changed, without reading any content. `wait` asks for a look that misses nothing. */
   look(occasion: 'timer' | 'search' | 'wait', signal: AbortSignal): Promise<void>
   /** Whether the shelf lacks a change; with a caller, a change that this caller may see. */
   isDue(caller?: Caller): boolean
+  /** Whether something was left out because the index was full; with a caller, something that this caller may see. */
+  isFull(caller?: Caller): boolean
   update(work: Work): Promise<void>
   doorsOf(caller: Caller, group: string): Door[]
   /** Checks a hit against content that can change unnoticed. */

@@ -11,6 +11,22 @@ const BINARY_NAME = new RegExp(
   'i',
 )
 
+const JAPANESE = 'のにはをたてとがしでいるなかすまれ、。'
+const RUSSIAN = 'оеаинтсрвл'
+/** Encodings that a file may have without saying so, the commonest characters in each, and their usual share of a text. */
+const LEGACY: [encoding: string, common: string, usualShare: number][] = [
+  ['windows-1251', RUSSIAN, 0.65],
+  ['koi8-r', RUSSIAN, 0.65],
+  ['windows-1253', 'αοιετνησςρ', 0.6],
+  ['shift_jis', JAPANESE, 0.35],
+  ['euc-jp', JAPANESE, 0.35],
+  ['euc-kr', '이다는의에을를하고가지은한로서기', 0.28],
+  ['gb18030', '的一是不了在有人这中大为上个我以要他时来，。', 0.25],
+  ['big5', '的一是不了在有人這中大為上個我以要他時來，。', 0.25],
+]
+const MIN_LEGACY_BYTES = 16
+const MIN_LIKENESS = 0.6
+
 /** Such a file is not even read. */
 export const hasBinaryName = (path: string): boolean => BINARY_NAME.test(path)
 
@@ -59,7 +75,24 @@ function decoderOf(bytes: Buffer, marked: string | undefined): { decode(bytes: B
   } catch {
     // The declared encoding is unknown, so the bytes decide.
   }
-  return new TextDecoder(isMostlyUtf8(sample) ? 'utf-8' : 'windows-1252')
+  return new TextDecoder(isMostlyUtf8(sample) ? 'utf-8' : legacyEncoding(sample))
+}
+
+/** Chooses the encoding under which the commonest letters of its language appear about as often as they usually do. */
+function legacyEncoding(sample: Buffer): string {
+  const isHigh = (at: number): boolean => (sample[at] ?? 0) >= 0x80
+  const high = [...sample.keys()].filter(isHigh)
+  // Accented letters stand among plain ones, whereas the letters of other scripts come in runs.
+  const inRuns = high.filter((at) => isHigh(at - 1) || isHigh(at + 1)).length
+  let best = { encoding: 'windows-1252', likeness: MIN_LIKENESS }
+  if (inRuns < MIN_LEGACY_BYTES || inRuns < 0.6 * high.length) return best.encoding
+  for (const [encoding, common, usualShare] of LEGACY) {
+    const letters = new TextDecoder(encoding).decode(sample, { stream: true }).match(/\P{ASCII}/gu) ?? []
+    const share = (isOne: (letter: string) => boolean): number => letters.filter(isOne).length / letters.length
+    const likeness = share((letter) => common.includes(letter)) / usualShare
+    if (likeness > best.likeness && share((letter) => letter === '\ufffd') < 0.02) best = { encoding, likeness }
+  }
+  return best.encoding
 }
 
 /** The spaces and line ends of UTF-16 put zeros on one side of the pairs of bytes. */

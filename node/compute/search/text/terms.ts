@@ -20,6 +20,8 @@ const MAX_QUERY_TERMS = 128
 const [MIN_PREFIX, MAX_PREFIX] = [3, 12]
 /** The beginning of a word in a name counts less than the word. */
 const PREFIX_WEIGHT = 0.3
+/** A word that a query repeats counts more, with the usual saturation of BM25. */
+const K3 = 8
 
 function hashOf(text: string): number {
   let hash = 0x811c9dc5
@@ -108,16 +110,21 @@ export function termsOfLabel(label: string, name: string): Int32Array {
 
 /** @returns the weight of each term; no character of a query has a special meaning */
 export function termsOfQuery(query: string): Map<number, number> {
-  const words = new Map<number, number>()
+  const counts = new Map<number, number>()
   const stops = new Map<number, number>()
   const prefixes = new Map<number, number>()
   visitTerms(query, (term, start, end, sort) => {
     if (sort === 'stop') stops.set(term, 1)
     if (sort !== 'word') return
-    words.set(term, 1)
+    counts.set(term, (counts.get(term) ?? 0) + 1)
     prefixes.set(prefixTerm(fold(query.slice(start, end))), PREFIX_WEIGHT)
   })
+  const words = [...counts].map(([term, count]) => [term, (count * (K3 + 1)) / (count + K3)] as const)
   const names = [query.trim(), ...query.split(/[\s/]+/).filter((part) => /.\.\w/.test(part))]
-  const all = [...names.map((name) => [wholeTerm(name), 1] as const), ...(words.size > 0 ? words : stops), ...prefixes]
+  const all = [
+    ...names.map((name) => [wholeTerm(name), 1] as const),
+    ...(words.length > 0 ? words : stops),
+    ...prefixes,
+  ]
   return new Map(all.slice(0, MAX_QUERY_TERMS))
 }

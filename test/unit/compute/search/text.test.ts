@@ -8,6 +8,30 @@ import { termsOfLabel, termsOfQuery, termsOfText } from '../../../../node/comput
 const finds = (query: string, terms: Int32Array) => terms.some((term) => termsOfQuery(query).has(term))
 const read = (pieces: Iterable<string>) => oneLine([...pieces].join('')).trim()
 
+const RUSSIAN = 'Вчера вечером мы гуляли по старому городу и нашли маленькое кафе.'
+const JAPANESE = '昨日の夜、私たちは古い町を歩いて、小さな店を見つけました。'
+const SAMPLES = [
+  ['windows-1251', RUSSIAN],
+  ['koi8-r', RUSSIAN],
+  ['windows-1253', 'Χθες το βράδυ περπατήσαμε στην παλιά πόλη και βρήκαμε ένα μικρό καφενείο.'],
+  ['shift_jis', JAPANESE],
+  ['euc-jp', JAPANESE],
+  ['euc-kr', '어제 저녁에 우리는 오래된 도시를 걷다가 작은 가게를 찾았다.'],
+  ['gb18030', '昨天晚上我们在老城里散步，找到了一家很小的咖啡馆。'],
+  ['big5', '昨天晚上我們在老城裡散步，找到了一家很小的咖啡館。'],
+  ['windows-1252', 'Hyvää päivää! Tämä sää määrää, pääsemmekö jäälle. Größe, créée, ação, così è già.'],
+]
+
+/** Node cannot encode these encodings, so each character is looked up in the decoded list of all bytes and pairs. */
+function encoded(text: string, encoding: string): Buffer {
+  const highBytes = Array.from({ length: 128 }, (_, at) => 0x80 + at)
+  const pairs = highBytes.flatMap((lead) => Array.from({ length: 191 }, (_, at) => [lead, 0x40 + at]))
+  const isWide = !/^(windows|koi8)/.test(encoding)
+  const codes = isWide ? pairs : highBytes.map((byte) => [byte])
+  const list = new TextDecoder(encoding).decode(Buffer.from(codes.flatMap((code) => [...code, 10, 10]))).split(/\n+/)
+  return Buffer.from(Array.from(text, (one) => (one < '\x80' ? one.charCodeAt(0) : codes[list.indexOf(one)])).flat())
+}
+
 describe('the text that search indexes', () => {
   const TEXT = 'Grüße aus Köln, à bientôt.\n'
   const utf16 = (text: string) => Buffer.from(text, 'utf16le')
@@ -24,6 +48,10 @@ describe('the text that search indexes', () => {
     const page = Buffer.concat([Buffer.from('<meta charset="shift_jis">'), Buffer.from('938c8b9e', 'hex')])
     expect(decode(page).text).to.include('東京')
     expect(decode(Buffer.concat([Buffer.from(TEXT), Buffer.of(0xff)])).text).to.include('Köln')
+  })
+
+  it('is decoded from the older encodings of other scripts, which a plain file does not declare', () => {
+    for (const [encoding, text] of SAMPLES) expect(decode(encoded(text, encoding)), encoding).to.deep.equal({ text })
   })
 
   it('is not taken from binary or broken files', () => {
