@@ -78,9 +78,10 @@ export class Call {
       const connection = await unlessAborted(this.#session.connection(), signal)
       signal.throwIfAborted()
       // Nothing has been sent yet, so even a write may wait for the next connection.
-      if (connection.isClosed) continue
+      if (!connection.isUsable) continue
       this.#checkSource(connection)
       const inbox = connection.start(this.#method.name, this.#params)
+      inbox.mayBeCut = () => this.#isRepeatable || !this.#method.isWrite
       const onAbort = (): void => {
         connection.cancel(inbox)
         inbox.push({ error: signal.reason })
@@ -89,7 +90,7 @@ export class Call {
       try {
         return yield* this.#read(connection, inbox)
       } catch (error) {
-        if (this.#isForNextNode(error)) connection.close()
+        if (this.#isForNextNode(error)) connection.leave()
         else this.#checkRepeatable(error)
       } finally {
         signal.removeEventListener('abort', onAbort)

@@ -38,6 +38,8 @@ export class Lost extends CodedError {
 /** The messages of one call, in their order. */
 export class Inbox {
   readonly id: number
+  /** Says whether the call can lose its connection without leaving an outcome unknown. */
+  mayBeCut = (): boolean => false
   readonly #steps: Step[] = []
   #wake: (() => void) | undefined
 
@@ -61,6 +63,8 @@ export class Inbox {
 /** One JSON-RPC connection. It never reconnects. */
 export class Connection {
   isClosed = false
+  /** The client has moved on. The connection lasts only until its writes are answered. */
+  isLeft = false
   /** Connections with the same `dial` lead to the same node. */
   readonly dial: Dial
   readonly #calls = new Map<number, Inbox>()
@@ -95,7 +99,8 @@ export class Connection {
   }
 
   async ask<T>(method: string, params: object): Promise<T> {
-    return ((await this.start(method, params).next()) as { result: T }).result
+    const inbox = this.start(method, params)
+    return ((await inbox.next().finally(() => this.cancel(inbox))) as { result: T }).result
   }
 
   notify(method: string, params: object): void {
@@ -105,6 +110,20 @@ export class Connection {
   /** Does nothing if the call has ended. */
   cancel({ id }: Inbox): void {
     if (this.#calls.delete(id)) this.notify('rpc.cancel', { id })
+    if (this.isLeft && this.#calls.size === 0) this.close()
+  }
+
+  leave(): void {
+    this.isLeft = true
+    for (const inbox of this.#calls.values()) {
+      if (!inbox.mayBeCut()) continue
+      this.cancel(inbox)
+      inbox.push({ error: new Lost() })
+    }
+  }
+
+  get isUsable(): boolean {
+    return !this.isClosed && !this.isLeft
   }
 
   close(): void {

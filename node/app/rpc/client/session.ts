@@ -23,6 +23,8 @@ export class Session {
   readonly #closing = new AbortController()
   #token: SessionOptions['token']
   #current: Connection | undefined
+  /** The connections that may still be open. */
+  #all: Connection[] = []
   #connecting: Promise<Connection> | undefined
   #renewal: ReturnType<typeof setTimeout> | undefined
 
@@ -63,6 +65,7 @@ export class Session {
     const connection = await Connection.open(dial, this.nodes > 1 ? FAILOVER_PING_MS : undefined)
     try {
       await this.#authenticate(connection, token)
+      this.#all = [...this.#all.filter(({ isClosed }) => !isClosed), connection]
       return (this.#current = connection)
     } catch (error) {
       connection.close()
@@ -73,14 +76,14 @@ export class Session {
   /** Returns the open connection, or waits for a new one. */
   async connection(): Promise<Connection> {
     this.closed.throwIfAborted()
-    if (this.#current?.isClosed === false) return this.#current
+    if (this.#current?.isUsable) return this.#current
     return (this.#connecting ??= this.#reconnect().finally(() => (this.#connecting = undefined)))
   }
 
   close(): void {
     this.#closing.abort(new CodedError('E_ABORTED', 'the client was closed'))
     clearTimeout(this.#renewal)
-    this.#current?.close()
+    for (const connection of this.#all) connection.close()
   }
 
   async #reconnect(): Promise<Connection> {

@@ -106,6 +106,17 @@ describe('kairos-mesh/client', () => {
       expect([other.state.revision, scene.state.revision]).to.deep.equal([0, 1])
     })
 
+    it('lets an open write finish on a node that it leaves for lack of a quorum', async () => {
+      const [write, read] = [both.slowWrite(), both.slowRead()]
+      await eventually('both wait', () => other.state.waiting === 2)
+      other.state.hasQuorum = false
+      await Promise.all(['a', 'b', 'c'].map((key) => both.kv.put({ keys: [key] })))
+      await until('the read has moved', ({ waiting }) => waiting === 1)
+      for (const node of [other, scene]) node.release()
+      await Promise.all([write, read])
+      expect([scene.state.revision, scene.state.slowCalls]).to.deep.equal([3, 1])
+    })
+
     it('skips a node that is down, and reports a wrong token or names every address', async () => {
       const url = [other.url, scene.url]
       await other.stop()
