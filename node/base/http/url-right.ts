@@ -22,8 +22,8 @@ export function urlResource(text: string): string {
     throw new CodedError('E_INVALID_INPUT', 'fetch needs an http or https URL without a user name or password', {
       hint: 'write a URL such as https://api.example/v1/',
     })
-  // Some servers decode a path before they resolve its dots.
-  if (/[/\\]\.\.([/\\;]|$)/.test(decoded(decoded(url.pathname, /%/), /[./\\;]/)))
+  // Some servers decode a path before they resolve its dots, and then end the segment at one of these characters.
+  if (/[/\\]\.\.([/\\;?#]|[^!-\xff]|$)/.test(decoded(decoded(url.pathname, /%/), /./s)))
     throw new CodedError('E_INVALID_INPUT', `the path of a request to ${url.origin} hides a ".." segment`)
   return `${url.origin}${decoded(url.pathname, /[\w.~-]/).replace(/\/?$/, '/')}`
 }

@@ -39,7 +39,6 @@ const isPublic = (address: string): boolean =>
 export interface Outbound {
   url: string
   method: string
-  /** The names are in lower case. */
   headers: Record<string, string>
   body?: Uint8Array | undefined
   redirect: 'follow' | 'manual' | 'error'
@@ -65,8 +64,10 @@ export function headerPairs(raw: readonly string[]): [string, string][] {
   return raw.flatMap((name, at) => (at % 2 === 0 ? [[name.toLowerCase(), raw[at + 1]!] as [string, string]] : []))
 }
 
-const kept = (headers: Outbound['headers'], isKept: (name: string) => boolean): Outbound['headers'] =>
-  Object.fromEntries(Object.entries(headers).filter(([name]) => isKept(name)))
+/** A script chooses the case of the names, so they are compared and kept in lower case. */
+function kept(headers: Outbound['headers'], isKept: (name: string) => boolean): Outbound['headers'] {
+  return Object.fromEntries(headerPairs(Object.entries(headers).flat()).filter(([name]) => isKept(name)))
+}
 
 const failure = (message: string): CodedError => new CodedError('E_FETCH_FAILED', message)
 
@@ -175,9 +176,8 @@ const skillParams = z.strictObject({
 
 /** Reads the parameters of the skill `fetch`. */
 export function outboundOf(params: Record<string, unknown>): Outbound {
-  const { headers, body, ...rest } = validateParams(skillParams, params) as z.output<typeof skillParams>
-  const lowered = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
-  return { ...rest, headers: lowered, body: body === undefined ? undefined : Buffer.from(body) }
+  const { body, ...rest } = validateParams(skillParams, params) as z.output<typeof skillParams>
+  return { ...rest, body: body === undefined ? undefined : Buffer.from(body) }
 }
 
 /** Performs the skill `fetch`. A body that is not text arrives as base64. */

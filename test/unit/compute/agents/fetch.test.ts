@@ -62,7 +62,7 @@ describe('the right fetch', () => {
 
   it('matches the exact origin and whole, normalised segments', async () => {
     const caller = callerOf('http://api.example/v1')
-    for (const path of ['/v1', '/v1/a?b=/../c', '/x/../v1/', '/v1/a%2Fb'])
+    for (const path of ['/v1', '/v1/a?b=/../c', '/x/../v1/', '/v1/a%2Fb', '/v1/..a', '/v1/..é'])
       expect(await outcome(caller, `http://api.example${path}`), path).to.equal('answer')
     dialled = []
     const paths = [
@@ -72,6 +72,9 @@ describe('the right fetch', () => {
       '/v1/..%2fa',
       '/v1/%252e%252e%252fa',
       '/v1/..;/a',
+      '/v1/..%3fa',
+      '/v1/..%00',
+      '/v1/..%20/a',
       '/v1\\..\\a',
       ':81/v1/',
       '.other.example/v1/',
@@ -119,6 +122,13 @@ describe('the right fetch', () => {
       ['POST', '/v1/?to=http://b.example/', 'a.example', 'k', 'b'],
       ['GET', '/', 'b.example', undefined, ''],
     ])
+  })
+
+  it('lets no script choose the host or the framing of a request, in whatever case it writes the header', async () => {
+    const headers = { Host: 'c.example', 'Transfer-Encoding': 'chunked', 'X-Key': 'k' }
+    const post = { method: 'POST', body: Buffer.from('b'), headers }
+    expect(await outcome(callerOf('http://a.example/'), 'http://a.example/', post)).to.equal('answer')
+    expect(received.map(Object.values)).to.deep.equal([['POST', '/', 'a.example', 'k', 'b']])
   })
 
   it('lets a step of an agent send only GET, and anything else as an effect', async () => {
