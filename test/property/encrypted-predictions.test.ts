@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { encryptedScores } from '../../node/compute/learn/encrypted/client.ts'
 import { Evaluator, maxRowNormOf } from '../../node/compute/learn/encrypted/evaluator.ts'
-import { isRequest, Layout, SLOTS } from '../../node/compute/learn/encrypted/layout.ts'
+import { isAnswer, isRequest, Layout, SLOTS } from '../../node/compute/learn/encrypted/layout.ts'
 import { findSeal } from '../../node/compute/learn/encrypted/library.ts'
 import { Key, Scheme } from '../../node/compute/learn/encrypted/scheme.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
@@ -77,10 +77,12 @@ describe('encrypted predictions', () => {
     expect(await scoresOf(modelOf(2, [0, 0, 0, 0]), [[1, 1]], flip).catch(String)).to.include('damaged')
   })
 
-  it('take only requests of the exact form', async () => {
+  it('take only requests and answers of the exact form', async () => {
     using key = new Key(scheme, new Layout(2, 2))
     const good = key.encrypt([])
     expect(isRequest(good)).to.equal(true)
+    const answer = scheme.evaluate(new Layout(2, 2), new Float64Array(4), good, 0)
+    expect([answer, answer.with(5, 2), answer.with(94, 2)].map(isAnswer)).to.eql([true, false, false])
     // The three headers each have a flag for compression.
     const compressed = [5, 94, 131_190].map((at) => good.with(at, 2))
     const cut = [new Uint8Array(), good.subarray(0, -1), Buffer.concat([good, Buffer.of(0)])]

@@ -3,7 +3,7 @@ import { randomFillSync } from 'node:crypto'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { initialize } from 'node-seal'
-import { ANSWER_BYTES, SCALE, SLOTS, type Layout } from './layout.ts'
+import { isAnswer, SCALE, SLOTS, type Layout } from './layout.ts'
 
 type Seal = Awaited<ReturnType<typeof initialize>>
 type Made<Name extends 'SEALContext' | 'BatchEncoder' | 'Plaintext' | 'Encryptor' | 'Decryptor'> = InstanceType<
@@ -130,7 +130,7 @@ export class Key {
   }
 
   #slotsOf(bytes: Uint8Array): BigInt64Array | undefined {
-    if (bytes.length !== ANSWER_BYTES) return undefined
+    if (!isAnswer(bytes)) return undefined
     const { seal, context, encoder } = this.#scheme
     using cipher = new seal.Ciphertext()
     using plain = new seal.Plaintext()
