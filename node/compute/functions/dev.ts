@@ -15,6 +15,7 @@ import { covers, parseRights } from '../../base/http/right-list.ts'
 import { Fetcher } from '../agents/index.ts'
 import { packScript } from '../sandbox/index.ts'
 import type { Reach } from './calls.ts'
+import { programOf } from './messages.ts'
 import { refuse } from './response.ts'
 import { trySkill } from './routes.ts'
 import { FunctionServer, type Loaded } from './server.ts'
@@ -35,7 +36,7 @@ function reachOf(io: Io, allow: string[]): Reach {
   return {
     caller: { name: 'the function', right: 'admin', may: (action, resource) => covers(rights, action, resource) },
     fetcher: new Fetcher(),
-    perform: async (call) => (await createClient(io).ask(trySkill, { name: NAME, allow, ...call })).value,
+    perform: async (call) => (await createClient(io).ask(trySkill, { allow, ...call })).value,
   }
 }
 
@@ -77,13 +78,9 @@ export async function develop(io: Io, file: string, { port, allow, env, secrets 
       const path = join(dirname(file), name)
       if (!stamps.has(path)) stamps.set(path, stampOf(path))
     })
-    const next = {
-      ...reach,
-      secrets: Object.values(secrets),
-      program: { key: randomUUID(), script, env: { ...env, ...secrets } },
-    }
-    await functions.check(NAME, next)
-    loaded = next
+    const program = programOf(randomUUID(), { script, env, secrets })
+    await functions.check(NAME, program)
+    loaded = { ...reach, program }
   }
   let server: Server | undefined
   try {

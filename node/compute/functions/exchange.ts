@@ -40,9 +40,10 @@ export class Exchange {
   constructor(init: Init) {
     const { outgoing, limits } = init
     this.#init = init
+    // This comes first, so that no timer is left behind if the runner cannot start.
+    this.#run = init.start((report) => this.#receive(report))
     this.#stall = setTimeout(() => this.#stop(504, `nothing was sent for ${limits.stallMs / 1000} s`), limits.stallMs)
     const duration = setTimeout(() => this.#stop(504, 'the request was open for too long'), limits.durationMs)
-    this.#run = init.start((report) => this.#receive(report))
     outgoing.once('close', () => {
       this.#response.resolve()
       if (this.#close()) this.#run.send({ isAborted: true })

@@ -1,11 +1,24 @@
 // What the node and a thread of the runner tell each other. `id` names a request.
 import type { Script } from '../sandbox/index.ts'
 
+/** What a deployment brings, and the cell keeps sealed. */
+export interface Bundle {
+  script: Script
+  env: Record<string, string>
+  secrets: Record<string, string>
+}
+
 /** One version of a function. `env` includes the secrets. */
 export interface Program {
   key: string
   script: Script
   env: Record<string, string>
+  /** The values that no report may show. */
+  secrets: readonly string[]
+}
+
+export function programOf(key: string, { script, env, secrets }: Bundle): Program {
+  return { key, script, env: { ...env, ...secrets }, secrets: Object.values(secrets) }
 }
 
 export interface RequestHead {
@@ -18,14 +31,14 @@ export interface RequestHead {
 /** What the node tells the script of a running request. */
 export type Input = { answer: number; value?: unknown; error?: { code: string; message: string } } | { isAborted: true }
 
-/** The worker answers each order except `load` and `unload` with one report. */
+/** The worker answers each order except `load` and `unload` with one report. `key` names the program. */
 export type Order =
   | { type: 'load'; program: Program }
   | { type: 'unload'; key: string }
   /** Without a request, the worker only checks the script's export. `limitBytes` bounds all instances of the thread. */
   | { type: 'start'; id: number; key: string; request: RequestHead | null; now: number; limitBytes: number }
-  | { type: 'input'; id: number; input: Input; bytes?: Uint8Array | undefined }
-  | { type: 'end'; id: number }
+  | { type: 'input'; id: number; key: string; input: Input; bytes?: Uint8Array | undefined }
+  | { type: 'end'; id: number; key: string }
 
 /** What a script asks of the node. The script can tamper with all of it. `args` is JSON. */
 export interface Ask {

@@ -88,13 +88,17 @@ export class Pool {
 
   start(name: string, program: Program, request: RequestHead | null, onReport: (report: Report) => void): Run {
     const [id, thread] = [++this.#lastId, this.#choose(name)]
+    const { key } = program
     const limitBytes = programMemory().freeBytes / this.#threads.size
     thread.owner = name
     thread.listeners.set(id, onReport)
     thread.load(program)
-    thread.send({ type: 'start', id, key: program.key, request, now: this.#now(), limitBytes })
+    thread.send({ type: 'start', id, key, request, now: this.#now(), limitBytes })
     const send = (order: Order): void => void (thread.listeners.has(id) && thread.send(order))
-    return { send: (input, bytes) => send({ type: 'input', id, input, bytes }), end: () => send({ type: 'end', id }) }
+    return {
+      send: (input, bytes) => send({ type: 'input', id, key, input, bytes }),
+      end: () => send({ type: 'end', id, key }),
+    }
   }
 
   async stop(): Promise<void> {
@@ -110,7 +114,9 @@ export class Pool {
     const calmest = (some: Thread[]): Thread => some.reduce((a, b) => (b.pending < a.pending ? b : a))
     const ready = own.find(({ isBusy }) => !isBusy)
     if (ready !== undefined || own.length >= THREADS_PER_FUNCTION) return ready ?? calmest(own)
-    return all.find(({ pending }) => pending === 0) ?? (all.length < MAX_THREADS ? this.#open() : calmest(all))
+    // The open requests of another function would have to wait for this one, so a thread is shared only as a last resort.
+    const unused = all.find(({ listeners }) => listeners.size === 0)
+    return unused ?? (all.length < MAX_THREADS ? this.#open() : calmest(own.length > 0 ? own : all))
   }
 
   #open(): Thread {

@@ -70,12 +70,14 @@ export const removeFunction = defineRoute({
 
 export const trySkill = defineRoute({
   ...changing,
+  resources: () => [],
+  subject: [],
   isUnnoted: true,
   maxBodyBytes: 2_097_152,
   path: '/api/v1/functions/try',
   summary:
     'Uses a skill as a function would, for `function dev`. Without rights, it only reads what the caller may read.',
-  params: z.strictObject({ name, allow, skill: z.string().max(128), params: z.record(z.string(), z.unknown()) }),
+  params: z.strictObject({ allow, skill: z.string().max(128), params: z.record(z.string(), z.unknown()) }),
   answers: { document: z.object({ value: z.unknown() }) },
 })
 

@@ -15,8 +15,6 @@ const [MAX_LINES, MAX_LINE_CHARS] = [30, 1000]
 /** A version of a function that is ready to run. */
 export interface Loaded extends Reach {
   program: Program
-  /** The values that no log may show. */
-  secrets: readonly string[]
 }
 
 interface Init {
@@ -25,17 +23,6 @@ interface Init {
   find(name: string): Promise<Loaded> | undefined
   log(name: string, line: string): void
   limits?: Partial<Limits>
-}
-
-/** Hides each line of a secret, also in the forms that JSON and URLs give it. */
-function redacted(text: string, secrets: readonly string[]): string {
-  const parts = secrets.flatMap((secret) => [secret, ...secret.split(/\r?\n/).filter(({ length }) => length >= 8)])
-  const forms = parts.flatMap((part) => [
-    part,
-    JSON.stringify(part).slice(1, -1),
-    encodeURIComponent(part.toWellFormed()),
-  ])
-  return forms.sort((a, b) => b.length - a.length).reduce((rest, form) => rest.replaceAll(form, '[secret]'), text)
 }
 
 function headOf(
@@ -94,7 +81,7 @@ export class FunctionServer {
         outgoing,
         reach: loaded,
         limits: this.#limits,
-        log: (text) => this.#log(name, redacted(text, loaded.secrets)),
+        log: (text) => this.#log(name, text),
         start: (onReport) => this.#pool.start(name, loaded.program, head, onReport),
       }).ended
     } catch (error) {
@@ -106,7 +93,7 @@ export class FunctionServer {
   }
 
   /** Loads a script without any rights. @throws {CodedError} E_INVALID_INPUT if it could not answer a request */
-  async check(name: string, { program, secrets }: Pick<Loaded, 'program' | 'secrets'>): Promise<void> {
+  async check(name: string, program: Program): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>()
     const error = { code: 'E_FORBIDDEN', message: 'skills and fetch work only while a request is being answered' }
     const run = this.#pool.start(name, program, null, ({ asks, failure, isDone }) => {
@@ -118,7 +105,7 @@ export class FunctionServer {
     clearTimeout(timer)
     run.end()
     if (failure === undefined) return
-    const reason = redacted(failure, secrets)
+    const reason = failure
       .split('\n', 2)
       .map((line) => line.trim())
       .join(' ')

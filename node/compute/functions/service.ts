@@ -14,9 +14,10 @@ import { tokens as tokensFeature, type Tokens } from '../../state/tokens/index.t
 import { createSkills, Fetcher, runsAgents, skillsOf, type Skills } from '../agents/index.ts'
 import { current, parts } from './commands.ts'
 import type { section } from './config.ts'
+import { programOf, type Bundle } from './messages.ts'
 import * as route from './routes.ts'
 import { FunctionServer, type Loaded } from './server.ts'
-import { settingsOf, Store, type Bundle, type Settings } from './store.ts'
+import { settingsOf, Store, type Settings } from './store.ts'
 import { Versions } from './versions.ts'
 
 const MAX_LOADED = 64
@@ -34,11 +35,6 @@ interface Context {
   isEnabled: boolean
   skillsOf(caller: Caller): Skills
 }
-
-const runnable = (key: string, { script, env, secrets }: Bundle): Pick<Loaded, 'program' | 'secrets'> => ({
-  program: { key, script, env: { ...env, ...secrets } },
-  secrets: Object.values(secrets),
-})
 
 function callerOf(
   tokens: Tokens,
@@ -68,7 +64,7 @@ export async function create(node: NodeContext, config: z.output<typeof section>
     createSkills(node.api, () => (table ??= node.api.routes().then(skillsOf)), caller, fetcher)
   async function check(name: string, key: string, bundle: Bundle): Promise<void> {
     requireEnabled(isEnabled)
-    await server.check(name, runnable(key, bundle))
+    await server.check(name, programOf(key, bundle))
   }
   const versions = new Versions({ cell, tokens, store, check })
   const context: Context = {
@@ -127,7 +123,9 @@ function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabl
         return known.has(name) || current.get(cell.tree, name) !== undefined ? undefined : 'the function was removed'
       }
       const reach = { caller, fetcher, obstacle, perform: skills(caller).perform }
-      const loaded = store.get(name, version).then((bundle) => ({ ...reach, ...runnable(version.bundle, bundle) }))
+      const loaded = store
+        .get(name, version)
+        .then((bundle) => ({ ...reach, program: programOf(version.bundle, bundle) }))
       loaded.catch(() => known.delete(name))
       if (known.size >= MAX_LOADED) known.delete(known.keys().next().value!)
       known.set(name, { settings, loaded })
@@ -158,12 +156,12 @@ function changingHandlers({ tokens, versions, skillsOf: skills }: Context): Hand
     serve(route.deployFunction, ({ params, caller }) => versions.deploy(params, caller)),
     serve(route.rollBackFunction, ({ params, caller }) => versions.rollBack(params.name, params.version, caller)),
     serve(route.removeFunction, async ({ params: { name } }) => ({ name, versions: await versions.remove(name) })),
-    serve(route.trySkill, async ({ params: { name, allow, ...call }, caller, signal }) => {
+    serve(route.trySkill, async ({ params: { allow, ...call }, caller, signal }) => {
       if (call.skill === 'fetch')
         throw new CodedError('E_INVALID_INPUT', 'a function uses the global fetch, and not this skill')
       if (allow.length === 0) return { value: await skills(caller).read(call, signal, 'it needs a right from --allow') }
       checkGrant(caller, await tokens.checkedRights(allow))
-      const own = callerOf(tokens, name, { allow, token: caller.tokenName, tokenSigner: caller.tokenSigner })
+      const own = callerOf(tokens, 'dev', { allow, token: caller.tokenName, tokenSigner: caller.tokenSigner })
       return { value: await skills(own).perform(call, signal) }
     }),
   ]

@@ -10,18 +10,12 @@ import type { Tokens } from '../../state/tokens/index.ts'
 import { encodeScript, MAX_SCRIPT_BYTES, type Script } from '../sandbox/index.ts'
 import { functionForget, functionParts, parts, versionsOf, type Version } from './commands.ts'
 import { PART_BYTES, PARTS_AT_ONCE } from './limits.ts'
+import type { Bundle } from './messages.ts'
 
 const MAX_PACKED_BYTES = 2 ** 20
 /** An upload that no version has come to use within this time was interrupted. */
 const UPLOAD_MS = 600_000
 const [RAW, SHA_256] = [0x55, 0x12]
-
-/** The part of a version that is sealed. */
-export interface Bundle {
-  script: Script
-  env: Record<string, string>
-  secrets: Record<string, string>
-}
 
 /** The part of a version that lists show. */
 export interface Settings {

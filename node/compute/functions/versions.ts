@@ -8,8 +8,9 @@ import type { ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import { functionDeploy, functionRemove, versionsOf, type Version } from './commands.ts'
+import type { Bundle } from './messages.ts'
 import type { deployFunction, VersionRow } from './routes.ts'
-import { codeOfScript, settingsOf, type Bundle, type Settings, type Store } from './store.ts'
+import { codeOfScript, settingsOf, type Settings, type Store } from './store.ts'
 
 const MAX_SETTINGS_BYTES = 3400
 const MAX_VALUES_BYTES = 131_072

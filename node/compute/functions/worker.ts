@@ -5,6 +5,8 @@ import { createEngine, link, loaderOf, webOf, type WebNeeds } from '../sandbox/i
 import { GUEST } from './guest.ts'
 import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES } from './limits.ts'
 import type { Order, Program, Report } from './messages.ts'
+import { redactorOf } from './redact.ts'
+import { Turns } from './turns.ts'
 
 const MAX_IDLE = 32
 /** An instance that has grown beyond this is not kept for another request. */
@@ -15,6 +17,11 @@ const [MAX_OPEN, MAX_OPEN_BYTES] = [256, MAX_BODY_BYTES + 2 ** 20]
 /** A request may log this many lines, and one more for each second. */
 const [MAX_LOGS, MAX_LOG_CHARS] = [100, 16_384]
 
+interface Loaded extends Program {
+  web: WebNeeds
+  redact?: (text: string) => string
+}
+
 interface Instance {
   key: string
   vm: QuickJS
@@ -24,6 +31,7 @@ interface Instance {
 
 interface Running {
   id: number
+  program: Loaded
   instance?: Instance
   began: number
   /** The node's time minus `performance.now()`. */
@@ -37,28 +45,35 @@ interface Running {
   asks: Map<number, number>
 }
 
-const programs = new Map<string, Program & { web: WebNeeds }>()
+const programs = new Map<string, Loaded>()
+/** The requests that wait for their start, and that the node has not given up. */
+const queued = new Set<number>()
 const requests = new Map<number, Running>()
 /** The most recently used comes last. */
 const idle: Instance[] = []
 let [totalBytes, garbageBytes] = [0, 0]
 let turn: { running: Running; report: Report; deadlineMs: number; stop?: string }
-let queue = Promise.resolve()
+/** Each program has a lane. */
+const turns = new Turns()
 
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1000
 }
 
-function setTimer({ id, timers }: Running, number: number, delayMs: number): void {
-  const fire = (): void => enqueue(() => timers.delete(number) && step(id, false, { timer: number }))
+function redacted({ program }: Running, text: string): string {
+  return (program.redact ??= redactorOf(program.secrets))(text)
+}
+
+function setTimer({ id, program, timers }: Running, number: number, delayMs: number): void {
+  const fire = (): void => enqueue(program.key, () => timers.delete(number) && step(id, false, { timer: number }))
   clearTimeout(timers.get(number))
   timers.set(number, setTimeout(fire, Math.min(Math.max(delayMs, 0) || 0, 2 * LIMITS.durationMs)))
 }
 
 function post(op: string, number: number, text: JSValueHandle, data: JSValueHandle | undefined): void {
   const { running, report } = turn
-  const line = (): string => text.toString().slice(0, MAX_LOG_CHARS)
+  const line = (): string => redacted(running, text.toString().slice(0, MAX_LOG_CHARS))
   if (op === 'log') {
     if (running.logs >= MAX_LOGS + (performance.now() - running.began) / 1000) return
     running.logs++
@@ -87,8 +102,7 @@ function shouldStop(): boolean {
   return turn.stop !== undefined
 }
 
-async function open(key: string): Promise<Instance> {
-  const { script, env, web } = programs.get(key)!
+async function open({ key, script, env, web }: Loaded): Promise<Instance> {
   // The clock's first reading seeds `Math.random`, which instances must not share.
   let seed: number | undefined = randomInt(2 ** 40)
   const nowMs = (): number => seed ?? turn.running.clockMs + performance.now()
@@ -143,26 +157,27 @@ function measure(instance: Instance, { limitBytes }: Running): void {
   turn.report.isFull = true
 }
 
-/** Runs a script until it waits. @param key - the program, if the request has no instance yet */
-async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Array, key?: string): Promise<void> {
+/** Runs a script until it waits. */
+async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Array): Promise<void> {
   const running = requests.get(id)
   const report: Report = { id, isReply, asks: [], logs: [], isDone: running === undefined }
   if (running === undefined) return link.send(report)
+  const isLoaded = running.instance !== undefined
   const earnedMs = CPU_SHARE * (performance.now() - running.began)
   turn = {
     running,
     report,
-    deadlineMs: cpuMs() + (key === undefined ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS),
+    deadlineMs: cpuMs() + (isLoaded ? Math.min(CPU_MS, running.leftMs + earnedMs) : LOAD_CPU_MS),
   }
   try {
-    const instance = (running.instance ??= await open(key!))
+    const instance = (running.instance ??= await open(running.program))
     const began = cpuMs()
     drive(instance, event, bytes)
     drive(instance, {})
-    if (key === undefined) running.leftMs -= cpuMs() - began
+    if (isLoaded) running.leftMs -= cpuMs() - began
     measure(instance, running)
   } catch (error) {
-    turn.stop ??= `the script was stopped: ${String((error as Error).message).slice(0, 1000)}`
+    turn.stop ??= `the script was stopped: ${redacted(running, String((error as Error).message).slice(0, 1000))}`
   }
   const isWaiting = running.isAnswered || running.timers.size + running.asks.size > 0
   if (!report.isDone && !isWaiting && report.failure === undefined)
@@ -174,11 +189,12 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
 }
 
 async function start({ id, key, request, now, limitBytes }: Order & { type: 'start' }): Promise<void> {
-  const began = performance.now()
+  if (!queued.delete(id)) return step(id, true, {})
+  const [began, program] = [performance.now(), programs.get(key)!]
   const at = idle.findLastIndex((instance) => instance.key === key)
-  const own = { id, began, clockMs: now - began, limitBytes, leftMs: CPU_MS, logs: 0, isAnswered: false }
+  const own = { id, program, began, clockMs: now - began, limitBytes, leftMs: CPU_MS, logs: 0, isAnswered: false }
   requests.set(id, { ...own, timers: new Map(), asks: new Map(), ...(at >= 0 && { instance: idle.splice(at, 1)[0]! }) })
-  await step(id, true, { request }, undefined, at < 0 ? key : undefined)
+  await step(id, true, { request })
 }
 
 async function handle(order: Order): Promise<unknown> {
@@ -207,10 +223,14 @@ function collect(): void {
   globalThis.gc?.()
 }
 
-function enqueue(run: () => unknown): void {
-  queue = queue.then(run).then(collect)
+function enqueue(key: string, run: () => unknown): void {
+  turns.add(key, () => Promise.resolve(run()).then(collect))
 }
 
 link.onMessage((orders: Order[]) => {
-  for (const order of orders) enqueue(() => handle(order))
+  for (const order of orders) {
+    if (order.type === 'start') queued.add(order.id)
+    if (order.type === 'end') queued.delete(order.id)
+    enqueue(order.type === 'load' ? order.program.key : order.key, () => handle(order))
+  }
 })

@@ -92,8 +92,8 @@ export class Runner {
   }
 
   #tell(frame: ToRunner): void {
-    // If the process is gone, its `exit` event reports that.
-    if (this.#workers.has(frame.id)) this.#child?.send(frame, () => {})
+    // An event reports a process that is gone. One that found no free file descriptor even lacks `send`.
+    if (this.#workers.has(frame.id)) this.#child?.send?.(frame, () => {})
   }
 
   #start(): ChildProcess {

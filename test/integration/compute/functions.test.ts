@@ -3,6 +3,7 @@ import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { request } from 'node:http'
 import { resolve } from 'node:path'
 import { expect } from 'chai'
+import { connect } from '../../../node/app/library/client-node.ts'
 import { RealCell } from '../../helpers/cell.ts'
 import { ask } from '../../helpers/gateway.ts'
 import { startKairos } from '../../helpers/kairos.ts'
@@ -107,6 +108,11 @@ describe('functions in a cell', () => {
     ])
       expect(Object.values(await tried(name, right)).join(), right).to.include('E_FORBIDDEN')
     expect((await tried('ci-a', 'fetch:https://api.example/v1/a')).code).to.equal(0)
+    const skill = { allow: ['kv.read'], skill: 'kv.get', params: { key: 'a' } }
+    const dev = await connect({ path: cell.stage.path('a'), token })
+    const refusal = await dev.call('functions.try', skill).catch(({ message }) => message)
+    dev.close()
+    expect(refusal, '`function dev` works under a prefix, and grants no more').to.include('ci may not kv.read')
     const url = await urlOf('a', 'ci-a')
     const [open] = await once(
       request({ host: '127.0.0.1', port: url.port, headers: { host: url.host } }).end(),

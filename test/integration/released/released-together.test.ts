@@ -126,6 +126,13 @@ for (const release of RELEASES) {
       })
 
     if (knowsVersion5)
+      it('deploy no function, and name the node to upgrade', async () => {
+        await writeFile(stage.path('hello.js'), 'export default { fetch: () => new Response() }')
+        const { stderr } = await stage.kairos('new', ['function', 'deploy', 'hello', stage.path('hello.js')])
+        expect(stderr).to.include('E_MEMBER_OUTDATED').and.include('start old with this release')
+      })
+
+    if (knowsVersion5)
       it('run scripts with web APIs on the upgraded node, and otherwise name the node to upgrade', async () => {
         const [job, plain, web] = ['job.js', 'plain.js', 'web.js'].map((name) => stage.path(name))
         await writeFile(job, 'export default () => new Response().status')

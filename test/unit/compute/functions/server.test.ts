@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path'
 import { expect } from 'chai'
 import { covers, parseRights } from '../../../../node/base/http/right-list.ts'
 import { Fetcher } from '../../../../node/compute/agents/index.ts'
+import { programOf } from '../../../../node/compute/functions/messages.ts'
 import { FunctionServer } from '../../../../node/compute/functions/server.ts'
 import { packScript } from '../../../../node/compute/sandbox/index.ts'
 import { APPS, REQUESTS, seenOf } from '../../../helpers/function-apps.ts'
@@ -60,11 +61,10 @@ describe('the server of functions', () => {
 
   async function load(name: string, source: string, allow: string[] = []) {
     await writeFile(join(root, `${name}.mjs`), source)
-    const program = { key: name, script: await packScript(join(root, `${name}.mjs`)), env: { KEY: 'hunter2' } }
+    const script = await packScript(join(root, `${name}.mjs`))
+    const program = programOf(name, { script, env: {}, secrets: { KEY: 'hunter2' } })
     const caller = { name, may: (action, resource) => covers(parseRights(allow), action, resource) }
-    return loaded
-      .set(name, { program, secrets: ['hunter2'], caller, fetcher, perform: async ({ params }) => params })
-      .get(name)
+    return loaded.set(name, { program, caller, fetcher, perform: async ({ params }) => params }).get(name)
   }
 
   const call = (path: string, init = {}) => fetch(`${base}/${path}`, { redirect: 'manual', ...init })
@@ -173,12 +173,17 @@ describe('the server of functions', () => {
     expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([503, '1'])
     const hasty = await start({ stallMs: 50 })
     expect((await fetch(`${hasty.url}/waits`)).status).to.equal(504)
+    await load('counted', 'export default { fetch() { console.log("began"); for (;;); } }')
+    await Promise.all(Array.from({ length: 20 }, () => fetch(hasty.url, { headers: { name: 'counted' } })))
     await until(() => hasty.functions.open === 0)
+    expect(logs.filter((line) => line === 'began').length, 'what has timed out in the queue never starts').to.be.below(
+      20,
+    )
   })
 
   it('refuses a script that could not answer, and names the line', async () => {
     const reason = async (name, source) =>
-      functions.check(name, await load(name, source)).catch(({ message }) => message)
+      functions.check(name, (await load(name, source)).program).catch(({ message }) => message)
     expect(await reason('bare', 'export default {}')).to.include('default export with the method fetch')
     expect(await reason('broken', '\nnull.a')).to.match(/TypeError.*broken\.mjs:2/)
   })
