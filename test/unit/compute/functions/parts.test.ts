@@ -15,9 +15,7 @@ describe('the secrets in the log of a function', () => {
   })
 
   it('are replaced once, even if the replacement contains them', () => {
-    expect(redactorOf(Array(20).fill(['e', 'secret']).flat())('a secret, he said')).to.equal(
-      'a [secret], h[secret] said',
-    )
+    expect(redactorOf([...Array(20).fill('e'), 'secret'])('a secret, he said')).to.equal('a [secret], h[secret] said')
   })
 })
 
